@@ -2,11 +2,12 @@
 
 import json
 from pathlib import Path
+from typing import Any
 
 import pytest
 from click.testing import CliRunner
 
-from trinamo.bench import rounds, suites
+from trinamo.bench import stages, suites
 from trinamo.bench.cli import bench
 from trinamo.bench.systems import TRINAMO
 
@@ -48,8 +49,7 @@ def test_two_checkouts_are_compared(tmp_path: Path) -> None:
 
 
 @pytest.mark.usefixtures("without_wrk")
-def test_queries_are_compared_across_numbers_of_items(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(rounds, "WARMUP_SECONDS", 0.05)
+def test_queries_are_compared_across_numbers_of_items() -> None:
     short = ["query", "--items", "20,200", "--seconds", "0.1", "--rounds", "1"]
     result = CliRunner().invoke(bench, [*short, "--json"])
     assert result.exit_code == 0, result.output
@@ -118,3 +118,38 @@ def test_every_client_runs_the_same_program() -> None:
     ]
     assert clients == ["trinamo, in process", *trinamo_system, "aiobotocore", "boto3"]
     assert all(row["writes"] > 0 and row["reads"] > 0 for row in found["rows"])
+
+
+def measured(*arguments: str) -> Any:
+    result = CliRunner().invoke(bench, [*arguments, "--seconds", "0.2", "--rounds", "1", "--json"])
+    assert result.exit_code == 0, result.output
+    return json.loads(result.stdout)["rows"]
+
+
+@pytest.mark.usefixtures("without_wrk")
+@pytest.mark.parametrize(
+    "flags", [[], pytest.param(["--variant", "--processes --data {tmp}"], marks=pytest.mark.soak)]
+)
+def test_a_server_under_load_is_sampled(flags: list[str]) -> None:
+    profile = measured("stages", "--operations", "put", *flags)[-1]
+    assert profile["system"] == " ".join([TRINAMO, *flags[1:]])
+    assert any(profile["stages"][stage] for stage in stages.STAGES)
+
+
+@pytest.mark.soak
+@pytest.mark.usefixtures("without_wrk")
+def test_trades_are_measured_at_several_rates() -> None:
+    (curve,) = measured("latency", "--operations", "trade")
+    assert {(row["errors"], row["lacks_stream"]) for row in curve["points"].values()} == {(0, False)}
+
+
+@pytest.mark.soak
+@pytest.mark.usefixtures("without_wrk")
+def test_numbers_of_replicas_are_compared() -> None:
+    rows = measured("scaling", "replicas", "--operations", "put")
+    assert [(row["system"], row["errors"]) for row in rows] == [(f"replicas: {n}", 0) for n in (1, 3, 5)]
+
+
+@pytest.mark.parametrize("file", ["plot.txt", "missing/plot.svg"])
+def test_a_plot_that_cannot_be_written_is_refused_before_the_measurement(file: str) -> None:
+    assert CliRunner().invoke(bench, ["latency", "--plot", file]).exit_code == 2

@@ -6,7 +6,6 @@ import pytest
 from click.testing import CliRunner
 
 from trinamo.bench import feed as feed_benchmark
-from trinamo.bench import rounds
 from trinamo.bench.cli import bench
 
 SHORT = ["feed", "--items", "200", "--connections", "2", "--seconds", "0.2", "--rounds", "1"]
@@ -14,7 +13,6 @@ SHORT = ["feed", "--items", "200", "--connections", "2", "--seconds", "0.2", "--
 
 @pytest.mark.usefixtures("without_wrk")
 def test_index_and_stream_are_measured(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(rounds, "WARMUP_SECONDS", 0.05)
     monkeypatch.setattr(feed_benchmark, "ITEMS", 50)
     monkeypatch.setattr(feed_benchmark, "MARKS", 5)
     result = CliRunner().invoke(bench, [*SHORT, "--json"])

@@ -1,6 +1,9 @@
 """What the load generator counts, with servers that misbehave on purpose."""
 
+import itertools
 import socket
+import time
+from contextlib import closing
 
 import pytest
 
@@ -106,3 +109,24 @@ def test_percentiles_are_of_the_ordered_latencies() -> None:
     assert percentile_ms(latencies, 0.99) == pytest.approx(100)
     assert percentile_ms([0.002], 0.99) == pytest.approx(2)
     assert percentile_ms([], 0.5) == 0
+
+
+def test_an_open_loop_counts_latencies_from_the_time_when_requests_were_due() -> None:
+    with (
+        server(send(GOOD)) as port,
+        closing(Connections(("127.0.0.1", port), itertools.repeat(b"x"), 0)) as connections,
+    ):
+        connections.open(1)
+        now = time.perf_counter()
+        assert connections.run_open_loop(iter([now - 3000, now - 2000, now + 0.001]), now + 60) == []
+    assert [round(latency, -3) for latency in connections.latencies] == [3000, 2000, 0]
+
+
+def test_an_open_loop_counts_requests_that_were_not_answered_or_not_even_sent() -> None:
+    with (
+        server(send()) as port,
+        closing(Connections(("127.0.0.1", port), itertools.repeat(b"x"), 0)) as connections,
+    ):
+        connections.open(1)
+        end = time.perf_counter() + 0.01
+        assert connections.run_open_loop(iter([end - 3, end - 2, end - 1]), end) == pytest.approx([3, 2, 1])

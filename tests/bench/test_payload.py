@@ -79,3 +79,9 @@ def test_requests_use_the_keys_of_their_tables() -> None:
         item = next(bodies(filler))["Item"]
         assert keys <= set(item)
         assert next(bodies(read))["TableName"] == payload.TABLES[filler][0]["TableName"]
+
+
+@pytest.mark.parametrize("operation", ["put", "put-indexed", "trade", "batch", "transact", "transact-10"])
+def test_every_item_that_is_put_has_a_token(operation: str) -> None:
+    _, *items = json.dumps(next(bodies(operation))).partition("ClientRequestToken")[0].split('"Item"')
+    assert {item.count(payload.TOKEN) for item in items} == {1}

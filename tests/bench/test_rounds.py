@@ -126,3 +126,11 @@ def test_an_address_is_read_from_its_url(url: str) -> None:
 def test_a_url_without_a_port_is_an_error() -> None:
     with pytest.raises(systems.BenchmarkFailed):
         systems.address_of("http://localhost")
+
+
+@pytest.mark.usefixtures("without_wrk")
+def test_a_server_without_streams_is_marked_and_has_no_ratio() -> None:
+    with server(send(GOOD)) as port:
+        measurement = rounds.take(System("old", "127.0.0.1", port, None), Workload("trade", 1), 1, 0.01)
+    row = one_load(trinamo=[taken(600)], old=[measurement])["old"]
+    assert (row.label, row.ratio) == ("old (no stream)", None)

@@ -5,7 +5,7 @@ import re
 import pytest
 
 from bench.scripted_server import GOOD, send, server
-from trinamo.bench import wrk
+from trinamo.bench import payload, wrk
 from trinamo.bench.generator import Load
 
 pytestmark = pytest.mark.skipif(not wrk.is_installed(), reason="wrk is not installed")
@@ -20,6 +20,7 @@ def test_every_transaction_has_a_token_of_its_own() -> None:
     assert 0 < sample.generator_seconds < 2
     tokens = [re.findall(rb'"ClientRequestToken": "([0-9a-f-]{36})"', request) for request in received]
     assert sample.requests <= len({token for [token] in tokens}) == len(received)
+    assert not any(payload.TOKEN.encode() in request for request in received)
 
 
 def test_answers_with_an_error_status_are_errors() -> None:

@@ -2,5 +2,6 @@
 
 `payload` renders requests. `wrk` sends them, or `generator` if wrk is not installed, each from a process of its own. `calls`
 sends the others, which are not measured. `systems` starts and stops servers, `rounds` measures them in turn and takes
-medians, `lifecycle` measures starts and idle clusters, `report` prints the results, and `cli` is the command.
+medians, `lifecycle` measures starts and idle clusters, `latency` measures at fixed rates, and `stages` divides the CPU time of
+a request. `report` prints the results, `plots` draws them, and `cli` is the command.
 """

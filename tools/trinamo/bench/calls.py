@@ -79,19 +79,21 @@ def create_table(call: Caller, declaration: Mapping[str, Any]) -> None:
 def create_table_with_stream(call: Caller, declaration: Mapping[str, Any]) -> str | None:
     """Create a table and wait until it is active. Return the ARN of its stream, or None if the server has no streams."""
     name = declaration["TableName"]
-    stream: str | None = None
     try:
         call("CreateTable", declaration)
-        stream = call("ListStreams", {"TableName": name}, STREAMS)["Streams"][0]["StreamArn"]
-    except (RequestFailed, LookupError):
+    except RequestFailed:
         plain = {member: value for member, value in declaration.items() if member != "StreamSpecification"}
-        try:
-            call("CreateTable", plain)
-        except RequestFailed as error:
-            if "ResourceInUse" not in str(error):  # else the server created the table and ignored the stream
-                raise
+        call("CreateTable", plain)
     wait_until_active(call, name)
-    return stream
+    return find_stream(call, name)
+
+
+def find_stream(call: Caller, table: str) -> str | None:
+    """Return the ARN of the stream of a table. Some servers accept a table with a stream, and have none."""
+    try:
+        return str(call("ListStreams", {"TableName": table}, STREAMS)["Streams"][0]["StreamArn"])
+    except (RequestFailed, LookupError):
+        return None
 
 
 def put_all(call: Caller, puts: Iterable[Mapping[str, Any]]) -> None:

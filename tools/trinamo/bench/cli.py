@@ -7,21 +7,30 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
+import attrs
 import click
 from rich.console import Console
 
 from trinamo.bench import feed as feed_benchmark
 from trinamo.bench import instructions as instructions_benchmark
-from trinamo.bench import lifecycle, options, payload, program, report, rounds, suites, systems
+from trinamo.bench import latency as latency_benchmark
+from trinamo.bench import lifecycle, options, payload, plots, program, report, rounds, suites, systems
+from trinamo.bench import stages as stages_benchmark
 from trinamo.bench import trading as trading_benchmark
 from trinamo.bench.rounds import Plan, Progress, Workload
 from trinamo.bench.selection import SystemSelection
-from trinamo.bench.systems import PEERS, TRINAMO, BenchmarkFailed
+from trinamo.bench.systems import PEERS, TRINAMO, BenchmarkFailed, System
 from trinamo.cli.examples import examples
 from trinamo.sim.live import LIVE, play
 
 ITEMS_MIN: Final = payload.QUERY_LIMIT
 ITEMS_MAX: Final = 1_000_000
+RATE_MAX: Final = 100_000
+SCALING: Final = {
+    "partitions": {count: f"--partitions {count}" for count in (1, 4, 200, 1000)},
+    "replicas": {1: "--nodes 1", 3: "--nodes 3", 5: "--nodes 5 --replicas 5"},
+}
+"""The flags of the clusters that `trinamo bench scaling` compares."""
 
 
 @click.group(epilog=examples("trinamo bench http --seconds 1", "trinamo bench query --items 1000"))
@@ -44,6 +53,7 @@ def measuring() -> Iterator[Progress]:
         "trinamo bench http",
         "trinamo bench http --operations put --connections 1 --rounds 1 --no-lifecycle --json",
         "trinamo bench http --also ../other-worktree --connections 16",
+        "trinamo bench http --variant '--data {tmp} --durability fsync'",
     )
 )
 @options.operations
@@ -77,9 +87,9 @@ def http(
 ) -> None:
     """Measure requests per second and latencies over HTTP.
 
-    Operations are put, put-indexed (with an index and a stream), get, update (with a condition), query (20 items), batch
-    (BatchWriteItem with 25 puts), transact and transact-get (TransactWriteItems and TransactGetItems with one item), and
-    transact-10 (ten items of four tables).
+    Operations are put, put-indexed (with an index and a stream), trade (a new item, also with both), get, update (with a
+    condition), query (20 items), batch (BatchWriteItem with 25 puts), transact and transact-get (TransactWriteItems and
+    TransactGetItems with one item), and transact-10 (ten items of four tables). Every write changes its item.
 
     All servers are measured in turn, in several rounds, and the medians are shown. "CPU µs" is the CPU time that the server
     spends on a request. It says more than the rate if other programs are running. Requests are sent by wrk if it is
@@ -95,6 +105,130 @@ def http(
         click.echo(report.as_json(found))
     else:
         report.show(found, Console())
+
+
+@bench.command(
+    epilog=examples(
+        "trinamo bench latency --operations get --peers dynalite",
+        "trinamo bench latency --operations trade --variant '--processes --partitions 3'",
+    )
+)
+@options.operations
+@options.number("--limit-ms", 1, 100, 5, "The limit for the 99th percentile.")
+@options.connections(64)
+@options.seconds(2.0)
+@options.rounds
+@options.selected_systems
+@options.as_json
+@options.plot
+def latency(
+    operations: tuple[str, ...],
+    limit_ms: int,
+    connections: int,
+    seconds: float,
+    rounds_: int,
+    selection: SystemSelection,
+    as_json: bool,
+    plot: Path | None,
+) -> None:
+    """Measure latencies at fixed rates, and find the highest rate at which p99 stays under a limit.
+
+    Requests are sent on schedule, however slow the server is, and a latency counts from the scheduled time (an open loop).
+    Delays of the load generator count too, so it needs a processor of its own. Operations are those of `trinamo bench http`.
+    """
+    plan = Plan(tuple(map(Workload, operations)), (connections,), seconds, rounds_)
+    with measuring() as progress, prepared(plan, selection, progress) as (running, remarks):
+        curves = latency_benchmark.measure(running, plan, limit_ms, progress)
+    if as_json:
+        click.echo(report.curves_as_json(curves, remarks))
+    else:
+        report.show_curves(curves, remarks, Console())
+    if plot is not None:
+        plots.draw(plots.of_curves(curves), plot)
+
+
+@bench.command(
+    epilog=examples("trinamo bench scaling partitions", "trinamo bench scaling replicas --operations put")
+)
+@click.argument("dimension", type=click.Choice(list(SCALING)))
+@options.operations
+@options.connections(16)
+@options.seconds(5.0)
+@options.rounds
+@options.as_json
+@options.plot
+def scaling(
+    dimension: str,
+    operations: tuple[str, ...],
+    connections: int,
+    seconds: float,
+    rounds_: int,
+    as_json: bool,
+    plot: Path | None,
+) -> None:
+    """Measure what a request costs with 1, 4, 200 and 1,000 partitions, or with 1, 3 and 5 replicas.
+
+    All nodes of a cluster share one process. For other numbers, use `trinamo bench http --variant`.
+    """
+    flags = SCALING[dimension]
+    plan = Plan(tuple(map(Workload, operations)), (connections,), seconds, rounds_)
+    selection = SystemSelection(with_trinamo=False, variants=tuple(flags.values()))
+    counts = {f"{dimension}: {count}": count for count in flags}
+    with measuring() as progress, prepared(plan, selection, progress) as (running, remarks):
+        named = [attrs.evolve(system, name=name) for system, name in zip(running, counts, strict=True)]
+        found = report.Report(rounds.measure(named, plan, progress), None, remarks)
+    if as_json:
+        click.echo(report.as_json(found))
+    else:
+        report.show(found, Console())
+    if plot is not None:
+        plots.draw(plots.of_costs(dimension, [(counts[row.system], row) for row in found.rows]), plot)
+
+
+@bench.command(
+    epilog=examples(
+        "trinamo bench stages --also ../other-worktree",
+        "trinamo bench stages --operations trade --rate 500 --modules",
+    )
+)
+@options.operations
+@options.connections(16)
+@click.option(
+    "--rate", type=click.IntRange(1, RATE_MAX), help="The requests per second. [default: as many as possible]"
+)
+@options.seconds(4.0)
+@options.rounds
+@options.also
+@options.variants
+@click.option("--modules", is_flag=True, help="Also show the modules of each stage.")
+@options.as_json
+def stages(
+    operations: tuple[str, ...],
+    connections: int,
+    rate: int | None,
+    seconds: float,
+    rounds_: int,
+    also: tuple[Path, ...],
+    variants: tuple[str, ...],
+    modules: bool,
+    as_json: bool,
+) -> None:
+    """Show the CPU time of a request by stage: HTTP, validation, Raft, storage and so on.
+
+    The stack of the server is sampled under load, and the module that runs decides the stage. Times are those of all replicas
+    together. They are means over the rounds, so that they add up. Operations are those of `trinamo bench http`.
+    """
+    plan = Plan(tuple(map(Workload, operations)), (connections,), seconds, rounds_)
+    with measuring() as progress, stages_benchmark.sampling() as (main, directory):
+        selection = SystemSelection(checkouts=also, variants=variants, main=main)
+        with prepared(plan, selection, progress) as (running, _):
+            profiles = stages_benchmark.measure(running, directory, plan, rate, progress)
+    if as_json:
+        click.echo(report.profiles_as_json(profiles))
+        return
+    for operation in operations:
+        columns = [profile for profile in profiles if profile.operation == operation]
+        Console().print(report.profile_table(columns, with_modules=modules))
 
 
 @bench.command(epilog=examples("trinamo bench query --items 1000"))
@@ -267,9 +401,18 @@ def instructions(operations: tuple[str, ...], also: tuple[Path, ...], as_json: b
 
 def run_plan(plan: Plan, selection: SystemSelection, progress: Progress) -> report.Report:
     """Measure the selected systems according to a plan. Raises `BenchmarkFailed`."""
+    with prepared(plan, selection, progress) as (running, remarks):
+        return report.Report(rounds.measure(running, plan, progress), None, remarks)
+
+
+@contextmanager
+def prepared(
+    plan: Plan, selection: SystemSelection, progress: Progress
+) -> Iterator[tuple[list[System], list[str]]]:
+    """Run the selected systems with the tables of a plan. Yield them, and what they lack. Raises `BenchmarkFailed`."""
     if not sys.platform.startswith("linux"):
         raise BenchmarkFailed("the load generator needs Linux")
     with selection.running() as (running, remarks):
         for system in running:
             remarks += rounds.prepare(system, plan, progress)
-        return report.Report(rounds.measure(running, plan, progress), None, remarks)
+        yield running, remarks

@@ -24,6 +24,7 @@ from trinamo.bench.calls import (
     calling,
     create_table,
     create_table_with_stream,
+    find_stream,
     put_all,
     wait_until_active,
 )
@@ -130,7 +131,7 @@ def index_lag(system: System) -> Lag:
 def stream_lag(system: System) -> Lag:
     """Measure how far the stream lags behind its table, for a consumer that polls all the time."""
     with calling(system) as call:
-        stream = call("ListStreams", {"TableName": payload.INDEXED}, STREAMS)["Streams"][0]["StreamArn"]
+        stream = find_stream(call, payload.INDEXED)
         description = call("DescribeStream", {"StreamArn": stream}, STREAMS)["StreamDescription"]
         iterators = [
             call(

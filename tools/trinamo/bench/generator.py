@@ -1,21 +1,24 @@
 """The load generator: pre-rendered requests over kept-alive connections, as cheaply as Python can.
 
 It runs as a process of its own (`python -m trinamo.bench.generator`, a `Load` as JSON on stdin, a `Sample` on
-stdout), so that it takes no time from the interpreter of who is measured. Each connection has one request in flight
-(a closed loop, as the SDKs'). Of an answer it reads the status, the Content-Length and the size: what is not a 200 of
-at least the expected size is an error, is counted, and the first one is quoted.
+stdout). Each connection has at most one request in flight, as with the SDKs. An answer that is not a 200 of at least the
+expected size is an error. Errors are counted, and the first one is quoted.
 
-A latency runs from before the write of a request to after the read of the last byte of its answer.
+1. In a closed loop, a connection sends its next request when it has an answer. A latency begins when the request is written.
+2. In an open loop, requests are due at a fixed rate, whatever the server does. A latency begins when the request is due, also
+   if it must wait for a free connection or for this process. So a pause of the server counts for every request that it delays.
 """
 
 import gc
 import itertools
 import json
+import math
 import os
 import select
 import socket
 import sys
 import time
+from collections import deque
 from collections.abc import Iterable, Iterator
 
 import attrs
@@ -31,6 +34,8 @@ SILENCE_SECONDS_MAX = 10.0
 LAP_SECONDS_MAX = 300.0
 # More lost connections than this are no accident: the measurement ends.
 LOST_MAX = 100
+# An open loop ends so long after its last request was due. Requests without an answer count with the time that they have waited.
+OVERDUE_SECONDS_MAX = 0.5
 
 
 @attrs.frozen
@@ -44,6 +49,8 @@ class Load:
     seconds: float | None = None
     items: int = payload.KEYS
     orders: int = payload.ORDERS
+    rate: float | None = None
+    """The requests per second of an open loop, which needs `seconds`. None means a closed loop."""
 
     @property
     def address(self) -> str:
@@ -52,7 +59,7 @@ class Load:
 
 @attrs.frozen
 class Sample:
-    """What came back. Rates and latencies count good answers only."""
+    """What came back. Errors do not count for rates and latencies."""
 
     requests: int
     seconds: float
@@ -81,7 +88,9 @@ class Connections:
     body_size_min: int
     poll: select.epoll = attrs.field(factory=select.epoll)
     sockets: dict[int, socket.socket] = attrs.field(factory=dict)
+    free: deque[int] = attrs.field(factory=deque)
     sent: dict[int, float] = attrs.field(factory=dict)
+    """When the latency of each request in flight began."""
     partial: dict[int, bytes] = attrs.field(factory=dict)
     latencies: list[float] = attrs.field(factory=list)
     length_name: bytes = b"ontent-Length: "
@@ -98,19 +107,20 @@ class Connections:
         connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.sockets[connection.fileno()] = connection
         self.poll.register(connection, select.EPOLLIN)
-        self.send_next(connection.fileno())
+        self.free.append(connection.fileno())
 
-    def send_next(self, fd: int) -> None:
-        request = next(self.requests, None)
-        if request is None:
-            self.forget(fd)
-            return
-        self.sent[fd] = time.perf_counter()
-        self.sockets[fd].sendall(request)
+    def send(self, request: bytes, due: float) -> None:
+        fd = self.free.popleft()
+        self.sent[fd] = due
+        written = os.write(fd, request)
+        if written < len(request):
+            self.sockets[fd].sendall(request[written:])
 
     def forget(self, fd: int) -> None:
         self.poll.unregister(fd)
         self.partial.pop(fd, None)
+        if self.sent.pop(fd, None) is None:
+            self.free.remove(fd)
         self.sockets.pop(fd).close()
 
     def close(self) -> None:
@@ -118,48 +128,58 @@ class Connections:
             self.forget(fd)
         self.poll.close()
 
-    def run_until(self, deadline: float) -> None:
-        """Answer every answer with the next request until `deadline`, or until there are no more requests.
-
-        This is the hot loop: everything it touches is a local, and it makes two system calls a request.
-        """
-        read, write, clock, poll = os.read, os.write, time.perf_counter, self.poll.poll
-        sent, partial, latencies, requests = self.sent, self.partial, self.latencies, self.requests
-        body_size_min, now = self.body_size_min, clock()
-        while self.sockets and now < deadline:
-            ready = poll(SILENCE_SECONDS_MAX)
+    def run_closed_loop(self, deadline: float) -> None:
+        """Keep all connections busy until `deadline`, or until all requests are answered."""
+        self.send_to_all()
+        while self.sent and time.perf_counter() < deadline:
+            ready = self.poll.poll(SILENCE_SECONDS_MAX)
             if not ready:
                 raise Answerless(f"no answer within {SILENCE_SECONDS_MAX:.0f} s")
             for fd, _ in ready:
-                try:
-                    answer = read(fd, RECEIVE_SIZE)
-                except ConnectionResetError:
-                    answer = b""
-                now = clock()
-                if not answer:
-                    self.replace_lost(fd)
-                    continue
-                if partial:
-                    answer = partial.pop(fd, b"") + answer
-                size = self.body_size(answer)
-                if size < 0:
-                    partial[fd] = answer
-                    continue
-                if answer[9:12] == b"200" and size >= body_size_min:
-                    latencies.append(now - sent[fd])
-                else:
-                    self.count_error(answer)
-                if CLOSING in answer:
-                    self.forget(fd)
-                    self.open_one()
-                    continue
-                request = next(requests, None)
-                if request is None:
-                    self.forget(fd)
-                    continue
-                sent[fd] = now
-                # One request in flight and a few hundred bytes: the socket's buffer always has room.
-                write(fd, request)
+                self.receive(fd)
+                self.send_to_all()
+
+    def send_to_all(self) -> None:
+        while self.free and (request := next(self.requests, None)) is not None:
+            self.send(request, time.perf_counter())
+
+    def run_open_loop(self, schedule: Iterator[float], deadline: float) -> list[float]:
+        """Send a request at each of these times. Return how long those have waited that have no answer at `deadline`."""
+        due = next(schedule, deadline)
+        while (due < deadline or self.sent) and (now := time.perf_counter()) < deadline:
+            while self.free and due <= now:
+                self.send(next(self.requests), due)
+                due = next(schedule, deadline)
+            until = due if self.free else deadline
+            # epoll would round the time up to milliseconds.
+            if select.select([self.poll], [], [], max(0.0, until - time.perf_counter()))[0]:
+                for fd, _ in self.poll.poll(0):
+                    self.receive(fd)
+        return [deadline - each for each in (*self.sent.values(), due, *schedule) if each < deadline]
+
+    def receive(self, fd: int) -> None:
+        """Read from a connection. If its answer is complete, count it."""
+        try:
+            answer = os.read(fd, RECEIVE_SIZE)
+        except ConnectionResetError:
+            answer = b""
+        if not answer or fd not in self.sent:
+            self.replace_lost(fd)
+            return
+        answer = self.partial.pop(fd, b"") + answer
+        size = self.body_size(answer)
+        if size < 0:
+            self.partial[fd] = answer
+            return
+        latency = time.perf_counter() - self.sent.pop(fd)
+        self.free.append(fd)
+        if answer[9:12] == b"200" and size >= self.body_size_min:
+            self.latencies.append(latency)
+        else:
+            self.count_error(answer)
+        if CLOSING in answer:
+            self.forget(fd)
+            self.open_one()
 
     def body_size(self, answer: bytes) -> int:
         """The size of the body, or -1 while there is more to come."""
@@ -201,10 +221,10 @@ class Connections:
 
 
 def with_new_tokens(requests: Iterable[bytes]) -> Iterator[bytes]:
-    """Give each request a token of its own. Without that, a server would only repeat the answer of the first lap."""
-    placeholder, run = payload.TOKEN.encode(), os.urandom(4).hex()
+    """Give each request a token of its own."""
+    placeholder, run = payload.TOKEN.encode(), payload.token_prefix()
     for number, request in enumerate(requests):
-        yield request.replace(placeholder, f"{run}-0000-4000-8000-{number:012d}".encode())
+        yield request.replace(placeholder, f"{run}{number % 10**7:07d}".encode())
 
 
 def generate(load: Load) -> Sample:
@@ -228,13 +248,20 @@ def generate(load: Load) -> Sample:
 
 def measure(connections: Connections, load: Load) -> Sample:
     start, start_cpu = time.perf_counter(), time.process_time()
-    connections.run_until(start + (load.seconds or LAP_SECONDS_MAX))
+    unanswered: list[float] = []
+    if load.rate is None:
+        connections.run_closed_loop(start + (load.seconds or LAP_SECONDS_MAX))
+    else:
+        assert load.seconds is not None
+        count = math.ceil(load.rate * load.seconds)
+        due = (start + number / load.rate for number in range(1, count + 1))
+        unanswered = connections.run_open_loop(due, start + count / load.rate + OVERDUE_SECONDS_MAX)
     seconds = time.perf_counter() - start
-    if load.seconds is None and connections.sockets:
+    if load.seconds is None and connections.sent:
         raise Answerless(f"not all requests answered within {LAP_SECONDS_MAX:.0f} s")
-    latencies = sorted(connections.latencies)
+    latencies = sorted(connections.latencies + unanswered)
     return Sample(
-        requests=len(latencies),
+        requests=len(connections.latencies),
         seconds=seconds,
         p50_ms=percentile_ms(latencies, 0.50),
         p99_ms=percentile_ms(latencies, 0.99),

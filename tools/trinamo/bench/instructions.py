@@ -86,7 +86,7 @@ def _repeated(operation: str) -> Any:
 
 
 def _token(number: int) -> str:
-    return f"{number:08d}{payload.TOKEN[8:]}"
+    return str(int(payload.TOKEN) + 1 + number)
 
 
 def _render(target: str, body: Mapping[str, object]) -> str:

@@ -1,5 +1,6 @@
 """Command-line options that several benchmarks have."""
 
+import importlib.util
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any, Final
@@ -108,6 +109,32 @@ also = click.option(
     type=click.Path(exists=True, file_okay=False, path_type=Path),
     help="Also measure the source of Trinamo in this directory, for example another git worktree.",
 )
+variants = click.option(
+    "--variant",
+    "variants",
+    multiple=True,
+    metavar="FLAGS",
+    help="Also measure Trinamo with these flags of `trinamo dev`. {tmp} stands for a new directory. May be repeated.",
+)
+
+
+def plot_file(context: click.Context, parameter: click.Parameter, path: Path | None) -> Path | None:
+    """Check that a plot can be drawn, before minutes are spent on measurements."""
+    if path is None:
+        return None
+    if path.suffix not in (".svg", ".png") or not path.parent.is_dir():
+        raise click.BadParameter("give a file that ends with .svg or .png, in a directory that exists")
+    if importlib.util.find_spec("matplotlib") is None:
+        raise click.BadParameter("this needs matplotlib, which the extra `trinamo[plot]` installs")
+    return path
+
+
+plot = click.option(
+    "--plot",
+    callback=plot_file,
+    type=click.Path(dir_okay=False, path_type=Path),
+    help="Also draw the results into this SVG or PNG file.",
+)
 
 
 def selected_systems(command: Command) -> Command:
@@ -121,6 +148,7 @@ def selected_systems(command: Command) -> Command:
         url: str | None,
         no_trinamo: bool,
         also: tuple[Path, ...],
+        variants: tuple[str, ...],
         **options: Any,
     ) -> Any:
         selection = SystemSelection(
@@ -130,6 +158,7 @@ def selected_systems(command: Command) -> Command:
             url=url,
             with_trinamo=not no_trinamo,
             checkouts=also,
+            variants=variants,
         )
         return command(*arguments, selection=selection, **options)
 
@@ -140,6 +169,7 @@ def selected_systems(command: Command) -> Command:
         click.option("--no-trinamo", is_flag=True, help="Measure only the other servers."),
         click.option("--url", help="Measure the server at this URL instead of starting one."),
         cache,
+        variants,
         also,
         click.option(
             "--install-peers", is_flag=True, help="Install the other servers first, with npm and pip."

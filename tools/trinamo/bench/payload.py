@@ -31,9 +31,9 @@ ORDERS = 64
 QUERY_LIMIT = 20
 BATCH_ITEMS = 25
 TRANSACTION_ITEMS = 10
-# The generator replaces this with a new token in each request: a client sends one with each transaction, and a put that does
-# not change the item would not reach indexes and streams.
-TOKEN = "00000000-0000-4000-8000-000000000000"
+# The generator replaces this with a new number in each request, which is like a time in nanoseconds. So every write changes
+# its item, and no server can skip work: SQLite does not write equal rows again, and streams leave out equal items.
+TOKEN = "1000000000000000001"
 
 CREATE_TABLE: dict[str, Any] = {
     "TableName": TABLE,
@@ -105,13 +105,13 @@ TARGETS = {
     "transact-get": "TransactGetItems",
     "transact-10": "TransactWriteItems",
 }
-# The operations of `trinamo bench http`. Another benchmark uses `trade`.
-OPERATIONS = tuple(operation for operation in TARGETS if operation != "trade")
+OPERATIONS = tuple(TARGETS)
 # The tables, by the puts that fill them. `append` and `put-parts` are not measured.
 TABLES: dict[str, tuple[Mapping[str, Any], ...]] = {
     "put": (CREATE_TABLE,),
     "append": (CREATE_COLLECTIONS,),
     "put-indexed": (CREATE_INDEXED,),
+    "trade": (CREATE_TRADES,),
     "put-parts": tuple({**CREATE_TABLE, "TableName": name} for name in PARTS),
 }
 
@@ -133,6 +133,11 @@ Content-Length: {length}\r
 """
 
 
+def token_prefix() -> str:
+    """Return the first twelve digits of the tokens of a load that begins now. The other seven count its requests."""
+    return str(time.time_ns())[:12]
+
+
 def item(number: int) -> dict[str, dict[str, object]]:
     """Return the order with this number. It has attributes of most types, as real items do."""
     return {
@@ -147,7 +152,7 @@ def item(number: int) -> dict[str, dict[str, object]]:
             "M": {"street": {"S": "12 Long Meadow Lane"}, "city": {"S": "Utrecht"}, "zip": {"S": "3511"}}
         },
         "lines": {"L": [line(number), line(number + 1)]},
-        "note": {"S": "leave with the neighbours if nobody opens the door"},
+        "note": {"S": f"leave with the neighbours, no. {TOKEN}"},
     }
 
 
@@ -155,7 +160,7 @@ def trade(number: int) -> dict[str, dict[str, object]]:
     """Return the trade with this number. There are a thousand users, and no two trades at the same time."""
     return {
         "user": {"S": f"user-{number * 7919 % 1000:04d}"},
-        "at": {"N": str(1_767_225_600_000 + number)},
+        "at": {"N": TOKEN},
         "ticker": {"S": TICKERS[number * 31 % len(TICKERS)]},
         "side": {"S": "buy" if number % 3 else "sell"},
         "quantity": {"N": str(number % 500 + 1)},
@@ -194,7 +199,7 @@ def bodies(operation: str, items: int = KEYS, orders: int = ORDERS) -> Iterator[
             case "put":
                 yield {"TableName": TABLE, "Item": item(number)}
             case "put-indexed":
-                yield {"TableName": INDEXED, "Item": {**item(number), "version": {"S": TOKEN}}}
+                yield {"TableName": INDEXED, "Item": item(number)}
             case "get":
                 yield {"TableName": TABLE, "Key": key(number)}
             case "update":
@@ -236,7 +241,7 @@ def put_part(number: int) -> dict[str, Any]:
 
 
 def transaction(*actions: Mapping[str, object]) -> dict[str, Any]:
-    return {"TransactItems": actions, "ClientRequestToken": TOKEN}
+    return {"TransactItems": actions, "ClientRequestToken": TOKEN.zfill(36)}
 
 
 def query(number: int, customers: int, orders: int) -> dict[str, Any]:

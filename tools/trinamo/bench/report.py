@@ -11,9 +11,11 @@ from rich.table import Table
 from trinamo.bench import program
 from trinamo.bench.feed import Feed, Lag
 from trinamo.bench.instructions import Instructions
+from trinamo.bench.latency import Curve
 from trinamo.bench.lifecycle import Lifecycle
 from trinamo.bench.payload import QUERY_LIMIT
 from trinamo.bench.rounds import Row, Workload
+from trinamo.bench.stages import Profile
 from trinamo.bench.suites import TESTS, Fixtures
 from trinamo.bench.suites import Row as Suite
 from trinamo.bench.trading import Trading
@@ -85,7 +87,7 @@ def show_remarks(rows: Sequence[Row], skipped: Sequence[str], console: Console) 
 def load_table(rows: Sequence[Row]) -> Table:
     table = plain_table("HTTP on loopback, items of about 500 bytes")
     table.add_column("load", no_wrap=True)
-    table.add_column("server", no_wrap=True)
+    table.add_column("server", overflow="fold")
     first = f"{rows[0].system} ÷" if rows else "÷"
     for name in ("requests/s", "p50 ms", "p99 ms", "CPU µs", first):
         table.add_column(name, justify="right", no_wrap=True)
@@ -95,7 +97,7 @@ def load_table(rows: Sequence[Row]) -> Table:
             table.add_section()
         key = (row.operation, row.connections)
         ratio = "" if row.ratio is None else f"{row.ratio:.2f}"
-        table.add_row(f"{row.operation} × {row.connections}", row.system, *figures(row), ratio)
+        table.add_row(f"{row.operation} × {row.connections}", row.label, *figures(row), ratio)
     return table
 
 
@@ -119,6 +121,52 @@ def size_table(size_rows: Sequence[SizeRow]) -> Table:
         key = size_row.items
         cells = [f"{size_row.items:,}", size_row.row.system, *figures(size_row.row), f"{size_row.growth:.2f}"]
         table.add_row(*cells)
+    return table
+
+
+def curves_as_json(curves: Sequence[Curve], skipped: Sequence[str]) -> str:
+    rows = [{"highest_rate": curve.highest_rate, **attrs.asdict(curve)} for curve in curves]
+    return json.dumps({"rows": rows, "skipped": list(skipped)}, indent=2)
+
+
+def show_curves(curves: Sequence[Curve], skipped: Sequence[str], console: Console) -> None:
+    for curve in curves:
+        table = plain_table(f"{curve.closed.operation}, {curve.closed.label}")
+        for name in ("offered/s", "answered/s", "p50 ms", "p99 ms", "CPU µs"):
+            table.add_column(name, justify="right", no_wrap=True)
+        for rate, row in sorted(curve.points.items()):
+            table.add_row(f"{rate:,}", *figures(row))
+        table.add_row("closed loop", *figures(curve.closed))
+        console.print(table)
+        highest = f"up to {curve.highest_rate:,} requests/s" if curve.highest_rate else "at no measured rate"
+        console.print(f"p99 is under {curve.limit_ms:g} ms {highest}\n")
+    show_remarks(
+        [row for curve in curves for row in (*curve.points.values(), curve.closed)], skipped, console
+    )
+
+
+def profiles_as_json(profiles: Sequence[Profile]) -> str:
+    return json.dumps({"rows": [attrs.asdict(profile) for profile in profiles]}, indent=2)
+
+
+def profile_table(profiles: Sequence[Profile], *, with_modules: bool) -> Table:
+    """Return a table with a column for each profile of one operation."""
+    table = plain_table(f"{profiles[0].operation}: CPU µs of a request")
+    table.add_column("stage", no_wrap=True)
+    for profile in profiles:
+        table.add_column(profile.system, justify="right")
+    for stage in profiles[0].stages:
+        columns = [profile.stages[stage] for profile in profiles]
+        if any(columns):
+            table.add_row(stage, *(f"{sum(column.values()):,.1f}" for column in columns))
+        if with_modules:
+            for module in sorted({module for column in columns for module in column} - {stage}):
+                table.add_row(
+                    f"  {module}", *(f"{each.get(module, 0):,.1f}" for each in columns), style="dim"
+                )
+    table.add_section()
+    table.add_row("total", *(f"{profile.total_us:,.1f}" for profile in profiles))
+    table.add_row("requests/s", *(f"{profile.rate:,.0f}" for profile in profiles))
     return table
 
 

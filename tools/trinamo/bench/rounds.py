@@ -6,7 +6,9 @@
    what the server does after its answers, for example to indexes. The next measurement waits for that.
 4. `wrk` applies the load if it is installed, and otherwise the generator in Python. A row is marked if the generator needed
    so much CPU time that the server may be faster than it seems.
-5. The generator in Python first warms the server up. It checks the answers, which `wrk` does not.
+5. The generator in Python first warms the server up. It checks the answers, which `wrk` does not. Before the first
+   measurement of a workload this takes longer, so that a just-in-time compiler has done its work.
+6. A server without streams does less work for a table that should have one. Its row is marked, and has no ratio.
 """
 
 import json
@@ -19,7 +21,7 @@ from collections.abc import Callable, Sequence
 import attrs
 
 from trinamo.bench import payload, wrk
-from trinamo.bench.calls import calling, create_table, create_table_with_stream, put_all
+from trinamo.bench.calls import calling, create_table, create_table_with_stream, find_stream, put_all
 from trinamo.bench.generator import LAP_SECONDS_MAX, Answerless, Load, Sample
 from trinamo.bench.lifecycle import processor_seconds
 from trinamo.bench.systems import BenchmarkFailed, System
@@ -28,7 +30,9 @@ Progress = Callable[[str], None]
 
 # Both run on the same few cores, so a generator that takes more than this share of the server's CPU time limits the rate.
 GENERATOR_SHARE_MAX = 0.3
-WARMUP_SECONDS = 0.5
+# The length of a warm-up, as a multiple of that of the measurement.
+WARMUP = 0.25
+FIRST_WARMUP = 2.0
 # A server is idle if it uses less than a tenth of a core for so long.
 IDLE_SECONDS = 0.2
 IDLE_SECONDS_MAX = 20.0
@@ -55,12 +59,17 @@ class Workload:
         match self.operation:
             case "query":
                 return attrs.evolve(self, operation="append")
-            case "put-indexed":
+            case "put-indexed" | "trade":
                 return self
             case "transact-10":
                 return attrs.evolve(self, operation="put-parts")
             case _:
                 return attrs.evolve(self, operation="put")
+
+    def load(self, system: System, connections: int, seconds: float, rate: float | None = None) -> Load:
+        return Load(
+            system.host, system.port, self.operation, connections, seconds, self.items, self.orders, rate=rate
+        )
 
 
 @attrs.frozen
@@ -83,6 +92,7 @@ class Measurement:
     sample: Sample
     server_us: float | None
     generator_us: float
+    lacks_stream: bool = False
 
 
 @attrs.frozen
@@ -103,6 +113,13 @@ class Row:
     """The same of the load generator."""
     ratio: float | None
     """The rate of the first system under the same load, divided by the rate of this one."""
+    lacks_stream: bool = False
+    """Whether the table should have a stream, which this system does not support."""
+
+    @property
+    def label(self) -> str:
+        """The name of the system in tables and plots."""
+        return f"{self.system} (no stream)" if self.lacks_stream else self.system
 
     @property
     def generator_bound(self) -> bool:
@@ -154,51 +171,65 @@ def measure(systems: Sequence[System], plan: Plan, progress: Progress) -> list[R
     for round_number in range(plan.rounds):
         for workload in plan.workloads:
             for connections in plan.connections:
+                is_first = round_number == 0 and connections == plan.connections[0]
                 for system in systems:
                     progress(
                         f"round {round_number + 1}: {workload.name}, {connections} connections, {system.name}"
                     )
                     taken.setdefault((workload.name, connections, system.name), []).append(
-                        take(system, workload, connections, plan.seconds)
+                        take(
+                            system, workload, connections, plan.seconds, FIRST_WARMUP if is_first else WARMUP
+                        )
                     )
     return rows(taken)
 
 
-def take(system: System, workload: Workload, connections: int, seconds: float) -> Measurement:
-    """Measure one system under one load. If that fails, the measurement has no requests, and the reason as its error."""
-    load = Load(
-        system.host,
-        system.port,
-        workload.operation,
-        connections,
-        seconds,
-        items=workload.items,
-        orders=workload.orders,
-    )
+def take(
+    system: System,
+    workload: Workload,
+    connections: int,
+    seconds: float,
+    warmup: float = WARMUP,
+    rate: float | None = None,
+) -> Measurement:
+    """Warm a system up, and measure it. If that fails, the measurement has no requests, and the reason as its error."""
     try:
-        warmup = generate(attrs.evolve(load, seconds=WARMUP_SECONDS), system.name)
-        if not warmup.requests:  # the server does not support the operation
-            return Measurement(warmup, None, 0.0)
-        before = None if system.pid is None else processor_seconds(system.pid)
-        sample = apply(load, system.name)
+        checked = generate(workload.load(system, connections, seconds * warmup, rate), system.name)
+        if checked.errors and not checked.requests:  # the server does not support the operation
+            return Measurement(checked, None, 0.0)
+        taken = measure_load(system, workload.load(system, connections, seconds, rate))
+        sample = attrs.evolve(
+            taken.sample,
+            errors=checked.errors + taken.sample.errors,
+            first_error=checked.first_error or taken.sample.first_error,
+        )
+        return attrs.evolve(taken, sample=sample, lacks_stream=lacks_stream(system, workload))
     except BenchmarkFailed as error:
-        return Measurement(Sample(0, seconds, 0.0, 0.0, 1, str(error), 0.0), None, 0.0)
-    finally:
         wait_until_idle(system)
+        return Measurement(Sample(0, seconds, 0.0, 0.0, 1, str(error), 0.0), None, 0.0)
+
+
+def measure_load(system: System, load: Load) -> Measurement:
+    """Apply a load, and wait until the server is idle. Raises `BenchmarkFailed`."""
+    before = None if system.pid is None else processor_seconds(system.pid)
+    sample = apply(load, system.name)
+    wait_until_idle(system)
     after = None if system.pid is None else processor_seconds(system.pid)
     requests = sample.requests + sample.errors
     if not requests:
         return Measurement(sample, None, 0.0)
     microseconds = 1e6 / requests
     return Measurement(
-        attrs.evolve(
-            sample,
-            errors=warmup.errors + sample.errors,
-            first_error=warmup.first_error or sample.first_error,
-        ),
+        sample,
         None if before is None or after is None else (after - before) * microseconds,
         sample.generator_seconds * microseconds,
     )
+
+
+def lacks_stream(system: System, workload: Workload) -> bool:
+    tables = [each for each in payload.TABLES[workload.preload.operation] if "StreamSpecification" in each]
+    with calling(system) as call:
+        return any(find_stream(call, table["TableName"]) is None for table in tables)
 
 
 def wait_until_idle(system: System) -> None:
@@ -213,8 +244,8 @@ def wait_until_idle(system: System) -> None:
 
 
 def apply(load: Load, server: str) -> Sample:
-    """Apply a load with the best generator that is installed."""
-    if not wrk.is_installed():
+    """Apply a load with the best generator that is installed. `wrk` has no open loop."""
+    if load.rate is not None or not wrk.is_installed():
         return generate(load, server)
     try:
         return wrk.generate(load)
@@ -230,6 +261,7 @@ def rows(taken: dict[tuple[str, int, str], list[Measurement]]) -> list[Row]:
         server_us = [each.server_us for each in measurements if each.server_us is not None]
         rate = statistics.median(sample.rate for sample in samples)
         first_rate = first_rates.setdefault((operation, connections), rate)
+        without_stream = any(each.lacks_stream for each in measurements)
         found.append(
             Row(
                 system=system,
@@ -242,7 +274,8 @@ def rows(taken: dict[tuple[str, int, str], list[Measurement]]) -> list[Row]:
                 first_error=next((sample.first_error for sample in samples if sample.first_error), ""),
                 server_us=statistics.median(server_us) if server_us else None,
                 generator_us=statistics.median(each.generator_us for each in measurements),
-                ratio=first_rate / rate if rate else None,
+                ratio=first_rate / rate if rate and not without_stream else None,
+                lacks_stream=without_stream,
             )
         )
     return found

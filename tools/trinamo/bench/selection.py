@@ -1,5 +1,7 @@
 """The systems that a benchmark measures."""
 
+import shlex
+import tempfile
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
@@ -23,6 +25,10 @@ class SystemSelection:
     with_trinamo: bool = True
     checkouts: tuple[Path, ...] = ()
     """Other checkouts of Trinamo's source, each of which is a system of its own."""
+    variants: tuple[str, ...] = ()
+    """Flags of `trinamo dev`, each text for a system of its own. `{tmp}` in them stands for a new directory."""
+    main: tuple[str, ...] = systems.MAIN
+    """The arguments with which Python runs `trinamo`."""
 
     @contextmanager
     def running(self, *flags: str) -> Iterator[tuple[list[System], list[str]]]:
@@ -38,7 +44,11 @@ class SystemSelection:
             if self.with_trinamo:
                 started.append(self._trinamo(stack, *flags))
             for checkout in self.checkouts:
-                started.append(stack.enter_context(systems.trinamo(*flags, checkout=checkout)))
+                started.append(
+                    stack.enter_context(systems.trinamo(*flags, checkout=checkout, main=self.main))
+                )
+            for variant in self.variants:
+                started.append(self._variant(stack, variant, *flags))
             for name in self.peers:
                 program = systems.find_peer(name, self.cache)
                 if program is None:
@@ -49,6 +59,12 @@ class SystemSelection:
 
     def _trinamo(self, stack: ExitStack, *flags: str) -> System:
         if self.url is None:
-            return stack.enter_context(systems.trinamo(*flags))
+            return stack.enter_context(systems.trinamo(*flags, main=self.main))
         host, port = systems.address_of(self.url)
         return System(systems.TRINAMO, host, port, pid=None)
+
+    def _variant(self, stack: ExitStack, variant: str, *flags: str) -> System:
+        directory = stack.enter_context(tempfile.TemporaryDirectory())
+        own = [word.replace("{tmp}", directory) for word in shlex.split(variant)]
+        system = stack.enter_context(systems.trinamo(*flags, *own, main=self.main))
+        return attrs.evolve(system, name=f"{system.name} {variant}")

@@ -13,7 +13,7 @@ import socket
 import subprocess
 import sys
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 
@@ -25,6 +25,7 @@ INSTALL_SECONDS_MAX = 300.0
 POLL_SECONDS = 0.05
 
 TRINAMO = "trinamo"
+MAIN = ("-m", "trinamo.cli.main")
 PEERS = ("dynalite", "dynoxide", "moto")
 
 
@@ -108,8 +109,8 @@ def peer_command(name: str, program: str, port: int) -> list[str]:
             raise BenchmarkFailed(f"no such peer: {name}")
 
 
-def trinamo_command(*flags: str) -> list[str]:
-    return [sys.executable, "-m", "trinamo.cli.main", "dev", "--host", "127.0.0.1", "--port", "0", *flags]
+def trinamo_command(*flags: str, main: Sequence[str] = MAIN) -> list[str]:
+    return [sys.executable, *main, "dev", "--host", "127.0.0.1", "--port", "0", *flags]
 
 
 @contextmanager
@@ -151,10 +152,10 @@ def first_line(process: subprocess.Popen[str]) -> str:
 
 
 @contextmanager
-def trinamo(*flags: str, checkout: Path | None = None) -> Iterator[System]:
-    """Run Trinamo on a free port, with the source of another checkout if one is given."""
+def trinamo(*flags: str, checkout: Path | None = None, main: Sequence[str] = MAIN) -> Iterator[System]:
+    """Run Trinamo on a free port, with the source of another checkout if one is given. `main` are Python's arguments."""
     name, environment = source_of(checkout)
-    with running(trinamo_command(*flags), environment) as process:
+    with running(trinamo_command(*flags, main=main), environment) as process:
         line = first_line(process)
         host, port = address_of(line.split()[2])
         _, at, calls = line.rstrip(")").partition("calls at ")

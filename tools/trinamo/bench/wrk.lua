@@ -8,12 +8,11 @@ function init(arguments)
    local token = arguments[2]
    run = arguments[3]
    for text in file:read("*a"):gmatch("[^%z]+") do
-      local first, last = text:find(token, 1, true)
-      if first then
-         requests[#requests + 1] = { text:sub(1, first - 1), text:sub(last + 1) }
-      else
-         requests[#requests + 1] = { text }
+      local parts = {}
+      for part in (text .. token):gmatch("(.-)" .. token) do
+         parts[#parts + 1] = part
       end
+      requests[#requests + 1] = parts
    end
    file:close()
    started = os.clock() -- a global, which done() reads
@@ -28,7 +27,7 @@ function request()
    local parts = requests[sent % #requests + 1]
    sent = sent + 1
    if parts[2] then
-      return parts[1] .. string.format("%s-0000-4000-8000-%012d", run, sent) .. parts[2]
+      return table.concat(parts, string.format("%s%07d", run, sent % 1e7))
    end
    return parts[1]
 end

@@ -6,7 +6,6 @@ not look into answers and only counts those with an error status. Its 99th perce
 
 import json
 import math
-import os
 import shutil
 import subprocess
 import tempfile
@@ -37,7 +36,7 @@ def generate(load: Load) -> Sample:
             f"http://{load.address}",
             file.name,
             payload.TOKEN,
-            os.urandom(4).hex(),
+            payload.token_prefix(),
         ]
         ended = subprocess.run(
             [*command, *script],

@@ -1,0 +1,49 @@
+"""The search for the highest rate, and how its results are shown."""
+
+from pathlib import Path
+
+import attrs
+import pytest
+from rich.console import Console
+
+from trinamo.bench import plots, report
+from trinamo.bench.latency import Curve
+from trinamo.bench.rounds import Row
+
+CLOSED = Row("trinamo", "trade", 64, 1000.0, 1.0, 2.0, 0, "", 100.0, 10.0, None)
+
+
+def search(rate_max: int, beyond: Row = attrs.evolve(CLOSED, p99_ms=9.0)) -> Curve:
+    curve = Curve(CLOSED, limit_ms=5)
+    for rate in curve.rates():
+        curve.points[rate] = attrs.evolve(CLOSED if rate <= rate_max else beyond, rate=rate)
+    return curve
+
+
+@pytest.mark.parametrize("rate_max", [0, 70, 299, 590, 777, 1000])
+def test_the_highest_rate_is_found_within_four_percent(rate_max: int) -> None:
+    assert rate_max - 40 < search(rate_max).highest_rate <= rate_max
+
+
+def test_a_rate_with_errors_does_not_count() -> None:
+    assert search(300, attrs.evolve(CLOSED, errors=1)).highest_rate == 300
+
+
+def test_the_report_names_the_highest_rate(capsys: pytest.CaptureFixture[str]) -> None:
+    report.show_curves([search(600), search(0)], [], Console(color_system=None))
+    shown = capsys.readouterr().out
+    assert "p99 is under 5 ms up to 600 requests/s" in shown
+    assert "p99 is under 5 ms at no measured rate" in shown
+
+
+def test_the_points_of_a_plot_are_in_the_order_of_their_rates() -> None:
+    _, p99 = plots.of_curves([search(300)])
+    assert p99.lines["trinamo"][:3] == [(100, 2.0), (300, 2.0), (338, 9.0)]
+
+
+@pytest.mark.soak
+def test_plots_are_drawn(tmp_path: Path) -> None:
+    pytest.importorskip("matplotlib")
+    panels = plots.of_curves([search(300)]) + plots.of_costs("replicas", [(1, CLOSED), (3, CLOSED)])
+    plots.draw(panels, tmp_path / "plot.svg")
+    assert "p99 ms" in (tmp_path / "plot.svg").read_text()
