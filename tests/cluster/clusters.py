@@ -29,6 +29,7 @@ def spec(name: str = "tab") -> TableSpec:
 async def running(
     *,
     nodes: int = 3,
+    replicas: int = 3,
     partitions: int = 1,
     mode: Mode = "settled",
     shared: bool = False,
@@ -40,6 +41,7 @@ async def running(
     """Run a cluster. The test must have the parameter `autojump_clock`; as a mark, `usefixtures` does not set the clock."""
     config = Config(
         nodes=nodes,
+        replicas=replicas,
         partitions=partitions,
         mode=mode,
         shared=shared,

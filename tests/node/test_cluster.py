@@ -2,10 +2,12 @@
 
 from typing import Any
 
+import pytest
 import trio
 from trio.testing import MockClock
 
 from cluster.clusters import running, until
+from trinamo.gateway.control import BadControlRequest
 from trinamo.node.cluster import Cluster
 from trinamo.node.status import cluster_status
 
@@ -69,3 +71,17 @@ async def test_a_node_that_has_just_started_leaves_requests_to_the_others(autoju
         assert [table["name"] for table in cluster_status(cluster)["tables"]] == ["tab"]
         await until(cluster, lambda: cluster.nodes[0].has_quorum_contact)
         assert cluster.nodes[0].view.tables
+
+
+async def test_five_replicas_stay_five_and_survive_two_crashes(autojump_clock: MockClock) -> None:
+    async with running(nodes=6, replicas=5) as cluster:
+        await create_table(cluster)
+        await cluster.remove_node("n3")
+        with pytest.raises(BadControlRequest, match="a partition has 5 replicas"):
+            await cluster.remove_node("n4")
+        view = cluster.nodes[0].view
+        assert {len(route.replicas) for route in (view.topology.system, *view.partitions.values())} == {5}
+        await cluster.ask("PutItem", {"TableName": "tab", "Item": ITEM})
+        await cluster.faults.crash("n1")
+        await cluster.faults.crash("n2")
+        assert (await cluster.ask("Scan", {"TableName": "tab"}))["Items"] == [ITEM]

@@ -27,6 +27,7 @@ def test_a_data_directory_survives_the_process_by_default(tmp_path: Path) -> Non
     ("wrong", "reason"),
     [
         ({"nodes": 0}, "--nodes must be from 1 to 16, not 0"),
+        ({"replicas": 4}, "--replicas must be 3 or 5, not '4'"),
         ({"nodes": 17}, "--nodes must be from 1 to 16, not 17"),
         ({"partitions": 0}, "--partitions must be from 1 to 1000, not 0"),
         ({"transport": "udp"}, "--transport must be memory or tcp, not 'udp'"),

@@ -31,7 +31,7 @@ from trinamo.cluster.records import (
 from trinamo.cluster.topology import with_state, with_system_route, without_node
 from trinamo.cluster.transitions import begin_move, cancel_move, replace_partitions
 from trinamo.model.tables.specs import TableAddress
-from trinamo.ring import REPLICAS_MAX, rebalance, token_of
+from trinamo.ring import rebalance, token_of
 
 MOVES_MAX: Final = 4  # of one node at the same time
 PAUSE_S: Final = 0.2  # between two looks while replicas move
@@ -90,13 +90,13 @@ def next_change(
     """
     staying = [record for record in topology.nodes if record.state is not NodeState.LEAVING]
     kept = [each.node for each in staying if each.state is not NodeState.DOWN and each.node not in lost]
-    if len(kept) < REPLICAS_MAX:
+    if len(kept) < topology.replication_factor:
         kept = [each.node for each in staying]  # there is no other node for the replicas of the lost ones
     joining = [record.node for record in topology.nodes if record.state is NodeState.JOINING]
     tables = list(tables)
     routes = [topology.system, *chain.from_iterable(table.all_partitions for table in tables)]
     present = [(token_of(f"{route.partition}".encode()), route.target_replicas) for route in routes]
-    wanted = rebalance(present, kept, REPLICAS_MAX, joining=joining, silent=silent)
+    wanted = rebalance(present, kept, topology.replication_factor, joining=joining, silent=silent)
     replaced = _moves(routes, wanted)
     changed = [new for table in tables if (new := replace_partitions(table, replaced)) != table]
     _, system = replaced.get(SYSTEM_PARTITION, (None, topology.system))

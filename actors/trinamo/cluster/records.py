@@ -121,6 +121,7 @@ class Topology(Message):
 
     `removed` are the names of the nodes that were removed: no node gets them again. `version` is the version of the catalog
     that wrote this. `cluster` distinguishes clusters that the same machines could run, and is empty if there is only one.
+    `replication_factor` is the number of replicas of each partition, if there are so many nodes.
     """
 
     WIRE = "catalog.topology"
@@ -129,14 +130,17 @@ class Topology(Message):
     removed: tuple[NodeId, ...] = ()
     version: int = 0
     cluster: str = ""
+    replication_factor: int = REPLICAS_MAX
 
     @classmethod
-    def of_new_cluster(cls, nodes: Iterable[NodeRecord], cluster: str = "") -> "Topology":
+    def of_new_cluster(
+        cls, nodes: Iterable[NodeRecord], cluster: str = "", replication_factor: int = REPLICAS_MAX
+    ) -> "Topology":
         """Return the topology with which a cluster begins. The first nodes have the system partition."""
         records = tuple(nodes)
-        replicas = tuple(record.node for record in records[:REPLICAS_MAX])
+        replicas = tuple(record.node for record in records[:replication_factor])
         system = PartitionRecord(SYSTEM_PARTITION, b"", b"", SYSTEM_EPOCH, replicas)
-        return cls(records, system, cluster=cluster)
+        return cls(records, system, cluster=cluster, replication_factor=replication_factor)
 
     @property
     def node_ids(self) -> tuple[NodeId, ...]:

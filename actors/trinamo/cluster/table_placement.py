@@ -12,7 +12,7 @@ from trinamo.cluster.records import (
 )
 from trinamo.cluster.view import CatalogView
 from trinamo.model.tables.specs import TableStatus
-from trinamo.ring import REPLICAS_MAX, place, split_evenly, token_of
+from trinamo.ring import place, split_evenly, token_of
 from trinamo.world import Random
 
 
@@ -68,13 +68,15 @@ class TablePlacement:
 
     def place_split(self, source: PartitionRecord, start: bytes, partition: PartitionId) -> SplitRecord:
         """Return the split of a partition at the key `start`."""
-        (replicas,) = place([token_of(f"{partition}".encode())], self._nodes, REPLICAS_MAX)
+        (replicas,) = place(
+            [token_of(f"{partition}".encode())], self._nodes, self._view.topology.replication_factor
+        )
         return SplitRecord(source.partition, PartitionRecord(partition, start, source.end, 1, replicas))
 
     def _place(self, id_: str, first: int) -> tuple[PartitionRecord, ...]:
         bounds = split_evenly(self._partitions)
         tokens = [token_of(f"{id_}/{number}".encode()) for number in range(len(bounds))]
-        placed = place(tokens, self._nodes, REPLICAS_MAX)
+        placed = place(tokens, self._nodes, self._view.topology.replication_factor)
         return tuple(
             PartitionRecord(PartitionId(first + number), start, end, 1, replicas)
             for number, ((start, end), replicas) in enumerate(zip(bounds, placed, strict=True))

@@ -4,7 +4,6 @@ import attrs
 
 from trinamo.base import NodeId
 from trinamo.cluster.records import NodeRecord, NodeState, PartitionRecord, Topology, node_number
-from trinamo.ring import REPLICAS_MAX
 
 
 class NodeRefused(Exception):
@@ -55,10 +54,10 @@ def with_leaving_node(topology: Topology, node: NodeId) -> Topology:
         raise NodeRefused(f"there is no node {node}; known are {known}")
     usable = (NodeState.JOINING, NodeState.ACTIVE)
     left = [each for each in topology.nodes if each.node != node and each.state in usable]
-    if len(left) < REPLICAS_MAX:
+    if len(left) < topology.replication_factor:
         nodes = "1 node" if len(left) == 1 else f"{len(left)} nodes"
         raise NodeRefused(
-            f"{node} cannot be removed: a partition has {REPLICAS_MAX} replicas, and {nodes} would be left"
+            f"{node} cannot be removed: a partition has {topology.replication_factor} replicas, and {nodes} would be left"
         )
     return with_state(topology, node, NodeState.LEAVING)
 

@@ -183,7 +183,7 @@ class Cluster:
         try:
             if single is None:
                 record_new_stores(opened)
-                self.topology = topology_of(opened)
+                self.topology = topology_of(opened, self.config)
             async with trio.open_nursery() as nursery:
                 self._nursery = nursery
                 if port is not None:

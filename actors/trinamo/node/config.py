@@ -54,6 +54,8 @@ class Config:
 
     nodes: int = 3
     """The number of nodes of a new cluster. One with a data directory knows its nodes."""
+    replicas: int = REPLICAS_MAX
+    """The number of replicas of each partition in a new cluster. With fewer nodes, each node has one."""
     partitions: int = 1
     """The initial number of partitions of each table."""
     spread_leaders: bool = False
@@ -99,6 +101,7 @@ class Config:
         _check_count("--nodes", self.nodes, NODES_MAX)
         if self.processes and self.nodes < REPLICAS_MAX:
             raise ValueError(f"--processes needs --nodes {REPLICAS_MAX} or more, so that one may end")
+        _check_choice("--replicas", str(self.replicas), ("3", "5"))
         _check_count("--partitions", self.partitions, PARTITIONS_MAX)
         if not self.shard_hours > 0:
             raise ValueError(f"--shard-hours must be more than 0, not {self.shard_hours:g}")

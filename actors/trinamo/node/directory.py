@@ -55,9 +55,11 @@ def new_storage(config: Config, node: NodeId) -> MemoryStorage | DirectoryStorag
     return MemoryStorage() if config.data is None else DirectoryStorage(config.data / node, config.durability)
 
 
-def topology_of(opened: Mapping[NodeId, Storage]) -> Topology:
+def topology_of(opened: Mapping[NodeId, Storage], config: Config) -> Topology:
     """Return the latest topology that the stores have, or that of a new cluster."""
-    return _latest_topology(opened) or Topology.of_new_cluster(map(NodeRecord, opened))
+    return _latest_topology(opened) or Topology.of_new_cluster(
+        map(NodeRecord, opened), replication_factor=config.replicas
+    )
 
 
 def _latest_topology(opened: Mapping[NodeId, Storage]) -> Topology | None:

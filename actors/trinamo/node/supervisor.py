@@ -95,13 +95,13 @@ async def serve_processes(
 def _prepare_data(config: Config) -> Topology:
     """Check the stores of all nodes together, which no process can do alone. Returns the latest topology that they know."""
     if config.data is None:
-        return Topology.of_new_cluster(map(NodeRecord, config.node_ids))
+        return Topology.of_new_cluster(map(NodeRecord, config.node_ids), replication_factor=config.replicas)
     opened = {}
     try:
         opened = storages(config)
         record_new_stores(opened)
         # Its nodes may have been started by hand before. Now the supervisor draws the secret of the cluster.
-        return attrs.evolve(topology_of(opened), cluster="")
+        return attrs.evolve(topology_of(opened, config), cluster="")
     except StorageDamaged as error:
         raise DataDamaged(str(error)) from error
     except StorageError as error:

@@ -44,6 +44,13 @@ if TYPE_CHECKING:
 )
 @click.option("--nodes", type=int, default=3, show_default=True, help="The number of nodes of a new cluster.")
 @click.option(
+    "--replicas",
+    type=int,
+    default=3,
+    show_default=True,
+    help="The replicas of each partition in a new cluster: 3 or 5. With fewer nodes, each node has one.",
+)
+@click.option(
     "--partitions", type=int, default=1, show_default=True, help="The number of partitions of each new table."
 )
 @click.option(
@@ -170,6 +177,7 @@ def dev(
     port: int,
     tcp_port: int | None,
     nodes: int,
+    replicas: int,
     partitions: int,
     init: Path | None,
     parameters: tuple[str, ...],
@@ -214,6 +222,7 @@ def dev(
     try:
         config = Config(
             nodes=nodes,
+            replicas=replicas,
             partitions=partitions,
             spread_leaders=spread_leaders or processes,
             processes=processes,
