@@ -97,11 +97,16 @@ class Cluster:
     """Runs the nodes of a cluster, which answer requests as one service. With `single`, only this node runs here."""
 
     def __init__(
-        self, config: Config, *, bounds: Bounds = Bounds(), single: SingleNode | None = None
+        self,
+        config: Config,
+        *,
+        bounds: Bounds = Bounds(),
+        single: SingleNode | None = None,
+        clock: SystemClock | None = None,
     ) -> None:
         self.config = config
         self._single = single
-        self.clock = SystemClock()
+        self.clock = clock or SystemClock()
         self.random = system_random() if config.seed is None else seeded_random(config.seed)
         self.node_config = NodeConfig(
             partitions=config.partitions,

@@ -89,9 +89,14 @@ class ClusterFaults:
             self._cluster.check_node(name)
         return self._injector.add(known, checked)
 
+    @property
+    def active(self) -> list[Fault]:
+        """The active faults, in the order in which they were added."""
+        return self._injector.active
+
     def show(self) -> list[dict[str, Any]]:
         """Return every active fault, with how often it has fired."""
-        return [fault.show() for fault in self._injector.active]
+        return [fault.show() for fault in self.active]
 
     def remove(self, id_: str) -> str:
         """Remove a fault. Raises `InvalidFault` if there is none with this id."""

@@ -21,6 +21,11 @@ class RequestBarrier:
         state = "open" if self._opened is None else "closed"
         return f"<RequestBarrier {state} in_progress={self._in_progress}>"
 
+    @property
+    def is_idle(self) -> bool:
+        """Whether no request is in progress or held back."""
+        return not self._in_progress and self._opened is None
+
     async def enter(self) -> None:
         """Begin a request. Waits while requests are held back. Every request must `leave` at its end."""
         while self._opened is not None:

@@ -102,6 +102,8 @@ class ShardReader:
         self._due: float | None = None  # when the batching window of the batch ends
         self._ended = False
         self.filtered = 0
+        self.is_idle = False
+        """Whether the last read found no records, and all earlier ones are delivered."""
         self.idle_since = -1
         """The last generation in which every record had been delivered."""
 
@@ -125,6 +127,7 @@ class ShardReader:
         pause_s = POLL_MIN_S
         while not self._ended:
             generation = self._progress.generation
+            self.is_idle = False
             records = await self._read()
             if records:
                 await self._add(records)
@@ -148,6 +151,7 @@ class ShardReader:
         return self._context.clock.monotonic()
 
     def _record_idle(self, generation: int) -> None:
+        self.is_idle = True
         self.idle_since = generation
         self._progress.notify()
 

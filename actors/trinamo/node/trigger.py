@@ -65,6 +65,11 @@ class Trigger:
         """The last hundred discards."""
         return self._invoker.discarded
 
+    @property
+    def is_idle(self) -> bool:
+        """Whether it only waits for new records."""
+        return all(reader.is_idle for reader in self._readers.values())
+
     def show(self) -> dict[str, Any]:
         """Return the name, the table, the counts, and the last error of the function as JSON."""
         counts = attrs.asdict(self.statistics)

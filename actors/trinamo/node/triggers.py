@@ -55,6 +55,11 @@ class Triggers:
     def __repr__(self) -> str:
         return f"<Triggers {[trigger.name for trigger in self._all]}>"
 
+    @property
+    def is_idle(self) -> bool:
+        """Whether all triggers only wait for new records."""
+        return all(trigger.is_idle for trigger in self._all)
+
     async def run(self, specs: tuple[TriggerSpec, ...] = ()) -> None:
         """Run the triggers of `specs` and those that are added later, until cancelled."""
         async with trio.open_nursery() as nursery:

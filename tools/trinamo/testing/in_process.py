@@ -25,6 +25,7 @@ from trinamo.node.transactions_in_doubt import transactions_in_doubt
 from trinamo.node.trigger import Trigger
 from trinamo.node.triggers import Handler
 from trinamo.node.wall_clock import parse_duration
+from trinamo.testing.virtual_time import skip_idle_time, virtual_clock
 from trinamo.triggers import BadMapping, Settings, mapping_of
 from trinamo.world.listener import LOOPBACK_HOSTS, TcpListener, listen_on, open_listener
 
@@ -200,7 +201,9 @@ async def cluster(
     `seed` is that of its random numbers. If it is `shared`, all accounts and Regions have the same tables. `address` is
     a bound socket to listen on; by default, the system chooses a port.
     """
-    running = Cluster(Config(nodes=nodes, partitions=partitions, mode=mode, seed=seed, shared=shared))
+    config = Config(nodes=nodes, partitions=partitions, mode=mode, seed=seed, shared=shared)
+    clock = virtual_clock()
+    running = Cluster(config, clock=clock)
     server: HttpServer
     admission = Admission(running.clock, region=running.config.region)
     control = ControlRouter(ClusterControl(running), ControlPolicy(), lambda: server.statistics())
@@ -214,6 +217,8 @@ async def cluster(
         listener, tcp_listener = listeners
         async with trio.open_nursery() as nursery:
             await nursery.start(running.run)
+            if clock is not None:
+                nursery.start_soon(skip_idle_time, running, clock)
             nursery.start_soon(server.serve, listener)
             nursery.start_soon(calls.serve, tcp_listener)
             yield TrioCluster(running, dispatcher, listener, tcp_listener)

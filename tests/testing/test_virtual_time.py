@@ -1,0 +1,128 @@
+"""Idle time is skipped, and everything that a test can observe happens at its time."""
+
+import time
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from typing import Any
+
+import pytest
+import trio
+from trio.testing import MockClock
+
+import trinamo.testing
+from trinamo.testing import TrioCluster
+from trinamo.testing.virtual_time import VirtualClock
+
+HOUR = 3600
+TABLE: dict[str, Any] = {
+    "TableName": "orders",
+    "AttributeDefinitions": [{"AttributeName": "id", "AttributeType": "S"}],
+    "KeySchema": [{"AttributeName": "id", "KeyType": "HASH"}],
+    "BillingMode": "PAY_PER_REQUEST",
+    "StreamSpecification": {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"},
+}
+
+
+class Steps(trio.abc.Instrument):
+    """Counts how often tasks run."""
+
+    count = 0
+
+    def before_task_step(self, task: trio.lowlevel.Task) -> None:
+        self.count += 1
+
+
+async def steps_of_sleep(seconds: float) -> int:
+    steps = Steps()
+    trio.lowlevel.add_instrument(steps)
+    await trio.sleep(seconds)
+    trio.lowlevel.remove_instrument(steps)
+    return steps.count
+
+
+@asynccontextmanager
+async def with_table(nodes: int = 1) -> AsyncIterator[TrioCluster]:
+    async with trinamo.testing.cluster(nodes=nodes, seed=1) as cluster:
+        await cluster.request("CreateTable", TABLE)
+        yield cluster
+
+
+async def put(cluster: TrioCluster, **attributes: object) -> None:
+    await cluster.request("PutItem", {"TableName": "orders", "Item": {"id": {"S": "a"}, **attributes}})
+
+
+async def times_of_calls(cluster: TrioCluster, **settings: Any) -> list[float]:
+    """Add a trigger, and return the list to which it appends the time of each call."""
+    times: list[float] = []
+
+    async def record(event: object) -> None:
+        times.append(trio.current_time())
+
+    await cluster.trigger("orders", record, **settings)
+    return times
+
+
+@pytest.mark.parametrize("crashed", [[], pytest.param(["n1"], marks=pytest.mark.soak)])
+async def test_hours_are_less_work_than_a_minute(crashed: list[str], autojump_clock: MockClock) -> None:
+    async with with_table(nodes=3) as cluster:
+        await put(cluster)
+        for node in crashed:
+            await cluster.faults.crash(node)
+        minute = 12 * await steps_of_sleep(5)
+        assert await steps_of_sleep(5 * HOUR) < minute
+        assert (await cluster.request("Scan", {"TableName": "orders"}))["Count"] == 1
+        (stream,) = (await cluster.request("ListStreams", {}))["Streams"]
+        described = await cluster.request("DescribeStream", {"StreamArn": stream["StreamArn"]})
+        assert len(described["StreamDescription"]["Shards"]) == 2
+
+
+async def test_an_item_expires_at_its_time_and_a_trigger_sees_it(autojump_clock: MockClock) -> None:
+    async with with_table() as cluster:
+        expiry = {"Enabled": True, "AttributeName": "until"}
+        await cluster.request("UpdateTimeToLive", {"TableName": "orders", "TimeToLiveSpecification": expiry})
+        began = time.time()
+        await put(cluster, until={"N": str(int(began) + 30 * HOUR)})
+        times = await times_of_calls(cluster, starting_position="LATEST")
+        await trio.sleep(60 * HOUR)
+        assert times == [pytest.approx(30 * HOUR, abs=5 + time.time() - began)]  # real time counts too
+
+
+async def test_a_batching_window_ends_at_its_time(autojump_clock: MockClock) -> None:
+    async with with_table() as cluster:
+        times = await times_of_calls(cluster, batching_window_s=25)
+        await put(cluster)
+        await trio.sleep(HOUR)
+        assert times == [pytest.approx(25, abs=2)]
+
+
+async def test_a_delayed_request_is_answered_before_a_later_timeout(autojump_clock: MockClock) -> None:
+    async with with_table() as cluster:
+        cluster.faults.delay(operation="PutItem", ms=35_000)
+        with trio.fail_after(HOUR):
+            await put(cluster)
+
+
+async def test_a_fault_ends_during_a_long_sleep(autojump_clock: MockClock) -> None:
+    async with with_table() as cluster:
+        cluster.faults.throttle(seconds=35)
+        await trio.sleep(HOUR)
+        await put(cluster)
+
+
+@pytest.mark.soak
+async def test_a_crashed_node_is_replaced_during_a_long_sleep(autojump_clock: MockClock) -> None:
+    async with with_table(nodes=4) as cluster:
+        await cluster.faults.crash("n1")
+        await trio.sleep(24 * HOUR)
+        await cluster.faults.crash("n2")
+        await cluster.request("CreateTable", {**TABLE, "TableName": "others"})
+
+
+async def test_a_skip_postpones_only_the_timers_of_its_clock(autojump_clock: MockClock) -> None:
+    clock = VirtualClock(autojump_clock)
+    with trio.fail_after(HOUR), clock.cancel_scope(0.3):
+        assert clock.seconds_to_other_timer() == HOUR
+        clock.skip(1000.1)
+        await trio.sleep_forever()
+    assert 0.3 <= clock.monotonic() < 0.31
+    assert trio.current_time() == pytest.approx(1000.4)

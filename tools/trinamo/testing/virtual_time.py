@@ -1,0 +1,130 @@
+"""A cluster in Trio's virtual time, which skips the time in which nothing happens (docs/design/time.md, rule 9).
+
+Trio jumps from one timer to the next, and idle nodes have several in each second. A skip jumps over these: the wall clock
+advances, and the monotonic clock of the cluster does not. To the nodes it is a step of the wall clock.
+
+1. Time is skipped only after `IDLE_S` in which no log has changed and the test has waited for the same timer.
+2. Nothing is skipped while the monotonic clock measures a duration that the test can observe (`_is_waiting`).
+3. A skip ends `IDLE_S` before the next timer of the test, and before the next expiry of an item. No task runs during it.
+"""
+
+import math
+from collections.abc import Iterator
+from typing import Final
+from weakref import WeakKeyDictionary
+
+import trio
+from trio.testing import MockClock, wait_all_tasks_blocked
+
+from trinamo.cluster.records import NodeState
+from trinamo.cluster.ttl_worker import TtlWorkers
+from trinamo.faults import Kind
+from trinamo.node.cluster import Cluster
+from trinamo.partition import Replica
+from trinamo.world import SystemClock
+
+IDLE_S: Final = 10.0  # control loops act within five seconds, also on transactions that are abandoned
+_ROUNDING_S: Final = 1e-4  # more than the rounding error of any time
+
+
+class VirtualClock(SystemClock):
+    """A clock whose wall time includes the virtual time that has passed, and whose monotonic time leaves skips out."""
+
+    def __init__(self, trio_clock: MockClock) -> None:
+        super().__init__()
+        self.trio_clock = trio_clock
+        self._began = trio_clock.current_time()
+        self._skipped_s = 0.0
+        self._deadlines: WeakKeyDictionary[trio.CancelScope, float] = WeakKeyDictionary()
+        self.monotonic = lambda: trio_clock.current_time() - self._skipped_s
+
+    def wall(self) -> float:
+        return super().wall() + self.trio_clock.current_time() - self._began
+
+    async def sleep_until(self, deadline: float) -> None:
+        with self.cancel_scope(deadline):
+            await trio.sleep_forever()
+
+    def cancel_scope(self, deadline: float) -> trio.CancelScope:
+        scope = trio.CancelScope(deadline=self._in_trio_time(deadline))
+        self._deadlines[scope] = deadline
+        return scope
+
+    def seconds_to_other_timer(self) -> float:
+        """Return the time until the next deadline in the event loop that is not one of this clock."""
+        for scope in self._deadlines:
+            scope.deadline = math.inf
+        seconds = trio.lowlevel.current_statistics().seconds_to_next_deadline
+        self._set_deadlines()
+        return seconds
+
+    def skip(self, seconds: float) -> None:
+        """Advance Trio's time and `wall`, but not `monotonic`."""
+        self._skipped_s += seconds
+        self.trio_clock.jump(seconds + _ROUNDING_S)  # so `monotonic` does not go back
+        self._set_deadlines()
+
+    def _set_deadlines(self) -> None:
+        for scope, deadline in self._deadlines.items():
+            scope.deadline = self._in_trio_time(deadline)
+
+    def _in_trio_time(self, deadline: float) -> float:
+        moment = deadline + self._skipped_s
+        return moment if moment - self._skipped_s >= deadline else math.nextafter(moment, math.inf)
+
+
+def virtual_clock() -> VirtualClock | None:
+    """Return a clock for a cluster if this event loop runs in virtual time."""
+    clock = trio.lowlevel.current_clock()
+    return VirtualClock(clock) if isinstance(clock, MockClock) and clock.rate == 0 else None
+
+
+async def skip_idle_time(cluster: Cluster, clock: VirtualClock) -> None:
+    """Skip time whenever Trio would jump and the cluster is idle, until cancelled."""
+    before: object = None
+    while True:
+        await clock.sleep_until(clock.monotonic() + IDLE_S)
+        if clock.trio_clock.autojump_threshold == math.inf:
+            continue
+        # A test that waits for the same continues first.
+        await wait_all_tasks_blocked(clock.trio_clock.autojump_threshold + _ROUNDING_S)
+        timer_s = clock.seconds_to_other_timer()
+        logs = [(replica.core.term, replica.state.applied.index) for replica in _replicas(cluster)]
+        state = None if _is_waiting(cluster) else (logs, round(trio.current_time() + timer_s, 3))
+        seconds = min(timer_s, _next_expiry(cluster) - cluster.wall_clock.now()) - IDLE_S
+        if state is not None and state == before and IDLE_S < seconds < math.inf:
+            clock.skip(seconds)
+            for node in cluster.nodes:
+                node.loop(TtlWorkers).notify()
+        before = state
+
+
+def _is_waiting(cluster: Cluster) -> bool:
+    """Whether a request, a trigger, a fault or the replacement of a node waits for time to pass."""
+    return (
+        not cluster.barrier.is_idle
+        or not cluster.triggers.is_idle
+        or any(
+            fault.ends is not None or fault.verb.kind is not Kind.REQUEST or "lag_ms" in fault.fields
+            for fault in cluster.faults.active
+        )
+        or _will_replace_node(cluster)
+    )
+
+
+def _will_replace_node(cluster: Cluster) -> bool:
+    alive = {node.id for node in cluster.nodes}
+    if len(alive) < cluster.topology.replication_factor:
+        return False
+    records = cluster.nodes[0].view.topology.nodes
+    return any(record.node not in alive and record.state is not NodeState.DOWN for record in records)
+
+
+def _next_expiry(cluster: Cluster) -> float:
+    seconds = (replica.expiries.next for replica in _replicas(cluster) if replica.expiries is not None)
+    return min((second for second in seconds if second is not None), default=math.inf)
+
+
+def _replicas(cluster: Cluster) -> Iterator[Replica]:
+    for node in cluster.nodes:
+        yield from node.host.replicas.values()
