@@ -30,16 +30,16 @@ class Panel:
 
 
 def of_curves(curves: Sequence[Curve]) -> list[Panel]:
-    """Return p50 and p99 against the answered rate, for each operation."""
+    """Return p50 and p99 against the offered rate, for each operation."""
     panels: list[Panel] = []
     for operation in dict.fromkeys(curve.closed.operation for curve in curves):
-        p50 = Panel(f"{operation}: requests/s", "p50 ms", y_scale="log")
+        p50 = Panel(f"{operation}: offered requests/s", "p50 ms", y_scale="log")
         p99 = Panel(p50.x_label, "p99 ms", y_scale="log", limit=curves[0].limit_ms)
         for curve in curves:
-            for _, row in sorted(curve.points.items()):
+            for rate, row in sorted(curve.points.items()):
                 if row.operation == operation and row.rate:
-                    p50.add(row.label, row.rate, row.p50_ms)
-                    p99.add(row.label, row.rate, row.p99_ms)
+                    p50.add(row.label, rate, row.p50_ms)
+                    p99.add(row.label, rate, row.p99_ms)
         panels += p50, p99
     return panels
 
