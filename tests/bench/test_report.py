@@ -29,6 +29,11 @@ def test_the_table_fits_into_80_columns() -> None:
         assert cell in text
 
 
+def test_the_flags_of_a_server_are_wrapped() -> None:
+    variant = attrs.evolve(ROW, system="trinamo --data {tmp} --durability fsync")
+    assert "…" not in shown(Report([variant], None, []))
+
+
 def test_marks_are_explained_if_there_are_any() -> None:
     assert "the load generator took much" in shown(Report([ROW], None, []))
     free = attrs.evolve(ROW, generator_us=9.0)

@@ -88,7 +88,7 @@ def load_table(rows: Sequence[Row]) -> Table:
     table = plain_table("HTTP on loopback, items of about 500 bytes")
     table.add_column("load", no_wrap=True)
     table.add_column("server", overflow="fold")
-    first = f"{rows[0].system} ÷" if rows else "÷"
+    first = f"{rows[0].system} ÷" if rows and " " not in rows[0].system else "first ÷"
     for name in ("requests/s", "p50 ms", "p99 ms", "CPU µs", first):
         table.add_column(name, justify="right", no_wrap=True)
     key = None
