@@ -695,3 +695,37 @@ async def test_an_advance_of_the_clock_deletes_expired_items_that_are_moving(
             await trio.sleep(0.2)
             await cluster.wall_clock.advance(86_401)
             assert (await ask(cluster, "Scan"))["Count"] == 0
+
+
+async def test_the_copy_keeps_up_with_many_writes(autojump_clock: MockClock) -> None:
+    """If it copied fewer changes than are written meanwhile, each slice of items would take longer than the one before."""
+    async with running() as cluster:
+        one = cluster.nodes[0]
+        await one.database.tables.create(HERE, spec())
+        table = await one.database.tables.get(HERE)
+
+        async def write(items: int, value: int) -> None:
+            made = [{"pk": {"S": str(pk)}, "v": {"N": str(value)}} for pk in range(items)]
+            puts = [Put(encode_put_key(table.spec.keys, item), encode_item(item), 10) for item in made]
+            await one.database.items.write_many(table, puts)
+
+        await write(500, 0)
+        await one.catalog.begin_split(one.view.tables[HERE].table_id, b"\x00\x01")
+        cluster.faults.delay_frames(ms=5)
+        for value in range(1, 60):
+            await write(100, value)
+            if len(one.view.tables[HERE].partitions) == 2:
+                break
+        assert len(one.view.tables[HERE].partitions) == 2
+        assert await values(cluster) == {pk: value if pk < 100 else 0 for pk in range(500)}
+
+
+async def test_the_parts_of_a_partition_prefer_different_leaders(autojump_clock: MockClock) -> None:
+    """A hot partition gains nothing from a split if the same process leads both parts."""
+    async with running() as cluster:
+        await cluster.nodes[0].database.tables.create(HERE, spec())
+        for pk in range(6):
+            old, new = await split_table(cluster, "tab", key={"pk": {"S": str(pk)}})
+            assert new.replicas[0] != old.replicas[0]
+            routes = cluster.nodes[0].view.tables[HERE].partitions
+            assert len({route.replicas[0] for route in routes}) == min(3, len(routes))

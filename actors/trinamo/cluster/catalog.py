@@ -241,7 +241,7 @@ class Catalog:
             if any(split.source == source.partition for split in owner.splits):
                 raise split_in_progress()
             new = PartitionId(counters.partition)
-            splits = (*owner.splits, self.placement.place_split(source, start, new))
+            splits = (*owner.splits, self.placement.place_split(source, start, new, existing))
             if isinstance(owner, TableRecord):
                 return Change([attrs.evolve(owner, splits=splits)], [], 1)
             indexes = [

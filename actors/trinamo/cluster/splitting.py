@@ -19,10 +19,11 @@ from collections.abc import Iterator
 from typing import Final
 
 import attrs
+import trio
 
 from trinamo.base import NotLeader
 from trinamo.cluster.control_context import ControlContext, LedPartition
-from trinamo.cluster.feed_workers import is_source_cursor, read_entries, source_cursor
+from trinamo.cluster.feed_workers import BYTES_AT_ONCE, is_source_cursor, read_entries, source_cursor
 from trinamo.cluster.partition_settings import configure
 from trinamo.cluster.partition_workers import PartitionWorker, WorkerKey
 from trinamo.cluster.records import PartitionOrigin, PartitionRecord, SplitRecord, TableRecord
@@ -31,6 +32,7 @@ from trinamo.cluster.worker_set import WorkerSet
 from trinamo.model.tables.specs import TableStatus
 from trinamo.model.values.items import decode_item
 from trinamo.model.values.sizes import item_size
+from trinamo.partition.global_indexes import EntryChange
 from trinamo.partition.messages import (
     AdvanceCursors,
     ApplyIndexChanges,
@@ -43,6 +45,9 @@ from trinamo.partition.reads import ROWS_PER_SLICE
 from trinamo.partition.split_messages import EndRange, InheritCursors, Purge, SubtractMoved
 
 RETRY_S: Final = 0.002  # a transaction has its locks for some milliseconds
+RECORDS_AT_ONCE: Final = 2_000
+"""Of the feed, for one request to the new partition. The request and the move of the cursor take two commits. The copy catches
+up only if it takes more records than all clients write in that time, and a single slice is too small for that."""
 _PURGE: Final = "purge"  # the name of workers that purge
 
 
@@ -109,21 +114,9 @@ class SplitWorker(PartitionWorker):
         committed = (await router.call(source, ReadCursors(source.epoch))).committed
         position = max(self._copied, led.replica.state.feed.position(split.consumer))
         while position < committed:
-            if not self.context.leads(source.partition):
-                raise NotLeader  # this replica may lack entries that are committed
-            read = read_entries(led, position, ROWS_PER_SLICE)
-            changes = {
-                change.key: (change.key, 0 if change.new is None else _size(change.new), change.new)
-                for _, _, change in read.changes
-                if change.key >= target.start and (not target.end or change.key < target.end)
-            }
+            up_to, changes = await self._read(led, target, position, committed)
             request = ApplyIndexChanges(
-                target.epoch,
-                target.end,
-                source_cursor(source.partition),
-                self._copied,
-                read.up_to,
-                tuple(changes.values()),
+                target.epoch, target.end, source_cursor(source.partition), self._copied, up_to, changes
             )
             applied, first = await router.call(target, request), position + 1
             self._copied, position = applied.position, max(position, applied.position)
@@ -133,6 +126,35 @@ class SplitWorker(PartitionWorker):
             await router.call(
                 source, AdvanceCursors(source.epoch, cursors, position + 1, backfilled_from=first)
             )
+
+    async def _read(
+        self, led: LedPartition, target: PartitionRecord, position: int, committed: int
+    ) -> tuple[int, tuple[EntryChange, ...]]:
+        """Read slices of the feed after `position`. Returns the last entry read, and the last change of each item that moves."""
+        changes: dict[bytes, EntryChange] = {}
+        records = size = 0
+        while True:
+            if not self.context.leads(led.route.partition):
+                raise NotLeader  # this replica may lack entries that are committed
+            read = read_entries(led, position, ROWS_PER_SLICE)
+            for _, _, change in read.changes:
+                if change.key >= target.start and (not target.end or change.key < target.end):
+                    changes[change.key] = (
+                        change.key,
+                        0 if change.new is None else _size(change.new),
+                        change.new,
+                    )
+                    size += len(change.key) + len(change.new or b"")
+            position, records = read.up_to, records + len(read.changes)
+            full = records >= RECORDS_AT_ONCE or size >= BYTES_AT_ONCE
+            if (
+                full
+                or position >= committed
+                or not read.changes
+                or self.context.failpoints.buggify("split: short read")
+            ):
+                return position, tuple(changes.values())
+            await trio.lowlevel.checkpoint()
 
     async def _inherit_cursors(self, led: LedPartition, target: PartitionRecord) -> None:
         """Let a new partition of an index continue where the old one was when its range ended.

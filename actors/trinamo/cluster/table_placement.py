@@ -1,5 +1,8 @@
 """Divides new tables and global indexes into partitions, and places their replicas on nodes."""
 
+from collections import Counter
+from collections.abc import Iterable
+
 import attrs
 
 from trinamo.base import NodeId, PartitionId
@@ -66,11 +69,23 @@ class TablePlacement:
                 indexes.append(IndexRecord(spec.name, index_id, TableStatus.CREATING, partitions))
         return attrs.evolve(table, indexes=tuple(indexes)), used
 
-    def place_split(self, source: PartitionRecord, start: bytes, partition: PartitionId) -> SplitRecord:
-        """Return the split of a partition at the key `start`."""
-        (replicas,) = place(
+    def place_split(
+        self,
+        source: PartitionRecord,
+        start: bytes,
+        partition: PartitionId,
+        existing: Iterable[PartitionRecord],
+    ) -> SplitRecord:
+        """Return the split of a partition at the key `start`. `existing` are the partitions of its table or index.
+
+        If leaders are spread, the first replica leads. If there is a choice, that is not the leader of the old partition,
+        which would keep all of the load, but the other node that leads the fewest partitions.
+        """
+        (nodes,) = place(
             [token_of(f"{partition}".encode())], self._nodes, self._view.topology.replication_factor
         )
+        led = Counter(route.target_replicas[0] for route in existing)
+        replicas = tuple(sorted(nodes, key=lambda node: (node == source.target_replicas[0], led[node])))
         return SplitRecord(source.partition, PartitionRecord(partition, start, source.end, 1, replicas))
 
     def _place(self, id_: str, first: int) -> tuple[PartitionRecord, ...]:
