@@ -53,7 +53,10 @@ class Snapshots:
         except OperatingError as error:
             raise BadControlRequest(f"the snapshot failed: {error}") from error
         if not completed:
-            raise BadControlRequest("the requests in progress did not end in time for a snapshot")
+            raise BadControlRequest(
+                f"the snapshot was not taken within {SNAPSHOT_MAX_S:.0f} seconds: "
+                "the tables are too large, or requests in progress did not end"
+            )
         self._snapshots[id_] = (chosen, copies)
         return id_
 
