@@ -14,7 +14,10 @@ from botocore.exceptions import BotoCoreError, ClientError
 
 from dynamodb.clients import connect, create_table
 from dynamodb.server import Server, serving, wait_until
+from recovery.accounts import Worker
 from recovery.cluster_view import alive, stragglers
+from recovery.registers import Registers
+from recovery.stream_consumer import working
 from recovery.test_processes import RETURN_SECONDS_MAX, is_redundant, progress
 from recovery.writers import History, broken_promises, writing
 from world.networks import own_host
@@ -71,12 +74,19 @@ def machines(tmp_path: Path) -> Machines:
 
 
 def fail_again_and_again(machines: Machines, failures: Sequence[str], *flags: str) -> None:
-    """Kill nodes and cut them off, while clients write at each. A node returns before the next one fails."""
+    """Kill nodes and cut them off, while clients write and read at each. A node returns before the next one fails.
+
+    Nothing acknowledged may be lost, and the history of the items that all clients share must be linearizable.
+    """
     rng = random.Random(f"{failures} {flags}")
     histories = [History(f"writer at {node}") for node in ("n1", "n2", "n3")]
     with ExitStack() as stack:
         nodes = machines.start_three(stack, *flags)
+        registers = Registers(TABLE)
+        clients = [Worker(registers.use, server.url) for server in nodes.values()]
         with ExitStack() as writers:
+            writers.enter_context(working([(client.run, (), ()) for client in clients]))
+            wait_until(lambda: all(client.done for client in clients), "all clients work", RETURN_SECONDS_MAX)
             for history, server in zip(histories, nodes.values(), strict=True):
                 writers.enter_context(writing(server.url, TABLE, [history]))
             progress(histories)
@@ -94,6 +104,7 @@ def fail_again_and_again(machines: Machines, failures: Sequence[str], *flags: st
                     lambda: all(alive(nodes["n1"]).values()), "all nodes are alive", RETURN_SECONDS_MAX
                 )
                 progress(histories)
+        assert registers.violations() == []
         for server in nodes.values():
             assert broken_promises(connect(server.url), TABLE, histories) == []
         wait_until(lambda: not stragglers(nodes["n1"]), "all replicas are equal", RETURN_SECONDS_MAX)
@@ -112,7 +123,7 @@ def test_each_node_knows_how_many_there_are_and_where(machines: Machines) -> Non
         assert shown == [machines.address(node, 7_000) for node in ("n1", "n2")]
 
 
-def test_nodes_over_tls_lose_nothing_if_one_is_killed(machines: Machines) -> None:
+def test_nodes_over_tls_lose_nothing_and_stay_linearizable_if_one_is_killed(machines: Machines) -> None:
     fail_again_and_again(machines, ["kill"])
 
 

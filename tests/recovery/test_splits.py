@@ -7,7 +7,8 @@ index equals its table, and transactions keep the sum of all accounts.
 import random
 import time
 from collections import Counter, defaultdict
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import pytest
@@ -75,11 +76,11 @@ def key(number: int) -> dict[str, Any]:
     return {"pk": {"S": name(number)}, "sk": {"N": "0"}}
 
 
-def split_and_crash(server: Server, rng: random.Random, cycles: int) -> int:
+def split_and_crash(server: Server, rng: random.Random, cycles: int, nodes: Sequence[str] = NODES) -> int:
     """Split a partition every half second, while nodes crash and return. Returns the number of splits."""
     splits = 0
     for cycle in range(cycles):
-        begin, node = time.monotonic(), rng.choice(NODES)
+        begin, node = time.monotonic(), rng.choice(nodes)
         if cycle % 3 == 1:
             server.change("faults", verb="crash", node=node)
         for chosen in ({"table": "items"}, {"table": "items", "index": "by-sk"}, {"table": "accounts"}):
@@ -99,6 +100,27 @@ def replace_nodes(server: Server, rng: random.Random, cycles: int) -> int:
         server.remove(f"nodes/{nodes.pop(rng.randrange(len(NODES)))}")
     assert [node["id"] for node in server.view("cluster")["nodes"]] == nodes
     return cycles
+
+
+def split_crash_and_replace(server: Server, rng: random.Random, cycles: int) -> int:
+    """Split partitions and crash nodes while others join and leave. Returns the number of splits."""
+    nodes, splits = list(NODES), 0
+
+    def replace(node: str) -> str:
+        added: str = server.change("nodes")["node"]
+        server.remove(f"nodes/{node}")
+        return added
+
+    with ThreadPoolExecutor(1) as pool:
+        for _ in range(cycles):
+            replaced = pool.submit(replace, nodes.pop(rng.randrange(len(nodes))))
+            while True:
+                splits += split_and_crash(server, rng, 3, nodes)
+                if replaced.done():
+                    break
+            nodes.append(replaced.result())
+    assert [node["id"] for node in server.view("cluster")["nodes"]] == nodes
+    return splits
 
 
 def use_during(change: Callable[[Server, random.Random, int], int], cycles: int, seed: int) -> int:
@@ -147,3 +169,9 @@ def test_new_nodes_replace_old_ones_invisibly_to_clients() -> None:
 @pytest.mark.soak
 def test_new_nodes_replace_old_ones_invisibly_to_clients_for_long() -> None:
     assert use_during(replace_nodes, cycles=20, seed=2) == 20
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize("seed", range(1, 3))
+def test_splits_crashes_joins_and_leaves_together_are_invisible_to_clients(seed: int) -> None:
+    assert use_during(split_crash_and_replace, cycles=5, seed=seed) >= 15
