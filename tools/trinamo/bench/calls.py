@@ -44,8 +44,17 @@ class Caller:
                 f"SignedHeaders=content-type;host;x-amz-date;x-amz-target, Signature={'9f' * 32}"
             ),
         }
+        return self._exchange(operation, "/", orjson.dumps(body), headers)
+
+    def view(self, name: str) -> dict[str, Any]:
+        """Return the answer of `GET /_trinamo/<name>`."""
+        return self._exchange(name, f"/_trinamo/{name}", None, {})
+
+    def _exchange(
+        self, operation: str, path: str, body: bytes | None, headers: Mapping[str, str]
+    ) -> dict[str, Any]:
         try:
-            self._connection.request("POST", "/", orjson.dumps(body), headers)
+            self._connection.request("GET" if body is None else "POST", path, body, headers)
             response = self._connection.getresponse()
             text = response.read()
         except (OSError, http.client.HTTPException) as error:

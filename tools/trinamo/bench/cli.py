@@ -12,7 +12,9 @@ import click
 from rich.console import Console
 
 from trinamo.bench import feed as feed_benchmark
+from trinamo.bench import hot as hot_benchmark
 from trinamo.bench import instructions as instructions_benchmark
+from trinamo.bench import large as large_benchmark
 from trinamo.bench import latency as latency_benchmark
 from trinamo.bench import lifecycle, options, payload, plots, program, report, rounds, suites, systems
 from trinamo.bench import stages as stages_benchmark
@@ -294,6 +296,59 @@ def feed(
         click.echo(report.feeds_as_json(found, skipped))
     else:
         report.show_feeds(found, items, skipped, Console())
+
+
+@bench.command(epilog=examples("trinamo bench large --items 10000 --seconds 1 --rounds 1"))
+@options.number("--items", large_benchmark.SMALL_ITEMS, 10**9, 1_000_000, "The number of items.")
+@click.option(
+    "--data",
+    type=click.Path(file_okay=False, path_type=Path),
+    help="Keep the table in this directory. A later run continues with it. [default: a temporary one]",
+)
+@options.connections(16)
+@options.seconds(2.0)
+@options.rounds
+@options.as_json
+def large(
+    items: int, data: Path | None, connections: int, seconds: float, rounds_: int, as_json: bool
+) -> None:
+    """Measure a large table on disk: loading, requests, a restart, a full scan, disk space and memory.
+
+    At each power of ten, requests with random keys are measured in turn with those to a second server, which has 1,000
+    items. A million items need about 500 MB of disk space.
+    """
+    with measuring() as progress:
+        found = large_benchmark.measure(
+            items, data, large_benchmark.Plan(connections, seconds, rounds_), progress
+        )
+    if as_json:
+        click.echo(large_benchmark.as_json(found))
+    else:
+        large_benchmark.show(found, Console())
+
+
+@bench.command(epilog=examples("trinamo bench hot --split-heat 100 --seconds 20"))
+@options.number("--items", 100, 100_000, 10_000, "The number of items.")
+@options.number("--split-heat", 1, 100_000, 500, "The writes a second above which a partition is split.")
+@options.connections(64)
+@options.seconds(45.0)
+@options.rounds
+@options.as_json
+def hot(items: int, split_heat: int, connections: int, seconds: float, rounds_: int, as_json: bool) -> None:
+    """Measure Zipf-distributed puts before, while and after their partition is split by heat.
+
+    Each node has a process of its own. A partition is split when it has been hot for 10 seconds. That spreads the work of
+    its leader over the processes, which helps only if each has a core.
+    """
+    plan = hot_benchmark.Plan(
+        items=items, split_heat=split_heat, connections=connections, seconds=seconds, rounds=rounds_
+    )
+    with measuring() as progress:
+        found = hot_benchmark.measure(plan, progress)
+    if as_json:
+        click.echo(hot_benchmark.as_json(found))
+    else:
+        hot_benchmark.show(found, Console())
 
 
 @bench.command(epilog=examples("trinamo bench trading --trades 5000"))
