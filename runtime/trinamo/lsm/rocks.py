@@ -42,6 +42,10 @@ WRITE_BUFFERS_TOTAL = 96 << 20  # of all databases in the process; beyond it the
 BLOCK_CACHE_SIZE = 32 << 20
 # RocksDB's default of 36 is meant for spinning disks. Here level 0 holds only a few MB per family.
 LEVEL0_STOP_FILES = 64
+# Keys are hashed, so each compaction of level 0 rewrites all of the next level. That should be no larger than level 0 with its
+# four files. RocksDB's default of 256 MB fits its larger write buffers.
+BASE_LEVEL_SIZE = 4 * WRITE_BUFFER_SIZE
+FILE_SIZE_MULTIPLIER = 2  # from level to level, so that a large store keeps few files open
 BLOOM_BITS = 10  # RocksDB's usual choice: 1 % false positives
 
 DAMAGE_TEXTS = ("Corruption", "Input/output error", "No such file or directory")
@@ -280,6 +284,9 @@ def _options(env: rocksdict.Env | None) -> rocksdict.Options:
     options.set_write_buffer_manager(_buffers)
     options.set_level_zero_slowdown_writes_trigger(LEVEL0_STOP_FILES)
     options.set_level_zero_stop_writes_trigger(LEVEL0_STOP_FILES)
+    options.set_max_bytes_for_level_base(BASE_LEVEL_SIZE)
+    options.set_target_file_size_base(WRITE_BUFFER_SIZE)
+    options.set_target_file_size_multiplier(FILE_SIZE_MULTIPLIER)
     options.set_block_based_table_factory(_table())
     # Compression saves little, because items are small. In memory it only costs time.
     options.set_compression_type(rocksdict.DBCompressionType.none())
