@@ -22,7 +22,7 @@ from trinamo.base import NodeId, PartitionId
 from trinamo.model.tables.kinesis_destinations import is_in_transition
 from trinamo.model.tables.specs import TableAddress, TableSpec, TableStatus
 from trinamo.model.tables.streams import RETENTION_S
-from trinamo.ring import REPLICAS_MAX
+from trinamo.ring import REPLICATION_FACTOR
 from trinamo.wire import Message, from_wire, to_wire
 from trinamo.world import Address, parse_address
 
@@ -130,11 +130,11 @@ class Topology(Message):
     removed: tuple[NodeId, ...] = ()
     version: int = 0
     cluster: str = ""
-    replication_factor: int = REPLICAS_MAX
+    replication_factor: int = REPLICATION_FACTOR
 
     @classmethod
     def of_new_cluster(
-        cls, nodes: Iterable[NodeRecord], cluster: str = "", replication_factor: int = REPLICAS_MAX
+        cls, nodes: Iterable[NodeRecord], cluster: str = "", replication_factor: int = REPLICATION_FACTOR
     ) -> "Topology":
         """Return the topology with which a cluster begins. The first nodes have the system partition."""
         records = tuple(nodes)

@@ -14,7 +14,7 @@ from trinamo.base import NodeId
 from trinamo.gateway.memory_budget import COPIES, DEFAULT_SIZE
 from trinamo.model.requests.limits import REQUEST_SIZE_MAX
 from trinamo.node.triggers import SCHEMES, TriggerSpec
-from trinamo.ring import REPLICAS_MAX
+from trinamo.ring import REPLICATION_FACTOR
 from trinamo.world import Durability
 
 Transport = Literal["memory", "tcp"]
@@ -54,7 +54,7 @@ class Config:
 
     nodes: int = 3
     """The number of nodes of a new cluster. One with a data directory knows its nodes."""
-    replicas: int = REPLICAS_MAX
+    replicas: int = REPLICATION_FACTOR
     """The number of replicas of each partition in a new cluster. With fewer nodes, each node has one."""
     partitions: int = 1
     """The initial number of partitions of each table."""
@@ -99,8 +99,8 @@ class Config:
 
     def __attrs_post_init__(self) -> None:
         _check_count("--nodes", self.nodes, NODES_MAX)
-        if self.processes and self.nodes < REPLICAS_MAX:
-            raise ValueError(f"--processes needs --nodes {REPLICAS_MAX} or more, so that one may end")
+        if self.processes and self.nodes < REPLICATION_FACTOR:
+            raise ValueError(f"--processes needs --nodes {REPLICATION_FACTOR} or more, so that one may end")
         _check_choice("--replicas", str(self.replicas), ("3", "5"))
         _check_count("--partitions", self.partitions, PARTITIONS_MAX)
         if not self.shard_hours > 0:

@@ -28,7 +28,7 @@ from trinamo.lsm import DirectoryStorage, MemoryStorage, ReplicaRecord, Store
 from trinamo.node.config import Config
 from trinamo.partition.rejoining import REJOINING_MEMBERS_MIN
 from trinamo.raft.storage import read_membership
-from trinamo.ring import REPLICAS_MAX
+from trinamo.ring import REPLICATION_FACTOR
 from trinamo.world import Storage
 
 _log = structlog.get_logger("trinamo.node")
@@ -89,7 +89,7 @@ def record_new_stores(opened: Mapping[NodeId, Storage]) -> None:
     system = next((record for record in records if record.partition == SYSTEM_PARTITION), None)
     if system is None and (records or any(store.is_older(SYSTEM_PARTITION) for store in stores.values())):
         raise StorageDamaged(
-            _describe(damaged, [node for node in list(opened)[:REPLICAS_MAX] if node in stores])
+            _describe(damaged, [node for node in list(opened)[:REPLICATION_FACTOR] if node in stores])
         )
     for record in records if damaged else [system] if system is not None else []:
         _check_majority(record, voters[record.partition], stores, damaged)

@@ -1,12 +1,12 @@
 """Placement of replicas: tokens, the hash ring, and the nodes of each partition."""
 
 from trinamo.ring.hash_ring import VIRTUAL_NODES, HashRing
-from trinamo.ring.placement import REPLICAS_MAX, load_max, place
+from trinamo.ring.placement import REPLICATION_FACTOR, load_max, place
 from trinamo.ring.rebalancing import Placed, rebalance
 from trinamo.ring.tokens import TOKEN_SIZE, Bounds, Token, split_evenly, token_of
 
 __all__ = [
-    "REPLICAS_MAX",
+    "REPLICATION_FACTOR",
     "TOKEN_SIZE",
     "VIRTUAL_NODES",
     "Bounds",

@@ -23,7 +23,7 @@ from trinamo.base import NodeId
 from trinamo.ring.hash_ring import HashRing
 from trinamo.ring.tokens import Token
 
-REPLICAS_MAX: Final = 3  # as DynamoDB: three copies, a quorum of two
+REPLICATION_FACTOR: Final = 3  # the default, as in DynamoDB: three copies, a quorum of two
 
 
 def place(
