@@ -309,8 +309,15 @@ def feed(
 @options.seconds(2.0)
 @options.rounds
 @options.as_json
+@options.plot
 def large(
-    items: int, data: Path | None, connections: int, seconds: float, rounds_: int, as_json: bool
+    items: int,
+    data: Path | None,
+    connections: int,
+    seconds: float,
+    rounds_: int,
+    as_json: bool,
+    plot: Path | None,
 ) -> None:
     """Measure a large table on disk: loading, requests, a restart, a full scan, disk space and memory.
 
@@ -325,6 +332,8 @@ def large(
         click.echo(large_benchmark.as_json(found))
     else:
         large_benchmark.show(found, Console())
+    if plot is not None:
+        plots.draw(plots.of_sizes(found.comparisons), plot)
 
 
 @bench.command(epilog=examples("trinamo bench hot --split-heat 100 --seconds 20"))

@@ -6,6 +6,7 @@ from typing import Final
 
 import attrs
 
+from trinamo.bench.large import SMALL_ITEMS, Comparison
 from trinamo.bench.latency import Curve
 from trinamo.bench.rounds import Row
 
@@ -52,6 +53,19 @@ def of_costs(counted: str, rows: Iterable[tuple[int, Row]]) -> list[Panel]:
         rates.add(row.operation, count, row.rate)
         if row.server_us is not None:
             times.add(row.operation, count, row.server_us)
+    return [rates, times]
+
+
+def of_sizes(comparisons: Sequence[Comparison]) -> list[Panel]:
+    """Return the rate and the CPU time of each operation against the number of items, relative to a small table."""
+    rates = Panel("items", f"requests/s ÷ those with {SMALL_ITEMS:,} items", x_scale="log")
+    times = Panel("items", f"CPU time ÷ that with {SMALL_ITEMS:,} items", x_scale="log")
+    for panel in rates, times:
+        panel.lines = {each.operation: [(SMALL_ITEMS, 1.0)] for each in comparisons}
+    for each in comparisons:
+        rates.add(each.operation, each.items, each.ratio)
+        if each.small.server_us:
+            times.add(each.operation, each.items, each.large.server_us / each.small.server_us)
     return [rates, times]
 
 
