@@ -9,7 +9,7 @@ from rich.console import Console
 from trinamo.bench import large
 from trinamo.bench.systems import BenchmarkFailed
 
-SHORT = large.Plan(connections=2, seconds=0.02, rounds=1)
+SHORT = large.Plan(connections=2, seconds=0.02, rounds=1, warm=True)
 
 
 def test_a_table_is_measured_at_the_powers_of_ten_that_it_has_not_passed() -> None:

@@ -305,6 +305,7 @@ def feed(
     type=click.Path(file_okay=False, path_type=Path),
     help="Keep the table in this directory. A later run continues with it. [default: a temporary one]",
 )
+@click.option("--warm", is_flag=True, help="Read the files into the page cache before requests are measured.")
 @options.connections(16)
 @options.seconds(2.0)
 @options.rounds
@@ -313,6 +314,7 @@ def feed(
 def large(
     items: int,
     data: Path | None,
+    warm: bool,
     connections: int,
     seconds: float,
     rounds_: int,
@@ -326,7 +328,7 @@ def large(
     """
     with measuring() as progress:
         found = large_benchmark.measure(
-            items, data, large_benchmark.Plan(connections, seconds, rounds_), progress
+            items, data, large_benchmark.Plan(connections, seconds, rounds_, warm), progress
         )
     if as_json:
         click.echo(large_benchmark.as_json(found))

@@ -10,6 +10,7 @@ import re
 import tempfile
 import time
 from collections.abc import Sequence
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from typing import Final
@@ -36,6 +37,8 @@ class Plan:
     connections: int
     seconds: float
     rounds: int
+    warm: bool = False
+    """Whether the files are read before each comparison, so that they are in the page cache."""
 
 
 @attrs.frozen
@@ -59,7 +62,7 @@ class LargeTable:
     load: Work
     comparisons: list[Comparison]
     restart_seconds: float
-    """From the start of the process to the answer of a GetItem. The files are probably in the page cache."""
+    """From the start of the process to the answer of a GetItem."""
     scan: Work
     disk_bytes: int
     peak_memory_bytes: int
@@ -76,7 +79,7 @@ def measure(items: int, directory: Path | None, plan: Plan, progress: Progress) 
             systems.trinamo("--data", str(directory)) as large,
             systems.trinamo("--data", str(Path(temporary, "small"))) as small,
         ):
-            loaded, comparisons = grow(large, small, items, plan, progress)
+            loaded, comparisons = grow(large, small, directory, items, plan, progress)
             peak = peak_memory(large)
         disk = sum(path.stat().st_size for path in directory.rglob("*") if path.is_file())
         progress("restarting")
@@ -89,7 +92,7 @@ def measure(items: int, directory: Path | None, plan: Plan, progress: Progress) 
 
 
 def grow(
-    large: System, small: System, items: int, plan: Plan, progress: Progress
+    large: System, small: System, directory: Path, items: int, plan: Plan, progress: Progress
 ) -> tuple[Work, list[Comparison]]:
     """Load the items that are missing, and compare both servers at each size that the table reaches."""
     present = open_table(large)
@@ -103,10 +106,19 @@ def grow(
         start = size
         for operation, connections in (("get", plan.connections), ("query", 1), ("put", plan.connections)):
             progress(f"{operation} with {size:,} items")
+            if plan.warm:
+                read_files(directory)
             comparisons.append(
                 compare(large, small, size, operation, attrs.evolve(plan, connections=connections))
             )
     return loaded, comparisons
+
+
+def read_files(directory: Path) -> None:
+    """Read the files of all stores. Those of the first node come last, because it answers the requests."""
+    for path in sorted(directory.rglob("*.sst"), reverse=True):
+        with suppress(FileNotFoundError):  # a compaction has deleted it
+            path.read_bytes()
 
 
 def sizes(present: int, items: int) -> list[int]:
