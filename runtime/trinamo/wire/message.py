@@ -24,7 +24,7 @@ import enum
 import types
 import typing
 from collections.abc import Callable
-from operator import attrgetter
+from operator import attrgetter, contains
 from typing import Any, ClassVar, TypeVar, Union
 
 import attrs
@@ -62,8 +62,7 @@ class Message:
 def to_wire(message: Message) -> list[Any]:
     """Return `[name, field, ...]`, made of types that CBOR has."""
     cls = type(message)
-    codec = _codecs.get(cls) or _codec(cls)
-    return [codec.name, *codec.encode(message)]
+    return (_codecs.get(cls) or _codec(cls)).encode(message)
 
 
 def from_wire(tree: object, accepted: frozenset[type[Message]] | None = None) -> Message:
@@ -81,55 +80,66 @@ def from_wire(tree: object, accepted: frozenset[type[Message]] | None = None) ->
 
 
 class _Codec:
-    """Encodes and decodes the fields of one message class."""
+    """Encodes and decodes the fields of one message class.
 
-    __slots__ = ("_checks", "_cls", "_fields_max", "_getter", "_packs", "_required", "_unpacks", "name")
+    Its functions are compiled for the class, as attrs compiles `__init__`: loops over the fields take three times as long.
+    """
+
+    __slots__ = ("_cls", "_kinds", "_required", "decode", "encode")
 
     def __init__(self, cls: type[Message]) -> None:
-        self.name = cls.WIRE
-        self._cls: Callable[..., Message] = cls
         fields = attrs.fields(cls)  # type: ignore[arg-type]  # every registered class is an attrs class
         hints = typing.get_type_hints(cls)
-        names = [field.name for field in fields]
-        kinds = [_kind(hints[name], f"{cls.__qualname__}.{name}") for name in names]
-        self._fields_max = len(names)
+        self._cls = cls
+        self._kinds = {
+            each.name: _kind(hints[each.name], f"{cls.__qualname__}.{each.name}") for each in fields
+        }
         self._required = sum(field.default is attrs.NOTHING for field in fields)
-        self._packs = [(i, pack) for i, (_, pack, _) in enumerate(kinds) if pack is not None]
-        self._unpacks = [(i, unpack) for i, (_, _, unpack) in enumerate(kinds) if unpack is not None]
-        self._checks = [check for check, _, _ in kinds]
-        self._getter = _getter(names)
+        compiled = self._compile()
+        self.encode: Callable[[Message], list[Any]] = compiled["encode"]
+        """Returns the name and the fields of a message."""
+        self.decode: Callable[[list[Any], int], Message] = compiled["decode"]
+        """Returns the message whose fields are in an array, from a position on."""
 
-    def encode(self, message: Message) -> list[Any]:
-        values = list(self._getter(message))
-        for i, pack in self._packs:
-            values[i] = pack(values[i])
-        return values
+    def _compile(self) -> dict[str, Any]:
+        names: dict[str, Any] = {"cls": self._cls, "decode_any": self._decode_any}
+        values, packed, checks, unpacked = [], [], [], []
+        for i, (name, kind) in enumerate(self._kinds.items()):
+            names[f"types{i}"], names[f"pack{i}"], names[f"unpack{i}"] = _, pack, unpack = kind
+            values.append(f"value{i}")
+            checks.append(f"type(value{i}) in types{i}")
+            packed.append(f"pack{i}(message.{name})" if pack else f"message.{name}")
+            unpacked.append(f"unpack{i}(value{i})" if unpack else f"value{i}")
+        source = f"""
+def encode(message):
+    return [{self._cls.WIRE!r}, {", ".join(packed)}]
 
-    def decode(self, tree: list[Any], start: int) -> Message:
-        values = tree[start : start + self._fields_max]
+def decode(tree, start):
+    if len(tree) == start + {len(values)}:
+        [{", ".join(values)}] = tree[start:]
+        if {" and ".join(checks) or True}:
+            return cls({", ".join(unpacked)})
+    return decode_any(tree[start : start + {len(values)}])
+"""
+        exec(compile(source, f"<codec of {self._cls.WIRE}>", "exec"), names)
+        return names
+
+    def _decode_any(self, values: list[Any]) -> Message:
+        """Decode the fields that another version has sent, or report what is wrong with them."""
+        name = self._cls.WIRE
         if len(values) < self._required:
-            raise WireError(f"{self.name} has at least {self._required} fields, not {len(values)}")
-        for value, check in zip(values, self._checks, strict=False):
-            if type(value) not in check:
-                raise WireError(f"{self.name} has an invalid field: {_short(value)}")
-        for i, unpack in self._unpacks:
-            if i < len(values):
-                values[i] = unpack(values[i])
-        return self._cls(*values)
+            raise WireError(f"{name} has at least {self._required} fields, not {len(values)}")
+        decoded = []
+        for value, (admitted, _, unpack) in zip(values, self._kinds.values(), strict=False):
+            if type(value) not in admitted:
+                raise WireError(f"{name} has an invalid field: {_short(value)}")
+            decoded.append(value if unpack is None else unpack(value))
+        return self._cls(*decoded)
 
 
 def _codec(cls: type[Message]) -> _Codec:
     codec = _codecs[cls] = _Codec(cls)
     return codec
-
-
-def _getter(names: list[str]) -> Callable[[Message], tuple[Any, ...]]:
-    if not names:
-        return lambda _: ()
-    if len(names) == 1:
-        one = attrgetter(names[0])
-        return lambda message: (one(message),)
-    return attrgetter(*names)
 
 
 _PLAIN = frozenset({int, str, bytes, bool, float})
@@ -198,15 +208,16 @@ def _tuple_kind(arguments: tuple[Any, ...], where: str) -> _Kind:
         take = _checked(kind, where)
 
         def unpack_all(values: list[Any]) -> tuple[Any, ...]:
-            if unpack is None and admitted.issuperset(map(type, values)):
-                return tuple(values)
-            return tuple([take(value) for value in values])
+            if not admitted.issuperset(map(type, values)):
+                return tuple(map(take, values))  # raises the error
+            return tuple(values if unpack is None else map(unpack, values))
 
-        packer = list if pack is None else (lambda values: [pack(value) for value in values])
+        packer = list if pack is None else (lambda values: [*map(pack, values)])
         return frozenset({list}), packer, unpack_all
     kinds = [_kind(argument, where) for argument in arguments]
     takes = [_checked(kind, where) for kind in kinds]
-    packs = [kind[1] for kind in kinds]
+    admitted_each, packs, unpacks = zip(*kinds, strict=True)
+    is_plain = not any(packs + unpacks)
 
     def pack_each(values: tuple[Any, ...]) -> list[Any]:
         return [value if pack is None else pack(value) for value, pack in zip(values, packs, strict=True)]
@@ -214,9 +225,11 @@ def _tuple_kind(arguments: tuple[Any, ...], where: str) -> _Kind:
     def unpack_each(values: list[Any]) -> tuple[Any, ...]:
         if len(values) != len(takes):
             raise WireError(f"{where} has {len(values)} values, not {len(takes)}")
+        if is_plain and all(map(contains, admitted_each, map(type, values))):
+            return tuple(values)
         return tuple([take(value) for value, take in zip(values, takes, strict=True)])
 
-    return frozenset({list}), pack_each, unpack_each
+    return frozenset({list}), list if is_plain else pack_each, unpack_each
 
 
 def _dict_kind(arguments: tuple[Any, ...], where: str) -> _Kind:
@@ -232,13 +245,15 @@ def _dict_kind(arguments: tuple[Any, ...], where: str) -> _Kind:
 
 
 def _enum_kind(hint: type[enum.Enum]) -> _Kind:
+    members = {member.value: member for member in hint}
+
     def unpack(value: Any) -> enum.Enum:
         try:
-            return hint(value)
-        except ValueError:
+            return members[value]
+        except KeyError:
             raise WireError(f"{_short(value)} is not a {hint.__name__}") from None
 
-    return frozenset(type(member.value) for member in hint), lambda member: member.value, unpack
+    return frozenset(map(type, members)), attrgetter("_value_"), unpack
 
 
 def _message_kind(base: type[Message]) -> _Kind:
@@ -246,7 +261,7 @@ def _message_kind(base: type[Message]) -> _Kind:
         return frozenset({list}), to_wire, from_wire
 
     def pack(message: Message) -> list[Any]:
-        return (_codecs.get(base) or _codec(base)).encode(message)
+        return (_codecs.get(base) or _codec(base)).encode(message)[1:]
 
     def unpack(values: list[Any]) -> Message:
         return (_codecs.get(base) or _codec(base)).decode(values, 0)
