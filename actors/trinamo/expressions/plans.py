@@ -17,6 +17,7 @@ from typing import Generic, TypeAlias, TypeVar
 
 import attrs
 
+from trinamo.base import immutable
 from trinamo.expressions import conditions, errors, updates
 from trinamo.expressions.key_conditions import KeyTerm, key_terms, leaves
 from trinamo.expressions.limits import CACHED_NAMES_SIZE_MAX
@@ -69,7 +70,7 @@ class Plan(Generic[Compiled]):
             check(values)
 
 
-@attrs.frozen
+@immutable
 class Condition:
     """A condition or filter with its values."""
 
@@ -86,7 +87,7 @@ class Condition:
         return self.plan.compiled(_NO_ITEM if item is None else item, self.values)
 
 
-@attrs.frozen
+@immutable
 class KeyTerms:
     """A key condition with its values, not yet checked against a key schema."""
 
@@ -94,7 +95,7 @@ class KeyTerms:
     values: Values
 
 
-@attrs.frozen
+@immutable
 class Projection:
     """A projection expression."""
 
@@ -110,7 +111,7 @@ class Projection:
         return project_item(item, self.plan.compiled)
 
 
-@attrs.frozen
+@immutable
 class Update:
     """An update with its values."""
 
@@ -253,7 +254,7 @@ def _plan(text: str, tree: _Tree, names: Names, make: Callable[[_Tree, Names], C
 # --- for replicas: expressions that a gateway has checked
 
 
-@attrs.frozen
+@immutable
 class CheckedExpression:
     """A checked expression as a gateway sends it to the leader that evaluates it; None for no names or no values."""
 

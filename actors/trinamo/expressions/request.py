@@ -18,8 +18,7 @@ import re
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final, TypeAlias
 
-import attrs
-
+from trinamo.base import immutable
 from trinamo.expressions import errors
 from trinamo.expressions.errors import ExpressionError
 from trinamo.expressions.key_conditions import KeyCondition, check_partition_terms, key_condition
@@ -57,7 +56,7 @@ Parameters: TypeAlias = Mapping[str, str | None]
 _PLACEHOLDER: Final = re.compile(r"[A-Za-z0-9_]+")
 
 
-@attrs.frozen
+@immutable
 class Expressions:
     """The checked expressions of a request, with their values. `filter` is also the condition of a search."""
 
@@ -87,8 +86,10 @@ class Expressions:
                     raise key_error or error.api_error(parameter) from None
                 key_error = error.api_error(parameter)
         if key_error is None:
-            _check_unused(NAMES, names or {}, [plan.names for plan in plans.values()])
-            _check_unused(VALUES, values or {}, [plan.values for plan in plans.values()])
+            if names:
+                _check_unused(NAMES, names, [plan.names for plan in plans.values()])
+            if values:
+                _check_unused(VALUES, values, [plan.values for plan in plans.values()])
         return _assembled(plans, values or {}, key_error)
 
     def check_key_condition(self) -> None:
@@ -175,14 +176,15 @@ def check_placeholders(parameters: Parameters, names: Names | None, values: Attr
 
 
 def _check_values_usable(parameters: Parameters) -> None:
-    users = [parameter for parameter in parameters if parameter != PROJECTION]
-    if all(parameters[parameter] is None for parameter in users):
-        if KEY_CONDITION in users:
-            missing = f"{FILTER} and {KEY_CONDITION} are null"
-        else:
-            missing = " and ".join(f"{parameter} is null" for parameter in users)
-        text = f"{VALUES} can only be specified when using expressions"
-        raise request_error(f"{text}: {missing}", text)
+    for parameter, given in parameters.items():
+        if given is not None and parameter != PROJECTION:
+            return
+    if KEY_CONDITION in parameters:
+        missing = f"{FILTER} and {KEY_CONDITION} are null"
+    else:
+        missing = " and ".join(f"{parameter} is null" for parameter in parameters if parameter != PROJECTION)
+    text = f"{VALUES} can only be specified when using expressions"
+    raise request_error(f"{text}: {missing}", text)
 
 
 def _check_names(names: Names) -> None:
@@ -262,7 +264,7 @@ def _assembled(plans: Plans, values: Values, key_error: ApiError | None) -> Expr
 
 
 def _check_unused(parameter: str, given: Mapping[str, object], used: Sequence[frozenset[str]]) -> None:
-    every = frozenset[str]().union(*used)
-    unused = ", ".join(placeholder for placeholder in given if placeholder not in every)
-    if unused:
+    left = set(given).difference(*used)
+    if left:
+        unused = ", ".join(placeholder for placeholder in given if placeholder in left)
         raise request_error(f"Value provided in {parameter} unused in expressions: keys: {{{unused}}}")

@@ -12,7 +12,7 @@ from collections.abc import Callable
 from typing import Any, Final
 
 from trinamo.actor import Reply
-from trinamo.lsm.layout import Kind
+from trinamo.lsm.layout import LOCK, Kind
 from trinamo.partition.command import Command
 from trinamo.partition.item_decoder import ItemDecoder
 from trinamo.partition.pending import PendingView
@@ -86,7 +86,7 @@ class Evaluation:
 
     def is_locked(self, key: bytes) -> bool:
         """Whether a prepared transaction has locked an item. Only the transaction may write it then."""
-        return self.pending.get(Kind.LOCK, key) is not None
+        return self.pending.get(LOCK, key) is not None
 
     def add(self, command: Command) -> None:
         """Add a command to the next log entry."""

@@ -21,6 +21,7 @@ consumer.
 import struct
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final, NamedTuple
+from zlib import adler32
 
 import cbor2
 
@@ -103,8 +104,8 @@ def unchanged(old: bytes | None, new: bytes | None) -> bool:
     if len(old) > _LARGE_SIZE and not _may_be_reordered(old, new):
         return False
     # Equal items have the same bytes in another order, so items whose bytes have different sums are not equal. The
-    # remainder modulo 255 is a fast way to compare the sums, since 256 is 1 modulo 255.
-    return int.from_bytes(old) % 255 == int.from_bytes(new) % 255 and decode_item(old) == decode_item(new)
+    # lower half of an Adler-32 checksum is that sum.
+    return (adler32(old) ^ adler32(new)) & 0xFFFF == 0 and decode_item(old) == decode_item(new)
 
 
 def _may_be_reordered(old: bytes, new: bytes) -> bool:

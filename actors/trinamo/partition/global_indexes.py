@@ -53,16 +53,12 @@ class GlobalIndex:
                 yield
                 size = 0
             size += len(change.old or b"") + len(change.new or b"")
-            if change.reason == BACKFILLED:
-                if self.filling:
-                    yield from self._derive(None, change.new, derived)
-            else:
-                yield from self._derive(change.old, change.new, derived)
+            if self.filling or change.reason != BACKFILLED:
+                yield from self._derive(change, derived)
 
-    def _derive(
-        self, old: bytes | None, new: bytes | None, derived: list[dict[bytes, EntryChange]]
-    ) -> Iterator[None]:
-        """Add the changes of entries for one change of an item."""
+    def _derive(self, change: Change, derived: list[dict[bytes, EntryChange]]) -> Iterator[None]:
+        """Add the changes of entries for one change of an item. A backfill record has no old item, and no sizes."""
+        old, new = change.old, change.new
         old_entry = self.index.entry(_decoded(old))
         if old is not None and has_many_values(old):
             yield
@@ -79,7 +75,8 @@ class GlobalIndex:
             if has_many_values(new):
                 yield
             stored = new if new_entry is item else encode_item(new_entry)
-            self._add(derived, (self.keys.of_item(new_entry), item_size(new_entry), stored))
+            size = change.new_size if new_entry is item and change.new_size else item_size(new_entry)
+            self._add(derived, (self.keys.of_item(new_entry), size, stored))
 
     def _in_place(self, old: Item, new: Item | None) -> bool:
         """Return whether the new entry has the same key in the index; the key of the item is the same in any case."""

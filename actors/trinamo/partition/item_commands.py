@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING, Final
 
 from trinamo.base import immutable
-from trinamo.lsm.layout import Kind
+from trinamo.lsm.layout import ITEM, Kind
 from trinamo.partition.command import Command, PendingValue
 from trinamo.partition.feed import EXPIRED, USER
 from trinamo.partition.stored import Value
@@ -32,7 +32,7 @@ class PutItem(Command):
         update.change_item(self.key, self.size, self.item, self.old_size, USER)
 
     def pending(self) -> Iterable[PendingValue]:
-        return ((Kind.ITEM, self.key, Value(self.size, self.item)),)
+        return ((ITEM, self.key, Value(self.size, self.item)),)
 
     def log_bytes(self) -> int:
         return _OVERHEAD + len(self.item)
@@ -49,7 +49,7 @@ class DeleteItem(Command):
         update.change_item(self.key, 0, None, self.old_size, USER)
 
     def pending(self) -> Iterable[PendingValue]:
-        return ((Kind.ITEM, self.key, None),)
+        return ((ITEM, self.key, None),)
 
 
 @immutable
@@ -63,7 +63,7 @@ class ExpireItem(Command):
         update.change_item(self.key, 0, None, self.old_size, EXPIRED)
 
     def pending(self) -> Iterable[PendingValue]:
-        return ((Kind.ITEM, self.key, None),)
+        return ((ITEM, self.key, None),)
 
 
 @immutable

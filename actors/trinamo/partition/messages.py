@@ -6,7 +6,7 @@ are encoded bytes, which only evaluation decodes.
 """
 
 import enum
-from typing import ClassVar, TypeVar
+from typing import ClassVar, Final, TypeVar
 
 from trinamo.actor import Request
 from trinamo.base import immutable
@@ -72,6 +72,9 @@ class WriteKind(enum.IntEnum):
     DELETE = 1
     UPDATE = 2
     CHECK = 3
+
+
+PUT: Final = WriteKind.PUT  # for every write: members of an enum are slow to look up
 
 
 @immutable

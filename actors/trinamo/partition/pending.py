@@ -2,7 +2,7 @@
 
 from collections.abc import Callable
 
-from trinamo.lsm.layout import Kind
+from trinamo.lsm.layout import LOCK, RANGE, Kind
 from trinamo.partition.command import Command
 from trinamo.partition.stored import Value, item_of, size_of
 
@@ -38,14 +38,14 @@ class PendingView:
 
     def range_end(self) -> bytes:
         """Return the end that the key range will have, b"" if no proposed command changes it."""
-        found = self._proposed.get((Kind.RANGE, b""))
+        found = self._proposed.get((RANGE, b""))
         return b"" if found is None or found[1] is None else found[1].data
 
     def has_lock_from(self, start: bytes) -> bool:
         """Whether a proposed command locks an item from the key `start` on."""
         proposed = ((at, value) for at, (_, value) in self._proposed.items())
         return any(
-            kind == Kind.LOCK and key >= start and value is not None
+            kind == LOCK and key >= start and value is not None
             for (kind, key), value in (*proposed, *self._added.items())
         )
 

@@ -8,7 +8,6 @@ requests the replica must prove it, so `evaluate` returns their answers.
 
 from collections import deque
 from collections.abc import Callable, Sequence
-from contextlib import suppress
 from typing import Any
 
 import attrs
@@ -113,8 +112,10 @@ class Proposer:
         return answers, left
 
     def _try_to_propose(self, evaluation: Evaluation) -> None:
-        with suppress(ProposalDropped):  # every request in the entry was answered with the error
+        try:
             self._propose(evaluation)
+        except ProposalDropped:
+            return  # every request in the entry was answered with the error
 
     def _propose(self, evaluation: Evaluation) -> None:
         """Propose a log entry with the commands so far, and let their answers wait for it. Raises `ProposalDropped`."""

@@ -7,7 +7,7 @@ from collections.abc import Awaitable, Callable
 from typing import Final
 
 from trinamo.lsm.keyspace import KeyspaceReader
-from trinamo.lsm.layout import Kind
+from trinamo.lsm.layout import ITEM
 from trinamo.model.requests.limits import TRANSACTION_SIZE_MAX
 from trinamo.partition.local_indexes import KINDS
 from trinamo.partition.messages import (
@@ -92,10 +92,10 @@ class Reads:
 
     def answer(self, request: ReadRequest) -> Message:
         """Return the answer to a read."""
+        if isinstance(request, Get):  # faster than a class pattern
+            return self.get(request)
         state = self._state
         match request:
-            case Get():
-                return self.get(request)
             case GetVersions():
                 return self.versions(request)
             case ReadPrepared():
@@ -127,7 +127,7 @@ class Reads:
         values: list[bytes | None] = []
         size = 0
         for key in request.keys:
-            value = get(Kind.ITEM, key)
+            value = get(ITEM, key)
             values.append(value)
             size += 0 if value is None else len(value)
             if size > ANSWER_SIZE_MAX:
@@ -143,7 +143,7 @@ class Reads:
         values: list[bytes | None] = []
         size = 0
         for key in keys:
-            value = self._get(Kind.ITEM, key)
+            value = self._get(ITEM, key)
             if value is not None:
                 size += size_of(value)
                 if request.only_headers or size > TRANSACTION_SIZE_MAX:
@@ -173,7 +173,7 @@ class Reads:
                 rows.append((key[prefix:], value))
             else:
                 sizes.append(size_of(value))
-                item = reader.get(Kind.ITEM, indexes.item_key(request.index, key[prefix:]))
+                item = reader.get(ITEM, indexes.item_key(request.index, key[prefix:]))
                 assert item is not None, "every index entry has its item"
                 rows.append((key[prefix:], item))
                 size += size_of(item)

@@ -145,4 +145,7 @@ class ReplicaLog:
 
 
 def _size(entries: Iterable[Entry]) -> int:
-    return sum([len(entry.payload) for entry in entries])
+    size = 0
+    for entry in entries:
+        size += len(entry.payload)
+    return size

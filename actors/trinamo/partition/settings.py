@@ -63,7 +63,7 @@ class Settings(Message):
         """Whether changes are recorded in the feed."""
         return any(not consumer.ended for consumer in self.consumers)
 
-    @property
+    @cached_property
     def required(self) -> list[str]:
         """The names of the consumers that must get every change."""
         return [consumer.name for consumer in self.consumers if consumer.required]

@@ -19,7 +19,7 @@ import attrs
 
 from trinamo.base import Index, Term, immutable
 from trinamo.lsm.keyspace import Keyspace
-from trinamo.lsm.layout import Kind
+from trinamo.lsm.layout import ITEM, LOCK, RANGE, Kind
 from trinamo.partition.command import Command
 from trinamo.partition.feed import ChangeFeed
 from trinamo.partition.item_counts import empty_counts
@@ -59,7 +59,7 @@ class StateMachine:
         self.shards = Shards.read(keyspace)
         self.locks = Locks.read(keyspace)
         self.feed = ChangeFeed(self)
-        moved = keyspace.get(Kind.RANGE, b"")
+        moved = keyspace.get(RANGE, b"")
         self.end = keyspace.record.end if moved is None else item_of(moved)
         """The key after the last one that this partition serves; b"" for no end."""
         self.reports_replaced = False
@@ -77,20 +77,20 @@ class StateMachine:
 
     def get(self, kind: Kind, key: bytes) -> bytes | None:
         """Return the stored value of a key."""
-        if kind is Kind.LOCK and key not in self.locks:
+        if kind is LOCK and not (self.locks.transactions and key in self.locks):
             return None  # every write asks for a lock, and few items have one
         return self.keyspace.get(kind, key)
 
     def scan_items(self, start: bytes) -> Iterator[tuple[bytes, bytes]]:
         """Iterate over the keys and stored values of the partition's items, from the key `start` on."""
         record = self.keyspace.record
-        prefix = len(self.keyspace.prefix(Kind.ITEM))
-        for key, stored in self.keyspace.scan(Kind.ITEM, max(start, record.start), self.end):
+        prefix = len(self.keyspace.prefix(ITEM))
+        for key, stored in self.keyspace.scan(ITEM, max(start, record.start), self.end):
             yield key[prefix:], stored
 
     def has_moved_items(self) -> bool:
         """Whether there are items beyond the end of the key range, which another partition has taken over."""
-        return bool(self.end) and next(self.keyspace.scan(Kind.ITEM, self.end), None) is not None
+        return bool(self.end) and next(self.keyspace.scan(ITEM, self.end), None) is not None
 
     @property
     def first_needed_entry(self) -> int:

@@ -1,12 +1,12 @@
 """The effects of committed entries, collected in one batch of the store. They can be read before the batch is written."""
 
 from collections.abc import Iterator, Sequence
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 import attrs
 
 from trinamo.lsm import AppliedState
-from trinamo.lsm.layout import Kind
+from trinamo.lsm.layout import FEED, ITEM, Kind
 from trinamo.partition.feed import (
     BYTES,
     PURGED,
@@ -23,9 +23,6 @@ from trinamo.partition.stored import encode_value, item_of
 
 if TYPE_CHECKING:
     from trinamo.partition.state_machine import CommittedEntry, StateMachine
-
-
-ITEM: Final = int(Kind.ITEM)  # a plain number is faster than the enum, and every write uses it
 
 
 @attrs.define(eq=False)
@@ -129,7 +126,7 @@ class StateUpdate:
             self._items_seen = len(changed)
         if key in items:
             return items[key]
-        stored = self.state.keyspace.get(Kind.ITEM, key)
+        stored = self.state.keyspace.get(ITEM, key)
         return None if stored is None else item_of(stored)
 
     def change_item(self, key: bytes, size: int, item: bytes | None, old_size: int, reason: int) -> None:
@@ -139,7 +136,7 @@ class StateUpdate:
         count_change(self._counts, ITEM, size, old_size)
         self.events.items.append((key, item))
         if self._reports_replaced:
-            self.events.replaced.append((Kind.ITEM, key, self.get(Kind.ITEM, key), self.index))
+            self.events.replaced.append((ITEM, key, self.get(ITEM, key), self.index))
             self._written[ITEM, key] = (
                 None if item is None else encode_value(self.timestamp, self.index, size, item)
             )
@@ -173,7 +170,7 @@ class StateUpdate:
         if unchanged(old, new):
             return
         record = encode_change(Change(self.timestamp, key, old, new, reason, old_size, new_size))
-        self._batch.put(Kind.FEED, record_key(self.index, self._number), record)
+        self._batch.put(FEED, record_key(self.index, self._number), record)
         self._records[self.index, self._number] = record
         self._number += 1
         self._recorded += len(record)
@@ -191,7 +188,7 @@ class StateUpdate:
 
     def remove_record(self, index: int, number: int, size: int) -> None:
         """Remove a record from the feed."""
-        self._batch.delete(Kind.FEED, record_key(index, number))
+        self._batch.delete(FEED, record_key(index, number))
         if self._records.pop((index, number), None) is None:
             self._removed.add((index, number))
         self._feed_size -= size

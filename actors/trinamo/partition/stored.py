@@ -10,7 +10,8 @@ So timestamps always increase within a group, even if another node becomes the l
 """
 
 import struct
-from typing import NamedTuple
+
+from trinamo.base import immutable
 
 FORMAT = 1
 _HEADER = struct.Struct(">BQQI")
@@ -20,7 +21,8 @@ _SIZE_AT = HEADER_SIZE - 4
 _VERSION = struct.Struct(">QQ")
 
 
-class Value(NamedTuple):
+@immutable
+class Value:
     """A value without the header: its data and its DynamoDB size, which is 0 except for items and index entries."""
 
     size: int

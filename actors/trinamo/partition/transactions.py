@@ -126,7 +126,7 @@ def prepare(request: PrepareTransaction, evaluation: Evaluation) -> Message:
         return TransactionResults(False, results)
     for write, each in zip(request.writes, evaluated, strict=True):
         changes = write.kind is not WriteKind.CHECK
-        size, item = each.new if changes and each.new is not None else (0, None)
+        size, item = (each.new.size, each.new.data) if changes and each.new is not None else (0, None)
         lock = Lock(request.transaction, request.ledger_key, changes, size, item)
         evaluation.add(LockItem(write.key, lock.encode()))
     return TransactionResults(True, results)

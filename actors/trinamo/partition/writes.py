@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 import attrs
 
 from trinamo.expressions import compile_condition, compile_update
-from trinamo.lsm.layout import Kind
+from trinamo.lsm.layout import ITEM, Kind
 from trinamo.model.requests.errors import ApiError, transaction_conflict, updated_item_too_large
 from trinamo.model.requests.limits import ITEM_SIZE_MAX
 from trinamo.model.tables.indexes import check_updated_keys
@@ -21,6 +21,7 @@ from trinamo.partition.evaluation import Evaluation
 from trinamo.partition.item_commands import DeleteIndexEntry, DeleteItem, PutItem
 from trinamo.partition.local_indexes import LocalIndexes
 from trinamo.partition.messages import (
+    PUT,
     CompareAndSwap,
     CompareAndSwapResult,
     ExpressionText,
@@ -60,16 +61,23 @@ def write(request: Write, evaluation: Evaluation) -> Message:
         refused = WriteResult(True, 0, 0, None, WriteError(INDEX_LAGS, evaluation.lagging_index))
         return WriteResults((refused,) * len(request.writes))
     results: list[WriteResult] = []
+    indexes = evaluation.state.local_indexes
     for each in request.writes:
         if evaluation.is_locked(each.key):
             results.append(refused_by_lock())
-            continue
-        # The effects of earlier writes prevent that the request is postponed.
-        decode = evaluation.decoder.decode if len(request.writes) == 1 else decode_item
-        result, commands = evaluate(each, evaluation.get, evaluation.state.local_indexes, decode)
-        results.append(result)
-        for command in commands:
-            evaluation.add(command)
+        elif each.kind is PUT and each.condition is None and indexes is None and not each.return_old:
+            # The usual write has nothing to evaluate.
+            old = evaluation.get(ITEM, each.key)
+            old_size = 0 if old is None else old.size
+            results.append(WriteResult(True, old_size, each.size))
+            evaluation.add(PutItem(each.key, each.size, each.item, old_size))
+        else:
+            # The effects of earlier writes prevent that the request is postponed.
+            decode = evaluation.decoder.decode if len(request.writes) == 1 else decode_item
+            result, commands = evaluate(each, evaluation.get, indexes, decode)
+            results.append(result)
+            for command in commands:
+                evaluation.add(command)
         evaluation.propose_if_large()
     return WriteResults(tuple(results))
 
@@ -83,7 +91,7 @@ def refused_by_lock() -> WriteResult:
 def compare_and_swap(request: CompareAndSwap, evaluation: Evaluation) -> Message:
     """Write several values in one entry, if all keys have the expected values."""
     for key, expected in request.expected:
-        held = evaluation.get(Kind.ITEM, key)
+        held = evaluation.get(ITEM, key)
         if (None if held is None else held.data) != expected:
             return CompareAndSwapResult(False)
     for key, data in request.writes:
@@ -93,7 +101,7 @@ def compare_and_swap(request: CompareAndSwap, evaluation: Evaluation) -> Message
 
 def change_item(key: bytes, new: Value | None, evaluation: Evaluation) -> None:
     """Add the commands that give an item its new value, None to delete it. No condition or limit can prevent it."""
-    current = evaluation.get(Kind.ITEM, key)
+    current = evaluation.get(ITEM, key)
     old_size = 0 if current is None else current.size
     if new is not None:
         evaluation.add(PutItem(key, new.size, new.data, old_size))
@@ -121,7 +129,7 @@ def evaluate(
     write: ItemWrite, get: Get, indexes: LocalIndexes | None = None, decode: Decode = decode_item
 ) -> Evaluated:
     """Evaluate one write. `get` returns the value of a key. Raises the exceptions of `decode`."""
-    current = get(Kind.ITEM, write.key)
+    current = get(ITEM, write.key)
     old_size = 0 if current is None else current.size
     returned = current.data if current is not None and write.return_old else None
     collection_size: int | None = None

@@ -22,7 +22,8 @@ import trio
 from trinamo.base import PartitionId, StorageError
 from trinamo.lsm.layout import FORMAT, FORMAT_KEY
 from trinamo.lsm.store import Store
-from trinamo.world import NO_FAILPOINTS, Batch, Durability, Failpoints, Family, Storage
+from trinamo.world import NO_FAILPOINTS, Batch, Durability, Failpoints, Storage
+from trinamo.world.storage import LOG
 
 Fill = Callable[[Batch], None]
 Done = Callable[[], None]
@@ -169,10 +170,10 @@ class GroupCommit:
         collect = self._batch is not None or self._writing_batch or self._engine.stalled()
         if collect or self._failpoints.buggify("log: stalled"):
             if self._batch is None:
-                self._batch = self._engine.batch(Family.LOG)
+                self._batch = self._engine.batch(LOG)
             fill(self._batch)
             return
-        batch = self._engine.batch(Family.LOG)
+        batch = self._engine.batch(LOG)
         fill(batch)
         try:
             self._engine.write(batch)

@@ -9,8 +9,18 @@ from collections.abc import Iterator, Mapping
 import attrs
 
 from trinamo.base import Index
-from trinamo.lsm.layout import AppliedState, Kind, ReplicaRecord, kind_end, replica_bounds, row_prefixes
-from trinamo.world import Engine, Family, Reader, Snapshot
+from trinamo.lsm.layout import (
+    APPLIED,
+    FEED,
+    AppliedState,
+    Kind,
+    ReplicaRecord,
+    kind_end,
+    replica_bounds,
+    row_prefixes,
+)
+from trinamo.world import Engine, Reader, Snapshot
+from trinamo.world.storage import DATA
 
 
 @attrs.define
@@ -40,7 +50,7 @@ class KeyspaceReader:
         return self._prefixes[kind]
 
     def get(self, kind: Kind, key: bytes) -> bytes | None:
-        return self._get(Family.DATA, self._prefixes[kind] + key)
+        return self._get(DATA, self._prefixes[kind] + key)
 
     def scan(
         self, kind: Kind, start: bytes = b"", end: bytes = b"", *, reverse: bool = False
@@ -48,14 +58,14 @@ class KeyspaceReader:
         """Yield the pairs with start <= key < end; an `end` of b"" is no end. The keys include `prefix(kind)`."""
         first = self._prefixes[kind] + start
         last = self._prefixes[kind] + end if end else self._end(kind)
-        return self._reader.scan(Family.DATA, first, last, reverse=reverse)
+        return self._reader.scan(DATA, first, last, reverse=reverse)
 
     def applied(self) -> AppliedState:
-        value = self._get(Family.DATA, self._prefixes[Kind.APPLIED])
+        value = self._get(DATA, self._prefixes[APPLIED])
         return AppliedState.decode(value)
 
     def _end(self, kind: Kind) -> bytes:
-        if kind >= Kind.FEED:
+        if kind >= FEED:
             return replica_bounds(self.record, kind)[1]
         return kind_end(self.record.keyspace, kind)
 
@@ -105,7 +115,7 @@ class DataBatch:
         self._engine = engine
         self._prefixes = prefixes
         self._progress = progress
-        self._batch = engine.batch(Family.DATA)
+        self._batch = engine.batch(DATA)
         self._put = self._batch.put
 
     def put(self, kind: int, key: bytes, value: bytes) -> None:
@@ -121,6 +131,6 @@ class DataBatch:
     def commit(self, applied: AppliedState) -> None:
         """Write the effects in one batch with the new applied state."""
         assert applied.index >= self._progress.applied, "the applied index never decreases"
-        self._put(self._prefixes[Kind.APPLIED], applied.encode())
+        self._put(self._prefixes[APPLIED], applied.encode())
         self._engine.write(self._batch)
         self._progress.applied = applied.index

@@ -69,6 +69,9 @@ class Kind(IntEnum):
     APPLIED = 255
 
 
+ITEM, LOCK, FEED, RANGE, APPLIED = Kind.ITEM, Kind.LOCK, Kind.FEED, Kind.RANGE, Kind.APPLIED
+"""For code that every request passes: in Python 3.11, to look up a member of an enum takes as long as four calls."""
+
 _KINDS = tuple(Kind)  # faster than the class itself, and a node that starts reads them for each replica
 
 

@@ -13,6 +13,7 @@ from typing import Final
 from trinamo.base import StorageError
 from trinamo.lsm.rocks import RocksBatch, RocksEngine, RocksSnapshot
 from trinamo.world import Batch, Family
+from trinamo.world.storage import DATA, LOG
 
 GROUP_PREFIX: Final = 9  # the kind and the partition of a log entry (`trinamo.lsm.layout.entry_key`)
 
@@ -23,7 +24,7 @@ class LogBatch:
     """Changes to `log`: (key, new value, None), (key, None, None) to delete it, or (start, None, end) to delete a range."""
 
     __slots__ = ("changes",)
-    family = Family.LOG
+    family = LOG
 
     def __init__(self) -> None:
         self.changes: list[tuple[bytes, bytes | None, bytes | None]] = []
@@ -49,13 +50,13 @@ class MemorySnapshot:
 
     def get(self, family: Family, key: bytes) -> bytes | None:
         found = self._data.get(family, key)  # also for `log`, since it refuses when the snapshot is closed
-        return found if family is Family.DATA else self._log.get(key[:GROUP_PREFIX], {}).get(key)
+        return found if family is DATA else self._log.get(key[:GROUP_PREFIX], {}).get(key)
 
     def scan(
         self, family: Family, start: bytes, end: bytes, *, reverse: bool = False
     ) -> Iterator[tuple[bytes, bytes]]:
         rows = self._data.scan(family, start, end, reverse=reverse)
-        return rows if family is Family.DATA else _scan(self._log, start, end, reverse)
+        return rows if family is DATA else _scan(self._log, start, end, reverse)
 
     def close(self) -> None:
         self._data.close()
@@ -74,14 +75,14 @@ class MemoryEngine:
         return f"<MemoryEngine {sum(map(len, self._log.values()))} rows in the log>"
 
     def get(self, family: Family, key: bytes) -> bytes | None:
-        if family is Family.DATA:
+        if family is DATA:
             return self._data.get(family, key)
         return self._log.get(key[:GROUP_PREFIX], {}).get(key)
 
     def scan(
         self, family: Family, start: bytes, end: bytes, *, reverse: bool = False
     ) -> Iterator[tuple[bytes, bytes]]:
-        if family is Family.DATA:
+        if family is DATA:
             return self._data.scan(family, start, end, reverse=reverse)
         return _scan(self._log, start, end, reverse)
 
@@ -90,7 +91,7 @@ class MemoryEngine:
         return MemorySnapshot(self._log.copy(), self._data.snapshot())
 
     def batch(self, family: Family) -> RocksBatch | LogBatch:
-        return self._data.batch(family) if family is Family.DATA else LogBatch()
+        return self._data.batch(family) if family is DATA else LogBatch()
 
     def write(self, batch: Batch) -> None:
         if not isinstance(batch, LogBatch):

@@ -35,6 +35,7 @@ import rocksdict
 from trinamo.base import StorageDamaged, StorageError
 from trinamo.lsm.wal import check_wal
 from trinamo.world import Batch, Family
+from trinamo.world.storage import DATA
 
 WRITE_BUFFER_SIZE = 8 << 20  # docs/design/storage.md: with RocksDB's 64 MB, 8 MB of live data grew to 671 MB
 WRITE_BUFFERS_MAX = 6  # for each family; flushing one takes less time than filling two (4 above)
@@ -156,7 +157,7 @@ class RocksSnapshot:
         self._log = self._data = None
 
     def _of(self, family: Family) -> _Cursor:
-        cursor = self._data if family is Family.DATA else self._log
+        cursor = self._data if family is DATA else self._log
         if cursor is None:
             raise StorageError("the snapshot is closed")
         return cursor
@@ -180,7 +181,7 @@ class RocksEngine:
 
     def get(self, family: Family, key: bytes) -> bytes | None:
         try:
-            value: bytes | None = (self._data if family is Family.DATA else self._log).get(key)
+            value: bytes | None = (self._data if family is DATA else self._log).get(key)
         except Exception as error:
             raise _storage_error("read", error) from error
         return value
@@ -188,17 +189,17 @@ class RocksEngine:
     def scan(
         self, family: Family, start: bytes, end: bytes, *, reverse: bool = False
     ) -> Iterator[tuple[bytes, bytes]]:
-        return _scan(self._data if family is Family.DATA else self._log, start, end, reverse)
+        return _scan(self._data if family is DATA else self._log, start, end, reverse)
 
     def snapshot(self) -> RocksSnapshot:
         return RocksSnapshot(self._log, self._data)
 
     def batch(self, family: Family) -> RocksBatch:
-        return RocksBatch(family, self._data_handle if family is Family.DATA else self._log_handle)
+        return RocksBatch(family, self._data_handle if family is DATA else self._log_handle)
 
     def write(self, batch: Batch) -> None:
         assert isinstance(batch, RocksBatch)
-        options = self._write_data if batch.family is Family.DATA else self._write_log
+        options = self._write_data if batch.family is DATA else self._write_log
         try:
             self._log.write(batch.native, options)
         except Exception as error:

@@ -31,6 +31,9 @@ class Family(enum.Enum):
     DATA = "data"
 
 
+LOG, DATA = Family.LOG, Family.DATA  # for every read and write: members of an enum are slow to look up
+
+
 class Batch(Protocol):
     """Changes to one family that become visible together. Made by `Engine.batch`, used once."""
 

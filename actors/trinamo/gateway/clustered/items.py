@@ -285,6 +285,8 @@ class ClusterItems:
 
     def _by_partition(self, table: Table, keys: Sequence[bytes]) -> list[tuple[PartitionRecord, list[bytes]]]:
         routes = routes_of(table, self._view)
+        if len(routes.starts) == 1 and keys:
+            return [(routes.of(keys[0]), list(keys))]
         groups: dict[int, tuple[PartitionRecord, list[bytes]]] = {}
         for key in keys:
             route = routes.of(key)

@@ -6,7 +6,7 @@ from trinamo.gateway.clustered.errors import index_lags
 from trinamo.gateway.database import Check, Delete, Put, Table, Update, Written
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.values.items import encode_item
-from trinamo.partition.messages import ExpressionText, ItemWrite, WriteKind, WriteResult
+from trinamo.partition.messages import PUT, ExpressionText, ItemWrite, WriteKind, WriteResult
 from trinamo.partition.writes import INDEX_LAGS
 
 
@@ -14,7 +14,7 @@ def to_message(write: Put | Delete | Update | Check) -> ItemWrite:
     """Return the message for a write."""
     condition = None if write.condition is None else expression_text(write.condition)
     if isinstance(write, Put):
-        return ItemWrite(WriteKind.PUT, write.key, write.item, write.size, condition, None, write.return_old)
+        return ItemWrite(PUT, write.key, write.item, write.size, condition, None, write.return_old)
     if isinstance(write, Delete | Check):
         kind = WriteKind.DELETE if isinstance(write, Delete) else WriteKind.CHECK
         return ItemWrite(kind, write.key, b"", 0, condition, None, write.return_old)

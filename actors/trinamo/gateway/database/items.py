@@ -66,7 +66,8 @@ class RangeRead:
     fetch_items: bool = False
 
 
-class Row(NamedTuple):
+@immutable
+class Row:
     """An item of a table, or an entry of an index, with its key and size.
 
     If items were fetched for the entries of an index, `item` is the item, and `fetched_size` the item's size.

@@ -130,14 +130,15 @@ async def _perform(database: Database, caller: Caller, request: Request) -> byte
         left = [write for write, result in zip(one.requests, results, strict=True) if result is None]
         if left:
             unprocessed[one.name] = [_render(write) for write in left]
-        consumed = await _capacity(one, results)
-        capacities.append(consumed.render(one.name, request.get("ReturnConsumedCapacity")))
+        if request.get("ReturnConsumedCapacity", "NONE") != "NONE":
+            consumed = await _capacity(one, results)
+            capacities.append(consumed.render(one.name, request["ReturnConsumedCapacity"]))
         if request.get("ReturnItemCollectionMetrics") == "SIZE":
             collections.update(_collections(one, results))
     if first_error is not None and not done:
         raise first_error  # no write had an effect
     answer: dict[str, Any] = {"UnprocessedItems": unprocessed}
-    if capacities[0] is not None:
+    if capacities:
         answer["ConsumedCapacity"] = capacities
     if collections:
         answer["ItemCollectionMetrics"] = collections

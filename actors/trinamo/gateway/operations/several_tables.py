@@ -68,7 +68,7 @@ def check_different_items(
     """
     tables = {name: table.address if isinstance(table, Table) else name for name, table in found.items()}
     named = [
-        (tables[name], orjson.dumps(sorted(key.items())))
+        (tables[name], orjson.dumps(key, option=orjson.OPT_SORT_KEYS))
         for name, key in items
         if 0 < len(key) <= KEY_ATTRIBUTES_MAX  # others fit no table, and may have 100,000 attributes
     ]
@@ -78,5 +78,10 @@ def check_different_items(
 
 def key_in(keys: KeySchema, item: Item) -> Item:
     """Return the key attributes of an item, none if it does not have all of them."""
-    names = [each.name for each in keys.attributes]
-    return {name: item[name] for name in names} if all(name in item for name in names) else {}
+    try:
+        key = {keys.partition.name: item[keys.partition.name]}
+        if keys.sort is not None:
+            key[keys.sort.name] = item[keys.sort.name]
+    except KeyError:
+        return {}
+    return key

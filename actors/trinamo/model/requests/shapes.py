@@ -178,7 +178,7 @@ class AttributeMap:
     java = f"java.util.Map<java.lang.String, {SHAPES}AttributeValue>"
 
     def __init__(self) -> None:
-        self.accept: Accept = _accept_attributes
+        self.accept: Accept = accept_attributes
 
     def bind(self, raw: Any, *, inside: bool = False) -> Attributes:
         if inside and type(raw) is not dict:
@@ -196,12 +196,6 @@ class AttributeMap:
         return f"{{{', '.join(shown)}}}"
 
 
-def _accept_attributes(raw: Any) -> Attributes:
-    if type(raw) is not dict:
-        raise FastPathMiss
-    return accept_attributes(raw)
-
-
 class OneAttribute:
     """A single attribute value. Its value is `Attributes` with one entry named `value`, whose name does not count as size."""
 
@@ -212,14 +206,14 @@ class OneAttribute:
         self.accept: Accept = self._accept_value
 
     def _accept_value(self, raw: Any) -> Attributes:
-        read = _accept_attributes({"value": raw})
-        return read._replace(size=read.size - len("value"))
+        read = accept_attributes({"value": raw})
+        return attrs.evolve(read, size=read.size - len("value"))
 
     def bind(self, raw: Any, *, inside: bool = False) -> Attributes:
         if type(raw) is not dict:
             raise structure_error(raw, "AttributeValue", inside_collection=inside)
         read = read_attributes({"value": raw})
-        return read._replace(size=read.size - len("value"))
+        return attrs.evolve(read, size=read.size - len("value"))
 
     def violations(self, value: Attributes, path: str) -> Iterator[Violation]:
         return iter(())

@@ -72,11 +72,15 @@ class Index:
         """Return the entry of an item, None if the index does not contain it. If all is projected, it is the item itself."""
         if item is None:
             return None
+        length = 0
         for attribute in self.attributes:
             value = item.get(attribute.name)
             if value is None or not value.get(attribute.type):
                 return None
-        if any(_size(part, item) > size_max for part, size_max, _ in _parts(self.key)):
+            length += len(value[attribute.type])
+        if length > _SHORT_KEY and any(
+            _size(part, item) > size_max for part, size_max, _ in _parts(self.key)
+        ):
             return None
         names = self.projected_names
         return item if names is None else {name: value for name, value in item.items() if name in names}
@@ -286,6 +290,7 @@ def _kind(attribute: KeyAttribute) -> str:
     return "string" if attribute.type == "S" else "binary"
 
 
+_SHORT_KEY = SORT_KEY_SIZE_MAX // 4  # so many characters are within both limits, whatever they are
 _KeyPart = tuple[tuple[KeyAttribute, ...], int, Callable[[], ApiError]]
 
 

@@ -145,7 +145,7 @@ def encode_value(code: str, content: str) -> bytes:
     if code == "N":
         return encode_number(content)
     encoded = content.encode() if code == "S" else decode_binary(content)
-    if b"\x00" in encoded:
+    if 0 in encoded:
         encoded = encoded.replace(b"\x00", _ESCAPED_ZERO)
     return encoded + _END
 

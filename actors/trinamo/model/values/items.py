@@ -112,12 +112,14 @@ def in_order(code: str, members: list[Any]) -> list[Any]:
     A large set is sorted in parts, since no other thread runs during a call of `sorted`.
     """
     key = _SORT_KEYS[code]
+    if len(members) <= _SORTED_AT_ONCE:
+        return sorted(members, key=key)
     keys = members if key is None else list(map(key, members))
     if all(map(lt, keys, islice(keys, 1, None))):
         return members
     starts = range(0, len(members), _SORTED_AT_ONCE)
     parts = [sorted(members[start : start + _SORTED_AT_ONCE], key=key) for start in starts]
-    return parts[0] if len(parts) == 1 else list(merge(*parts, key=key))
+    return list(merge(*parts, key=key))
 
 
 def order(left: AttributeValue, right: AttributeValue) -> int | None:

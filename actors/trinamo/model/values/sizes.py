@@ -9,7 +9,7 @@ depends on the digits for numbers. A set has the size of its members. L and M ha
 """
 
 from collections import Counter
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from itertools import chain, islice
 from operator import is_not
 from typing import Any, Final
@@ -169,21 +169,43 @@ def measure(attributes: dict[str, Any], level: int) -> int:
     """
     if "" in attributes:
         raise FastPathMiss
+    texts = [*attributes]
+    size = _measure_values(attributes.values(), texts, level)
+    return size + _measure_strings(texts)
+
+
+def _measure_values(values: Iterable[Any], texts: list[Any], level: int) -> int:
+    """Return the size of values without their names and strings. These are added to `texts`, to be measured together."""
     size = 0
-    for name, value in attributes.items():
+    for value in values:
         if type(value) is not dict or len(value) != 1:
             raise FastPathMiss
-        size += len(name) if name.isascii() else len(name.encode())
-        text = value.get("S")  # strings first: a look-up takes half the time of unpacking the only entry
-        if type(text) is str:
-            size += len(text) if text.isascii() else len(text.encode())
+        if "S" in value:
+            texts.append(value["S"])
             continue
-        [(code, content)] = value.items()
-        if code == "N":
-            size += _measure_number(value, content)
+        [code] = value
+        content = value[code]
+        if code in _MEASURES:
+            size += _MEASURES[code](value, content)
+        elif level >= NESTING_LEVELS_MAX and content:
+            raise FastPathMiss
+        elif code == "M" and type(content) is dict and "" not in content:
+            texts += content
+            size += 3 + len(content) + _measure_values(content.values(), texts, level + 1)
+        elif code == "L" and type(content) is list:
+            _check_count(content)
+            size += 3 + len(content) + _measure_values(content, texts, level + 1)
         else:
-            size += _measure_other(value, code, content, level)
+            raise FastPathMiss
     return size
+
+
+def _measure_strings(texts: list[Any]) -> int:
+    try:
+        text = "".join(texts)
+    except TypeError:
+        raise FastPathMiss from None
+    return len(text) if text.isascii() else len(text.encode())
 
 
 def _measure_number(value: AttributeValue, content: Any) -> int:
@@ -207,47 +229,22 @@ def _canonical(content: Any) -> str:
         raise FastPathMiss from None
 
 
-def _measure_other(value: AttributeValue, code: str, content: Any, level: int) -> int:
-    measure_content = _MEASURES.get(code)
-    if measure_content is None:
-        raise FastPathMiss
-    return measure_content(value, content, level)
-
-
-def _measure_binary(_value: AttributeValue, content: Any, _level: int) -> int:
+def _measure_binary(_value: AttributeValue, content: Any) -> int:
     if type(content) is not str or not is_binary(content):
         raise FastPathMiss
     return binary_size(content)
 
 
-def _measure_boolean(_value: AttributeValue, content: Any, _level: int) -> int:
+def _measure_boolean(_value: AttributeValue, content: Any) -> int:
     if type(content) is not bool:
         raise FastPathMiss
     return 1
 
 
-def _measure_null(_value: AttributeValue, content: Any, _level: int) -> int:
+def _measure_null(_value: AttributeValue, content: Any) -> int:
     if content is not True:
         raise FastPathMiss
     return 1
-
-
-def _measure_list(_value: AttributeValue, content: Any, level: int) -> int:
-    if type(content) is not list or (level >= NESTING_LEVELS_MAX and content):
-        raise FastPathMiss
-    _check_count(content)
-    size = 3 + len(content)
-    for element in content:
-        if type(element) is not dict or len(element) != 1:
-            raise FastPathMiss
-        [(code, inner)] = element.items()
-        if code == "S" and type(inner) is str:
-            size += len(inner) if inner.isascii() else len(inner.encode())
-        elif code == "N":
-            size += _measure_number(element, inner)
-        else:
-            size += _measure_string(inner) if code == "S" else _measure_other(element, code, inner, level + 1)
-    return size
 
 
 def _check_count(content: list[Any]) -> None:
@@ -256,25 +253,13 @@ def _check_count(content: list[Any]) -> None:
         raise item_too_large()
 
 
-def _measure_map(_value: AttributeValue, content: Any, level: int) -> int:
-    if type(content) is not dict or (level >= NESTING_LEVELS_MAX and content):
-        raise FastPathMiss
-    return 3 + len(content) + measure(content, level + 1)
-
-
-def _measure_string(content: Any) -> int:
-    if type(content) is not str:
-        raise FastPathMiss
-    return len(content.encode())
-
-
-def _measure_string_set(value: AttributeValue, content: Any, _level: int) -> int:
-    size = sum([_measure_string(member) for member in _distinct(content)])
+def _measure_string_set(value: AttributeValue, content: Any) -> int:
+    size = _measure_strings(_distinct(content))
     value["SS"] = in_order("SS", content)
     return size
 
 
-def _measure_number_set(value: AttributeValue, content: Any, _level: int) -> int:
+def _measure_number_set(value: AttributeValue, content: Any) -> int:
     if type(content) is not list:
         raise FastPathMiss
     _check_count(content)
@@ -282,8 +267,8 @@ def _measure_number_set(value: AttributeValue, content: Any, _level: int) -> int
     return sum(map(number_size, members))
 
 
-def _measure_binary_set(value: AttributeValue, content: Any, level: int) -> int:
-    size = sum([_measure_binary(value, member, level) for member in _distinct(content)])
+def _measure_binary_set(value: AttributeValue, content: Any) -> int:
+    size = sum([_measure_binary(value, member) for member in _distinct(content)])
     value["BS"] = in_order("BS", content)
     return size
 
@@ -301,12 +286,11 @@ def _distinct(content: Any) -> list[Any]:
     return content
 
 
-_MEASURES: Final[dict[str, Callable[[AttributeValue, Any, int], int]]] = {
+_MEASURES: Final[dict[str, Callable[[AttributeValue, Any], int]]] = {
+    "N": _measure_number,
     "B": _measure_binary,
     "BOOL": _measure_boolean,
     "NULL": _measure_null,
-    "L": _measure_list,
-    "M": _measure_map,
     "SS": _measure_string_set,
     "NS": _measure_number_set,
     "BS": _measure_binary_set,

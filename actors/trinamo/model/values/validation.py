@@ -10,6 +10,7 @@ other checks before it reports them, and their text depends on the parameter.
 from collections.abc import Callable
 from typing import Any, Final, NamedTuple
 
+from trinamo.base import immutable
 from trinamo.model.requests.errors import INVALID_PARAMETERS
 from trinamo.model.requests.json_types import (
     SHAPES,
@@ -56,7 +57,8 @@ class InvalidValue(NamedTuple):
         return self.text if self.newer is None else self.newer
 
 
-class Attributes(NamedTuple):
+@immutable
+class Attributes:
     """A validated map of attribute values. If there is an `error`, `tree` and `size` are meaningless."""
 
     tree: Item
@@ -75,8 +77,10 @@ def read_attributes(raw: dict[str, Any]) -> Attributes:
         return _read_on_slow_path(raw)
 
 
-def accept_attributes(raw: dict[str, Any]) -> Attributes:
+def accept_attributes(raw: Any) -> Attributes:
     """Validate on the fast path. Raises `FastPathMiss`."""
+    if type(raw) is not dict:
+        raise FastPathMiss
     size = measure(raw, 1)
     if size > ATTRIBUTE_NAME_SIZE_MAX:  # otherwise no name can be too long
         return Attributes(raw, size, _long_name_error(raw))
