@@ -211,11 +211,11 @@ async def test_a_new_leader_that_commits_nothing_refuses_requests_before_their_s
 async def test_a_refused_condition_waits_for_what_it_saw(autojump_clock: MockClock) -> None:
     async with group() as one:
         leader, unheard = one.replica("n1"), one.replica("n1").state.applied.index
+        for other in ("n2", "n3"):
+            node(one.cluster, other).crash()
         first = one.ask_write("n1", put(b"k", ABSENT))
         await until_proposed(leader)
         second = one.ask_write("n1", put(b"k", ABSENT))
-        for other in ("n2", "n3"):
-            node(one.cluster, other).crash()
         errors = [await refused(first), await refused(second)]
         assert leader.state.applied.index == unheard
         assert not any(error.outcome_known for error in errors), (

@@ -88,6 +88,7 @@ class Host:
             heartbeat_ticks=HEARTBEAT_TICKS,
             hibernate_ticks=bounds.hibernate_ticks,
             append_bytes_max=bounds.append_bytes_max,
+            apply_bytes_min=bounds.apply_bytes_min,
             inflight_max=bounds.appends_in_flight_max,
         )
         self.bounds = bounds
@@ -97,6 +98,7 @@ class Host:
         """The replicas that are running."""
         self._leadership_changed: list[Callable[[Replica], None]] = []
         self._system = system
+        self.outbox = system.outbox
         self._nursery: trio.Nursery | None = None
         self._runners: dict[PartitionId, ReplicaRunner] = {}
         self._assignments: dict[PartitionId, Assignment] = {}

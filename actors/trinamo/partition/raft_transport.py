@@ -25,6 +25,7 @@ HOST: Final = "host"
 # Messages that arrive before their replica has started are buffered. More are lost, and Raft repeats them.
 BUFFERED_GROUPS_MAX: Final = 64
 BUFFERED_MESSAGES_MAX: Final = 64  # of each group
+_COLLECTED: Final = frozenset({Heartbeat, HeartbeatAck, Hibernate})
 
 
 class _Collected(NamedTuple):
@@ -67,7 +68,9 @@ class RaftTransport:
     # -- sending ----------------------------------------------------------------------------------------------
 
     def send(self, peer: NodeId, partition: PartitionId, message: RaftMessage) -> None:
-        if isinstance(message, Heartbeat) and not message.behind:  # those are rare, and sent by themselves
+        if type(message) not in _COLLECTED:
+            self._system.tell(peer, partition, Raft(partition, message))
+        elif isinstance(message, Heartbeat) and not message.behind:  # those are rare, and sent by themselves
             beat = partition, message.term, message.commit, message.round
             if self._collected is not None and peer in self._collected:
                 self._collected[peer].beats.append(beat)

@@ -22,7 +22,7 @@ from typing import Any, Final, Protocol, get_args
 import structlog
 import trio
 
-from trinamo.actor import Actor, Envelope, Reply
+from trinamo.actor import Actor, Envelope, Outbox, Reply
 from trinamo.base import (
     NodeId,
     NotLeader,
@@ -70,6 +70,7 @@ EARLY_MAX_S: Final = 2.0
 """The maximum wait of a request until this leader can evaluate it. After 5 s its sender would no longer get the answer
 that it had no effect."""
 
+_OUTSIDE_RANGE: Final = "the request has keys outside the partition's range"
 _READS: Final = frozenset(get_args(ReadRequest))
 _ANSWERED_NOW: Final = (Get, Read, GetVersions, WaitForIndex, SearchEntries)
 _log = structlog.get_logger("trinamo.partition")
@@ -82,6 +83,7 @@ class ReplicaHost(Protocol):
     clock: Clock
     random: Random
     failpoints: Failpoints
+    outbox: Outbox
     store: Store
     commit: GroupCommit
     raft: RaftConfig
@@ -199,7 +201,8 @@ class Replica(Actor):
             for start in range(0, len(messages), size):
                 if start:
                     await trio.lowlevel.checkpoint()
-                self.receive(messages[start : start + size])
+                with self.host.outbox:
+                    self.receive(messages[start : start + size])
             while self.proposer.decoder.evaluated:
                 await trio.lowlevel.checkpoint()
                 self.proposer.decoder.evaluated.pop()
@@ -253,7 +256,7 @@ class Replica(Actor):
         error = self._refusal(message, now)
         if error is not None:
             envelope.reply.fail(error)
-        elif message.needs_leader() and not self.core.committed_in_term:
+        elif not self.core.committed_in_term and message.needs_leader():
             if not self._early:
                 self._early_since = now
             self._early.append(envelope)
@@ -261,17 +264,12 @@ class Replica(Actor):
             return True
         return False
 
-    def _range_error(self, message: PartitionRequest[Any]) -> WrongEpoch | None:
-        if message.fits_range(self.record.start, self.state.end):
-            return None
-        return WrongEpoch("the request has keys outside the partition's range")
-
     def _refusal(self, message: PartitionRequest[Any], now: float) -> OperatingError | None:
         core = self.core
         if message.epoch != self.record.epoch:
             return WrongEpoch(f"{self!r} has epoch {self.record.epoch}")
-        if (error := self._range_error(message)) is not None:
-            return error
+        if not message.fits_range(self.record.start, self.state.end):
+            return WrongEpoch(_OUTSIDE_RANGE)
         if not message.needs_leader():
             is_learner = self.host.node not in core.membership.voters
             lags = is_learner or self.state.applied.index < message.needed_entry()
@@ -303,12 +301,6 @@ class Replica(Actor):
 
     def answer_now(self, message: Message) -> Message | None:
         """Return the answer to a strong read if that needs no wait, else None. For callers on the same node."""
-        try:
-            return self._answer_now(message)
-        except StorageDamaged:
-            return None  # `_answer_read` will read the same data, and report the damage
-
-    def _answer_now(self, message: Message) -> Message | None:
         now = self.host.clock.monotonic()
         if not isinstance(message, _ANSWERED_NOW) or not self.core.lease_valid(now):
             return None
@@ -319,9 +311,12 @@ class Replica(Actor):
             return None
         if self.load is not None:
             self.load.count(message)
-        if isinstance(message, WaitForIndex):
-            return IndexCaughtUp(True) if self.feed_progress.has_caught_up(message.index) else None
-        return self.reads.answer(message)
+        try:
+            if isinstance(message, WaitForIndex):
+                return IndexCaughtUp(True) if self.feed_progress.has_caught_up(message.index) else None
+            return self.reads.answer(message)
+        except StorageDamaged:
+            return None  # `_answer_read` will read the same data, and report the damage
 
     def _on_read(self, message: PartitionRequest[Any], envelope: Envelope, now: float) -> None:
         reply = envelope.reply
@@ -337,11 +332,10 @@ class Replica(Actor):
 
     def _answer_confirmed_read(self, message: PartitionRequest[Any], reply: Reply[Any], now: float) -> None:
         """Answer a read after a wait, in which the keys may have moved to another partition."""
-        error = self._range_error(message)
-        if error is None:
+        if message.fits_range(self.record.start, self.state.end):
             self._answer_read(message, reply, now)
         else:
-            reply.fail(error)
+            reply.fail(WrongEpoch(_OUTSIDE_RANGE))
 
     def _answer_read(self, message: Message, reply: Reply[Any], now: float) -> None:
         if isinstance(message, WaitForIndex):

@@ -2,7 +2,8 @@
 
 from trinamo.actor.actor import Actor
 from trinamo.actor.mailbox import Envelope, Mailbox
-from trinamo.actor.reply import Reply, Request
+from trinamo.actor.outbox import Outbox
+from trinamo.actor.reply import CallbackReply, Reply, Request
 from trinamo.actor.supervision import Backoff, keep_running, supervise
 from trinamo.actor.system import ActorSystem
 
@@ -10,8 +11,10 @@ __all__ = [
     "Actor",
     "ActorSystem",
     "Backoff",
+    "CallbackReply",
     "Envelope",
     "Mailbox",
+    "Outbox",
     "Reply",
     "Request",
     "keep_running",

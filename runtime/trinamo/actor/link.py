@@ -14,10 +14,11 @@ The payload of a frame is the CBOR array [number, items]. Frames are numbered fr
    A message with an unknown name is from a newer version. It is ignored, and if it is a request, it fails with `WireError`.
 4. A frame is processed at most once, although a channel may duplicate it: a request that is performed twice could undo
    a later write. A frame that is too late for this check is dropped (`trinamo.actor.replay_window`).
+5. Frames are sent by the link's task, or by `flush` while that task is idle (`trinamo.actor.outbox`). So they keep their
+   order. While there are injected network faults, only the tasks send and receive.
 """
 
 from collections.abc import Callable
-from contextlib import suppress
 from typing import Any
 
 import cbor2
@@ -26,6 +27,7 @@ import trio
 
 from trinamo.actor.failure_detector import FailureDetector
 from trinamo.actor.mailbox import Envelope
+from trinamo.actor.outbox import Outbox
 from trinamo.actor.pending_requests import PendingRequests
 from trinamo.actor.replay_window import ReplayWindow
 from trinamo.actor.reply import Reply
@@ -55,13 +57,14 @@ from trinamo.wire import (
     from_wire,
     to_wire,
 )
-from trinamo.world import Channel, World
+from trinamo.world import Channel, DirectChannel, World
 
 Name = int | str
 Deliver = Callable[[Name, Envelope], None]
 """Delivers a message to an actor of this node: `ActorSystem.deliver`."""
 
 LINK_QUEUE_MAX = 16384  # messages; beyond it messages are dropped and requests refused
+FLUSHED_SIZE_MAX = 65_536  # bytes of a frame; larger ones are so much work that other tasks run in between
 
 _TELL, _ASK, _ANSWER, _ERROR = range(4)
 _errors: dict[str, type[OperatingError]] = {
@@ -99,11 +102,19 @@ class Link:
     """Exchanges messages with one peer over one channel."""
 
     def __init__(
-        self, world: World, peer: NodeId, channel: Channel, detector: FailureDetector, deliver: Deliver
+        self,
+        world: World,
+        peer: NodeId,
+        channel: Channel,
+        detector: FailureDetector,
+        deliver: Deliver,
+        outbox: Outbox,
     ) -> None:
         self.peer = peer
         self._world = world
         self._channel = channel
+        self._direct = channel if isinstance(channel, DirectChannel) else None
+        self._outbox = outbox
         self._detector = detector
         self._on_frame = detector.on_frame
         self._deliver = deliver
@@ -137,10 +148,10 @@ class Link:
         if not self._open or len(queue) >= LINK_QUEUE_MAX:
             return False
         queue.append(item)
-        sender = self._sender
-        if sender is not None:
-            self._sender = None
-            trio.lowlevel.reschedule(sender)
+        if self._direct is None or not self._outbox.depth:
+            self.wake_sender()
+        elif len(queue) == 1:
+            self._outbox.links.append(self)
         return True
 
     def fail_overdue(self, now: float) -> None:
@@ -152,6 +163,8 @@ class Link:
         try:
             async with trio.open_nursery() as nursery:
                 self._nursery = nursery
+                if self._direct is not None:
+                    self._direct.intercept(self._receive_now)
                 nursery.start_soon(self._send_all, nursery.cancel_scope)
                 await self._receive_all()
                 nursery.cancel_scope.cancel()
@@ -168,6 +181,28 @@ class Link:
         self._pending.fail_all()
 
     # -- sending ----------------------------------------------------------------------------------------------
+
+    def wake_sender(self) -> None:
+        """Let the link's task send the queued items."""
+        sender = self._sender
+        if sender is not None:
+            self._sender = None
+            trio.lowlevel.reschedule(sender)
+
+    def flush(self) -> None:
+        """Send the queued items at once if that is possible, and otherwise by the link's task."""
+        assert self._direct is not None
+        if self._sender is not None and not self._faults.active:
+            items, self._queue = self._queue, []  # the peer's answers may add new ones
+            try:
+                payload = cbor2.dumps([self._frames_sent + 1, items])
+            except (cbor2.CBOREncodeError, ValueError):
+                payload = b""  # the task gets the same error, and ends the link
+            if 0 < len(payload) <= FLUSHED_SIZE_MAX and self._direct.send_nowait(encode_frame(payload)):
+                self._frames_sent += 1
+                return
+            self._queue = items
+        self.wake_sender()
 
     async def _send_all(self, scope: trio.CancelScope) -> None:
         while True:
@@ -248,24 +283,47 @@ class Link:
             except LinkDown:
                 return
             except WireError as error:
-                _log.warning("link closed", peer=self.peer, reason=str(error))
+                self._end(error)
                 return
+
+    def _receive_now(self, frame: bytes) -> bool:
+        """Process a frame in the task of its sender. Returns False to leave it to the link's task."""
+        if self._faults.active:
+            return False
+        try:
+            self._process_frame(frame)
+        except Exception as error:  # noqa: BLE001 - it ends this link, and must not reach the sender
+            self._end(error)
+        return True
+
+    def _end(self, error: Exception) -> None:
+        """End the link after a malformed frame or a bug."""
+        assert self._nursery is not None, "the link runs"
+        if isinstance(error, WireError):
+            _log.warning("link closed", peer=self.peer, reason=str(error))
+        else:
+            _log.error("link failed", peer=self.peer, exc_info=error)
+        self._nursery.cancel_scope.cancel()
 
     def _process_frame(self, frame: bytes) -> None:
         self._on_frame(self.peer)
         match decode_payload(decode_frame(frame)):
-            case [int() as number, list() as items]:
+            case [number, items] if type(number) is int and type(items) is list:
                 if self._window.admit(number):
-                    for item in items:
-                        self._process_item(item)
+                    with self._outbox:
+                        for item in items:
+                            self._process_item(item)
             case _:
                 raise WireError("payload is not a number and an array")
 
     def _process_item(self, item: Any) -> None:
         match item:
-            case [0, int() | str() as name, tree]:
-                with suppress(UnknownMessage):
-                    self._deliver(name, Envelope(self.peer, from_wire(tree), None))
+            case [0, name, tree] if type(name) in (int, str):
+                try:
+                    message = from_wire(tree)
+                except UnknownMessage:
+                    return
+                self._deliver(name, Envelope(self.peer, message, None))
             case [1, int() | str() as name, int() as id_, tree]:
                 reply = RemoteReply(self, id_)
                 try:

@@ -14,6 +14,7 @@ import trio
 
 from trinamo.actor.failure_detector import FailureDetector
 from trinamo.actor.link import Deliver, Link, Name
+from trinamo.actor.outbox import Outbox
 from trinamo.base import LinkDown, NodeId, WireError
 from trinamo.wire import Message, decode_frame, decode_payload, encode_frame
 from trinamo.world import Channel, World
@@ -31,6 +32,7 @@ class Peers:
     def __init__(self, world: World, cluster_id: str, deliver: Deliver) -> None:
         self.links: dict[NodeId, Link] = {}
         """This node's own links, by peer."""
+        self.outbox = Outbox()
         self._world = world
         self._cluster_id = cluster_id
         self._deliver = deliver
@@ -95,7 +97,9 @@ class Peers:
                 await clock.sleep_until(clock.monotonic() + pause)
                 pause = min(2 * pause, RECONNECT_MAX_S)
                 continue
-            link = self.links[peer] = Link(self._world, peer, channel, self._detector, self._deliver)
+            link = self.links[peer] = Link(
+                self._world, peer, channel, self._detector, self._deliver, self.outbox
+            )
             pause = RECONNECT_FIRST_S
             for name, message in self._early.pop(peer, ()):
                 link.tell(name, message)
@@ -114,7 +118,7 @@ class Peers:
 
     async def _accept(self, channel: Channel) -> None:
         peer = self._read_greeting(await channel.receive())
-        link = Link(self._world, peer, channel, self._detector, self._deliver)
+        link = Link(self._world, peer, channel, self._detector, self._deliver, self.outbox)
         self._accepted.append(link)
         try:
             await link.run()

@@ -2,9 +2,10 @@
 
 1. A reply is answered once, with a value or an error. Later answers are ignored.
 2. A cancelled task no longer waits for the reply, and a late answer wakes no other task (docs/design/routing.md, rule 5).
-3. An answer only schedules the waiting task; it never runs its code at once.
+3. An answer only schedules the waiting task; it never runs its code at once. Only a `CallbackReply` runs code.
 """
 
+from collections.abc import Callable
 from typing import Any, Generic, TypeVar
 
 import trio
@@ -69,3 +70,23 @@ class Reply(Generic[T]):
         task, self._task = self._task, None
         if task is not None:
             trio.lowlevel.reschedule(task)
+
+
+class CallbackReply(Reply[T]):
+    """A reply for which no task waits: a function is called with the answer or the error.
+
+    The function runs within the actor that answers. So it must neither raise an exception nor use an actor.
+    """
+
+    __slots__ = ("_callback",)
+
+    def __init__(self, deadline: float, callback: Callable[[T | OperatingError], None]) -> None:
+        self.deadline = deadline
+        self._value = self._error = None
+        self._callback = callback
+
+    def _deliver(self) -> None:
+        callback, outcome = self._callback, self._error if self._value is None else self._value
+        assert outcome is not None
+        del self._callback  # the reply stays in its actor system until the next tick
+        callback(outcome)

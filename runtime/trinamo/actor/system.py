@@ -37,6 +37,7 @@ class ActorSystem:
         self._actors: dict[Name, Actor] = {}
         self._inline: dict[type[Message], Callable[[NodeId, Any], None]] = {}
         self._peers = Peers(world, cluster_id, self.deliver)
+        self.outbox = self._peers.outbox
         self._links = self._peers.links
         self._local: list[Reply[Any]] = []
         self.set_peers(peers)
@@ -83,6 +84,11 @@ class ActorSystem:
     def ask(self, node: NodeId, name: Name, message: Request[R], deadline: float) -> Reply[R]:
         """Send a request and return the reply to wait for. `deadline` is in `clock.monotonic()`."""
         reply: Reply[R] = Reply(deadline)
+        self.send_request(node, name, message, reply)
+        return reply
+
+    def send_request(self, node: NodeId, name: Name, message: Request[R], reply: Reply[R]) -> None:
+        """Send a request whose answer goes to `reply`. That may fail before this returns."""
         if self.stopped:
             reply.fail(Stopped("the node has stopped"))
         elif node == self.node:
@@ -94,7 +100,6 @@ class ActorSystem:
                 reply.fail(LinkDown(f"no link to {node}"))
             else:
                 link.ask(name, message, reply)
-        return reply
 
     def deliver(self, name: Name, envelope: Envelope) -> None:
         """Deliver a message to an actor of this node."""

@@ -37,6 +37,9 @@ class RaftConfig:
     """Bytes of entries in one append, unless a single entry is larger. Far below the frame limit of 64 MB."""
     inflight_max: int = 128
     """Appends sent to one peer and not yet acknowledged."""
+    apply_bytes_min: int = 0
+    """Bytes of entries that a follower receives before it adopts the commit index of an append, so that it applies several
+    entries together. That of a heartbeat is always adopted."""
     uncommitted_bytes_max: int = 64 * 1024 * 1024
     """Bytes proposed and not yet committed; beyond it proposals are refused. One proposal always fits."""
 

@@ -41,13 +41,17 @@ class MessageDispatch:
         if message.term != member.term and not self._enter_other_term(sender, message, now):
             return
         role = member.role
-        match message:  # the frequent ones first
-            case Append():
-                self._log_receiver.on_append(sender, message, now)
-            case AppendAck():
-                if isinstance(role, Leader):
-                    role.append_acked(sender, message)
-                    self._member.step_down_if_removed()
+        if type(message) is Append:  # every write has these two, and class patterns are slow
+            self._log_receiver.on_append(sender, message, now)
+        elif type(message) is not AppendAck:
+            self._step_other(sender, message, now)
+        elif isinstance(role, Leader):
+            role.append_acked(sender, message)
+            member.step_down_if_removed()
+
+    def _step_other(self, sender: NodeId, message: RaftMessage, now: float) -> None:
+        role = self._member.role
+        match message:
             case Heartbeat():
                 self._log_receiver.on_heartbeat(sender, message, now)
             case HeartbeatAck():

@@ -9,6 +9,7 @@ from collections.abc import Sequence
 
 from trinamo.base import Index, NodeId
 from trinamo.raft.entry import Entry
+from trinamo.raft.log import entries_size
 from trinamo.raft.member import Member
 from trinamo.raft.messages import Append, AppendAck, AppendReject, Heartbeat, HeartbeatAck, Hibernate
 
@@ -20,10 +21,11 @@ class EntriesLost(Exception):
 class LogReceiver:
     """Receives the log of a leader."""
 
-    __slots__ = ("_member",)
+    __slots__ = ("_member", "_received")
 
     def __init__(self, member: Member) -> None:
         self._member = member
+        self._received = 0  # bytes of entries since an append advanced the commit index
 
     def on_append(self, sender: NodeId, message: Append, now: float) -> None:
         member = self._member
@@ -39,9 +41,11 @@ class LogReceiver:
             return
         if entries:
             self._append(entries)
-        commit = min(message.commit, match)
-        if commit > log.commit:
-            log.commit = commit
+            self._received += entries_size(entries)
+        if self._received >= member.config.apply_bytes_min:
+            commit = min(message.commit, match)
+            if commit > log.commit:
+                log.commit, self._received = commit, 0
         self._acknowledge(sender, match)
 
     def _append(self, entries: tuple[Entry, ...]) -> None:

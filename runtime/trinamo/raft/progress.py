@@ -24,6 +24,9 @@ class ProgressState(enum.Enum):
     SNAPSHOT = "snapshot"
 
 
+_REPLICATE = ProgressState.REPLICATE  # for every append: members of an enum are slow to look up
+
+
 @attrs.define(eq=False)
 class Progress:
     """One member's progress. The leader keeps one of itself too, of which only `match` and `round` count."""
@@ -48,17 +51,14 @@ class Progress:
 
     def may_send(self, last: int, inflight_max: int) -> bool:
         """Whether an append is due, the log ending at `last`: with entries, or to learn whether the logs agree."""
-        match self.state:
-            case ProgressState.REPLICATE:
-                return self.next <= last and len(self.inflight) < inflight_max
-            case ProgressState.PROBE:
-                return not self.paused and (self.next <= last or self.match + 1 < self.next)
-            case ProgressState.SNAPSHOT:
-                return False
+        if self.state is _REPLICATE:
+            return self.next <= last and len(self.inflight) < inflight_max
+        probes = self.state is ProgressState.PROBE and not self.paused
+        return probes and (self.next <= last or self.match + 1 < self.next)
 
     def sent(self, last: int, round: int) -> None:
         """Record an append whose last entry is `last`, sent after the heartbeats of `round`."""
-        if self.state is ProgressState.REPLICATE:
+        if self.state is _REPLICATE:
             self.next = last + 1
             self.inflight.append(last)
         else:
@@ -74,18 +74,18 @@ class Progress:
             self.match = match
             if self.next <= match:
                 self.next = match + 1
-        if self.state is ProgressState.REPLICATE:
+        if self.state is _REPLICATE:
             return grew
         has_snapshot = self.state is ProgressState.SNAPSHOT and self.match >= truncated
         if self.match >= self.next - 1 or has_snapshot:
-            self.state = ProgressState.REPLICATE
+            self.state = _REPLICATE
             self.paused = False
             self.next = self.match + 1
         return grew
 
     def rejected(self, rejected: int, agreement: int) -> bool:
         """Record a rejection; the logs may agree up to `agreement`. Returns False if it is outdated."""
-        if self.state is ProgressState.REPLICATE:
+        if self.state is _REPLICATE:
             if rejected <= self.match:
                 return False
             self.probe(min(rejected, agreement + 1))
@@ -122,9 +122,7 @@ class Progress:
     def stalled(self) -> bool:
         """Record that a heartbeat was answered. Returns True if no pending append was answered since the last one."""
         stalled = (
-            self.state is ProgressState.REPLICATE
-            and self.match + 1 < self.next
-            and self.match == self.match_at_heartbeat
+            self.state is _REPLICATE and self.match + 1 < self.next and self.match == self.match_at_heartbeat
         )
         self.match_at_heartbeat = self.match
         return stalled

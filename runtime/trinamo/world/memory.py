@@ -29,13 +29,23 @@ this many unread frames is stuck. Then the sender must wait, and its own bounded
 class _Pipe:
     """One direction of a channel."""
 
-    __slots__ = ("_ended", "_frames", "_receiver", "_senders")
+    __slots__ = ("_ended", "_frames", "_receiver", "_senders", "consume")
 
     def __init__(self) -> None:
         self._frames: deque[bytes] = deque()
         self._receiver: trio.lowlevel.Task | None = None
         self._senders: dict[trio.lowlevel.Task, None] = {}  # in the order they came
         self._ended = False
+        self.consume: Callable[[bytes], bool] | None = None
+
+    def put_nowait(self, frame: bytes) -> bool:
+        if self._ended or len(self._frames) >= CHANNEL_FRAMES_MAX:
+            return False
+        # A receiver that waits has processed all earlier frames.
+        if self._receiver is None or self.consume is None or not self.consume(frame):
+            self._frames.append(frame)
+            self._wake_receiver()
+        return True
 
     async def put(self, frame: bytes) -> None:
         while len(self._frames) >= CHANNEL_FRAMES_MAX and not self._ended:
@@ -112,6 +122,14 @@ class MemoryChannel:
     async def send(self, frame: bytes) -> None:
         """Send one frame. Waits while `CHANNEL_FRAMES_MAX` frames are in transit."""
         await self._outbox.put(frame)
+
+    def send_nowait(self, frame: bytes) -> bool:
+        """Send one frame, unless the channel is full or has ended. The other end may process it before this returns."""
+        return self._outbox.put_nowait(frame)
+
+    def intercept(self, consume: Callable[[bytes], bool]) -> None:
+        """Offer the frames of `send_nowait` to `consume` while `receive` waits."""
+        self._inbox.consume = consume
 
     async def receive(self) -> bytes:
         """Wait for the next frame. One task receives at a time."""

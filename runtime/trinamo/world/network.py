@@ -5,7 +5,7 @@ does not), and it may end; it never delivers part of a frame or joins two. A fra
 """
 
 from collections.abc import Awaitable, Callable
-from typing import Protocol
+from typing import Protocol, runtime_checkable
 
 import structlog
 
@@ -25,6 +25,17 @@ class Channel(Protocol):
 
     async def aclose(self) -> None:
         """End the channel on both sides. Safe to call twice."""
+
+
+@runtime_checkable
+class DirectChannel(Channel, Protocol):
+    """A channel within one process. It can pass a frame by a function call, without waking a task at either end."""
+
+    def send_nowait(self, frame: bytes) -> bool:
+        """Send one frame, unless the channel is full or has ended. The other end may process it before this returns."""
+
+    def intercept(self, consume: Callable[[bytes], bool]) -> None:
+        """Allow the channel to offer a frame to `consume` while `receive` waits. If that returns True, `receive` waits on."""
 
 
 class Network(Protocol):

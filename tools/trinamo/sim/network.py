@@ -126,6 +126,16 @@ class SimulatedChannel:
             raise LinkDown("the channel has ended")
         self._hub.post(self, self._outbox, frame)
 
+    def send_nowait(self, frame: bytes) -> bool:
+        """Send one frame, unless the channel is full or has ended. Every second channel refuses: TCP has only `send`."""
+        if self._outbox.full or self.ended or self.number % 2:
+            return False
+        self._hub.post(self, self._outbox, frame)
+        return True
+
+    def intercept(self, consume: Callable[[bytes], bool]) -> None:
+        """Do nothing: every frame takes some time, and arrives by `receive`."""
+
     async def receive(self) -> bytes:
         """Wait for the next frame. One task receives at a time."""
         inbox = self._inbox
