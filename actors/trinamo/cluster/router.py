@@ -5,9 +5,10 @@
    caller of a write that was sent again, if an earlier attempt may have been executed.
 """
 
-from typing import Final, TypeVar
+from collections.abc import Callable
+from typing import Any, Final, TypeVar
 
-from trinamo.actor import ActorSystem, Request
+from trinamo.actor import ActorSystem, CallbackReply, Request
 from trinamo.base import (
     NodeId,
     NotLeader,
@@ -133,6 +134,15 @@ class Router:
             if hint is None or refusals > len(replicas):
                 await self._clock.sleep_until(self._clock.monotonic() + pause_s)
                 pause_s = min(1.5 * pause_s, PAUSE_MAX_S)
+
+    def call_once(
+        self, route: PartitionRecord, request: Request[Any], callback: Callable[[Any], None]
+    ) -> None:
+        """Send a request to the known leader of a partition. `callback` is that of a `CallbackReply`."""
+        reply: CallbackReply[Any] = CallbackReply(self._clock.monotonic() + ANSWER_MAX_S, callback)
+        self._system.send_request(
+            self.leader(route.partition) or route.replicas[0], route.partition, request, reply
+        )
 
     async def call_any(self, route: PartitionRecord, request: Request[R]) -> R:
         """Return the answer of any replica, which may contain old data. Only for reads."""

@@ -184,17 +184,20 @@ class ConnectionServer(ABC, Generic[C]):
             self._connections[connection] = None
             with connection.scope:
                 await self._exchange(connection)
-        except (trio.BrokenResourceError, trio.ClosedResourceError):
-            pass  # the peer is gone
-        except Exception:  # noqa: BLE001 - a bug ends this connection, not the others
-            self._failures += 1
-            self._log.exception("connection failed")
+        except Exception as error:  # noqa: BLE001 - a bug ends this connection, not the others
+            self._report(error)
         finally:
             self._release_memory(connection)
             self._connections.pop(connection, None)
             if not self._connections:
                 self._all_closed.set()
             await stream.aclose()
+
+    def _report(self, error: Exception) -> None:
+        """Count and log the exception that ends a connection, unless it only says that the peer is gone."""
+        if not isinstance(error, trio.BrokenResourceError | trio.ClosedResourceError):
+            self._failures += 1
+            self._log.error("connection failed", exc_info=error)
 
     def _replace(self) -> bool:
         """End the connection that has been idle for longest, or one that waits for the rest of a request. Return False

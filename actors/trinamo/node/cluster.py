@@ -21,7 +21,7 @@ from trinamo.cluster.records import Topology
 from trinamo.cluster.topology import NodeRefused, with_leaving_node, with_new_node
 from trinamo.faults import InvalidFault
 from trinamo.gateway.control import BadControlRequest
-from trinamo.gateway.http.protocol import DEFAULT_ACCOUNT, DYNAMODB, STREAMS, TARGETS, ApiRequest
+from trinamo.gateway.http.protocol import DEFAULT_ACCOUNT, DYNAMODB, STREAMS, TARGETS, ApiRequest, Done
 from trinamo.lsm import DirectoryStorage, MemoryStorage
 from trinamo.model.requests.errors import ApiError, internal_server_error, service_unavailable
 from trinamo.node.checkpoints import Checkpoints
@@ -373,13 +373,36 @@ class Cluster:
     @property
     def can_perform(self) -> bool:
         """Whether a node of this process is alive and has contact to a quorum."""
-        return any(node.has_quorum_contact for node in self.nodes)
+        return self._connected_node() is not None
 
     def handle(self, request: ApiRequest) -> Awaitable[bytes | ApiError]:
         """Answer a request of the API, even if nodes crash meanwhile."""
         if self.processes is None:
             return self.answer(request)
         return answer_in_first_process(self, self.processes, request)
+
+    def start_fast(self, request: ApiRequest, done: Done) -> None:
+        """Begin a request on the fast path of a node, unless faults or policies may concern it: a `StartFast`."""
+        node = self._connected_node()
+        if (
+            node is None
+            or self._injector.affects_requests
+            or node.config.isolated
+            or not self.barrier.enter_nowait()
+        ):
+            done(None)
+            return
+
+        operation = request.operation
+
+        def leave(result: bytes | ApiError | None) -> None:
+            self.barrier.leave()
+            done(self._worded(result, operation) if isinstance(result, ApiError) else result)
+
+        node.fast_path.start(request, leave)
+
+    def _worded(self, error: ApiError, operation: str) -> ApiError:
+        return error if self.config.wording == "older" else error.in_newer_wording(operation)
 
     async def answer(self, request: ApiRequest) -> bytes | ApiError:
         """Answer a request of the API with the nodes of this process."""
@@ -397,7 +420,7 @@ class Cluster:
                     raise
             return await self._perform(other, request)
         except ApiError as error:
-            return error if self.config.wording == "older" else error.in_newer_wording(request.operation)
+            return self._worded(error, request.operation)
         except OperatingError:
             return internal_server_error()
         finally:
@@ -423,16 +446,17 @@ class Cluster:
 
     def _gateway(self) -> Node:
         """Return the first live node in contact with a quorum, else the first live node, as a load balancer would."""
-        first: Node | None = None
+        node = self._connected_node() or next(iter(self.nodes), None)
+        if node is None:
+            raise service_unavailable()
+        return node
+
+    def _connected_node(self) -> Node | None:
         for slot in self._slots.values():
             node = slot.node
-            if node is not None and node.alive:
-                if node.has_quorum_contact:
-                    return node
-                first = first or node
-        if first is None:
-            raise service_unavailable()
-        return first
+            if node is not None and node.alive and node.has_quorum_contact:
+                return node
+        return None
 
 
 def _with_new_node(topology: Topology) -> Topology:

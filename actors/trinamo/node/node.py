@@ -31,6 +31,7 @@ from trinamo.cluster.records import Topology
 from trinamo.cluster.replica_assignment import assign_system_replica, known_topology
 from trinamo.gateway.clustered import ClusterDatabase
 from trinamo.gateway.database import Database
+from trinamo.gateway.fast_path import FastPath
 from trinamo.gateway.http.protocol import ApiRequest
 from trinamo.gateway.isolation import isolated
 from trinamo.gateway.operations import perform
@@ -127,6 +128,7 @@ class Node:
             isolated=config.isolated,
             is_delayed=lag_faults.delays_index,
         )
+        self.fast_path = FastPath(self.database.tables, self.view, self.router)
         self.host.keep_history(lag_faults.history_s)
         self.host.subscribe(self._leadership_changed)
         self.alive = False
@@ -179,7 +181,11 @@ class Node:
     async def wait_unused(self) -> None:
         """Return when this node has no replicas and performs no operations, or has ended. A removed node soon does."""
         clock, until = self.world.clock, self.world.clock.monotonic() + UNUSED_MAX_S
-        while self.alive and (self._requests or self.store.records()) and clock.monotonic() < until:
+        while (
+            self.alive
+            and (self._requests or self.fast_path.in_flight or self.store.records())
+            and clock.monotonic() < until
+        ):
             await clock.sleep_until(clock.monotonic() + UNUSED_CHECK_S)
 
     async def wait_ready(self) -> None:

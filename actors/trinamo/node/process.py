@@ -44,8 +44,8 @@ DESCRIPTOR_SHARES: Final = 3
 """A third of the file descriptors is for connections to the HTTP port, another for those to the TCP port, and the rest
 for the database."""
 
-COLLECTION_SIZE: Final = 10_000
-"""New objects after which the garbage collector looks for cycles. A request has some fifty, which are freed without it. With
+COLLECTION_SIZE: Final = 50_000
+"""New objects after which the garbage collector looks for cycles. A batch of writes has some thousand, which are freed without it. With
 Python's default of 700, a few concurrent requests would start it again and again."""
 
 
@@ -149,6 +149,7 @@ async def _run(
         admission,
         cluster.handle,
         control.answer,
+        start_fast=cluster.start_fast if credentials is None else None,
         web_policy=policy.web,
         budget=budget,
         connections_max=connections_max,

@@ -32,6 +32,13 @@ class RequestBarrier:
             await self._opened.wait()
         self._in_progress += 1
 
+    def enter_nowait(self) -> bool:
+        """Begin a request, or return False if requests are held back."""
+        if self._opened is not None:
+            return False
+        self._in_progress += 1
+        return True
+
     def leave(self) -> None:
         """End a request."""
         self._in_progress -= 1

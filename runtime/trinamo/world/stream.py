@@ -8,19 +8,28 @@
 3. This epoll is edge-triggered: it reports a socket again only when more has arrived. So a stream remembers that there may
    be more until a read returns less than it asked for. When the peer has finished nothing more is reported, and reads
    never wait again.
+4. With `feed`, the task of the epoll reads the bytes and passes them to a function. To wake a task takes as long as to parse
+   a request.
+5. That task works in stages: it reads all ready sockets, then calls their functions, then those that these `defer`. The same
+   code runs many times in a row and stays in the processor's caches, which saves a sixth of the time of a small request.
 
 One task may receive and one may send. Systems without epoll use `wait_readable`.
 """
 
 import select
 import socket
+from collections.abc import Callable
 from contextlib import suppress
-from typing import Any, Final, Protocol
+from typing import Any, Final, Protocol, TypeVar
 
 import trio
 from trio.lowlevel import Abort, RunVar, Task
 
+T = TypeVar("T")
+
 _HAS_EPOLL: Final = hasattr(select, "epoll")
+FEED_SIZE: Final = 65_536  # bytes that `feed` reads at once
+READY_MAX: Final = 32  # sockets that are served before other tasks run
 
 
 class ByteStream(Protocol):
@@ -36,7 +45,7 @@ class ByteStream(Protocol):
 class TcpStream:
     """One connection."""
 
-    __slots__ = ("_epoll", "_finished", "_readable", "_receiver", "_socket")
+    __slots__ = ("_consume", "_consume_error", "_epoll", "_finished", "_readable", "_receiver", "_socket")
 
     def __init__(self, connection: socket.socket) -> None:
         connection.setblocking(False)
@@ -47,6 +56,8 @@ class TcpStream:
         self._readable = False  # whether a read may succeed
         self._finished = False  # whether the peer has finished, or the connection is broken
         self._receiver: Task | None = None  # waits until the stream is readable
+        self._consume: Callable[[bytes], None] | None = None  # within `feed`
+        self._consume_error: Exception | None = None
 
     def end_when_unacknowledged(self, seconds: float) -> None:
         """Break the connection when the peer's machine has acknowledged nothing for so long.
@@ -79,6 +90,35 @@ class TcpStream:
             self._readable = self._finished or len(received) == max_bytes
             return received
 
+    async def feed(self, consume: Callable[[bytes], None]) -> None:
+        """Call `consume` with bytes as they arrive, in another task, until `wake_receiver`. Raises what `consume` raises.
+
+        It returns earlier, perhaps at once, if there is something for `receive_some`: many bytes, the end, or an error.
+        """
+        if self._readable or not _HAS_EPOLL:
+            return
+        self._consume = consume
+        try:
+            await self._wait_readable()
+        finally:
+            self._consume = None
+        if self._consume_error is not None:
+            raise self._consume_error
+
+    def defer(self, function: Callable[[T], None], argument: T) -> None:
+        """Within `feed`, call a function in the next stage, before any task runs. In other tasks, call it at once."""
+        assert self._epoll is not None
+        deferred = self._epoll.deferred
+        if deferred is None:
+            function(argument)
+        else:
+            deferred.append((self, function, argument))
+
+    def fail_feed(self, error: Exception) -> None:
+        """End `feed` with an exception."""
+        self._consume_error = error
+        self.wake_receiver()
+
     async def _wait_readable(self) -> None:
         if not _HAS_EPOLL:
             await trio.lowlevel.wait_readable(self._socket)
@@ -96,11 +136,25 @@ class TcpStream:
 
     def on_readable(self, *, finished: bool) -> None:
         """Called when bytes have arrived, or when the peer has `finished` and nothing more will be reported."""
+        consume = self._consume
+        if consume is not None and self._receiver is not None and not finished:
+            try:
+                received = self._socket.recv(FEED_SIZE)
+            except BlockingIOError:  # a spurious wakeup
+                return
+            except OSError:
+                received = b""
+            if received:
+                self.defer(consume, received)
+                if len(received) < FEED_SIZE:
+                    return
+            finished = not received
         self._readable = True
         self._finished = self._finished or finished
-        self._wake_receiver()
+        self.wake_receiver()
 
-    def _wake_receiver(self) -> None:
+    def wake_receiver(self) -> None:
+        """Wake the task that waits for bytes, which ends `feed`."""
         receiver = self._receiver
         if receiver is not None:
             self._receiver = None
@@ -108,16 +162,17 @@ class TcpStream:
 
     async def send_all(self, data: bytes) -> None:
         """Send all bytes, waiting only while the kernel's buffer is full. Raises `trio.BrokenResourceError`."""
-        sent = self._send(data)
+        sent = self.send_nowait(data)
         if sent < len(data):
             await self._send_rest(memoryview(data)[sent:])
 
     async def _send_rest(self, rest: memoryview) -> None:
         while rest:
             await trio.lowlevel.wait_writable(self._socket)
-            rest = rest[self._send(rest) :]
+            rest = rest[self.send_nowait(rest) :]
 
-    def _send(self, data: bytes | memoryview) -> int:
+    def send_nowait(self, data: bytes | memoryview) -> int:
+        """Send as many bytes as fit into the kernel's buffer, and return their number. Raises `trio.BrokenResourceError`."""
         try:
             return self._socket.send(data)
         except BlockingIOError:
@@ -145,7 +200,7 @@ class TcpStream:
         trio.lowlevel.notify_closing(self._socket)
         self._socket.close()
         self._readable = True  # reading raises the error
-        self._wake_receiver()
+        self.wake_receiver()
 
 
 class _Epoll:
@@ -154,6 +209,8 @@ class _Epoll:
     def __init__(self) -> None:
         self._epoll = select.epoll()
         self._streams: dict[int, TcpStream] = {}  # by file descriptor
+        self.deferred: list[tuple[TcpStream, Callable[[Any], None], Any]] | None = None
+        """The calls of all stages, while ready sockets are served."""
 
     @staticmethod
     def of_this_run() -> "_Epoll":
@@ -176,14 +233,23 @@ class _Epoll:
 
     async def run(self) -> None:
         """Report until cancelled, at the end of the event loop."""
-        poll, streams = self._epoll.poll, self._streams
         with self._epoll:
             while True:
                 await trio.lowlevel.wait_readable(self._epoll)
-                while ready := poll(0):
-                    for descriptor, events in ready:
-                        streams[descriptor].on_readable(finished=events & ~select.EPOLLIN != 0)
+                while ready := self._epoll.poll(0, READY_MAX):
+                    self._serve(ready)
                     await trio.lowlevel.checkpoint()  # under load, requests have arrived meanwhile
+
+    def _serve(self, ready: list[tuple[int, int]]) -> None:
+        self.deferred = []
+        for descriptor, events in ready:
+            self._streams[descriptor].on_readable(finished=events != select.EPOLLIN)
+        for stream, function, argument in self.deferred:  # it grows meanwhile
+            try:
+                function(argument)
+            except Exception as error:  # noqa: BLE001 - `feed` raises it
+                stream.fail_feed(error)
+        self.deferred = None
 
 
 _current: "RunVar[_Epoll | None]" = RunVar("epoll of TCP streams", default=None)

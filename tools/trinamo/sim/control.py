@@ -6,9 +6,11 @@ Listeners, signals and data directories are left out. A request may use the gate
 from collections.abc import Callable, Sequence
 from typing import Any, Final
 
+import trio
+
 from trinamo.base import OperatingError
 from trinamo.gateway.control import BadControlRequest
-from trinamo.gateway.http.protocol import ApiRequest
+from trinamo.gateway.http.protocol import FAST_OPERATIONS, ApiRequest
 from trinamo.model.requests.errors import ApiError, internal_server_error
 from trinamo.node.node import Node
 from trinamo.node.process_functions import functions_of
@@ -21,6 +23,16 @@ REFUSED: Final = "ControlRequestRefused"
 """The code of a refusal that says that nothing was done."""
 
 
+async def _try_fast_path(node: Node, request: ApiRequest) -> bytes | None:
+    """Return the answer of the fast path, None if the request had no effect. Raises `ApiError`."""
+    sender, receiver = trio.open_memory_channel[bytes | ApiError | None](1)
+    node.fast_path.start(request, sender.send_nowait)
+    result = await receiver.receive()
+    if isinstance(result, ApiError):
+        raise result
+    return result
+
+
 class SimulatedProcess:
     """The control plane of a cluster whose nodes are started and crashed by the simulator."""
 
@@ -31,6 +43,7 @@ class SimulatedProcess:
         self.barrier = RequestBarrier()
         self.functions = functions_of(self)
         self._live = live
+        self._requests = 0  # every second one is tried on the fast path
         self._snapshots = Snapshots(self)
         self._wall_clock = WallClock(self, settled=settled)
 
@@ -42,7 +55,9 @@ class SimulatedProcess:
         """Perform an operation by the gateway of a node, but wait while a snapshot is taken. Raises `ApiError`."""
         await self.barrier.enter()
         try:
-            return await node.handle(request)
+            self._requests += 1
+            is_fast = self._requests % 2 == 0 and request.operation in FAST_OPERATIONS
+            return (await _try_fast_path(node, request) if is_fast else None) or await node.handle(request)
         finally:
             self.barrier.leave()
 

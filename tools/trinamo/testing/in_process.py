@@ -207,7 +207,14 @@ async def cluster(
     server: HttpServer
     admission = Admission(running.clock, region=running.config.region)
     control = ControlRouter(ClusterControl(running), ControlPolicy(), lambda: server.statistics())
-    server = HttpServer(running.clock, running.random, admission, running.handle, control.answer)
+    server = HttpServer(
+        running.clock,
+        running.random,
+        admission,
+        running.handle,
+        control.answer,
+        start_fast=running.start_fast,
+    )
     dispatcher = Dispatcher(running.handle, region=running.config.region)
     calls = CallServer(running.clock, running.random, dispatcher)
     listeners: list[TcpListener] = []

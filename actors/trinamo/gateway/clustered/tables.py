@@ -61,7 +61,7 @@ class ClusterTables:
         self._records = records
         self._router = router
         self._served: dict[TableAddress, Table] = {}
-        self._served_version = -2  # the version of the view that `_served` was made from
+        self._served_from = self._view.tables  # every change of the view replaces this dict
         self._isolated = isolated  # accounts do not learn which tables others have
 
     def __repr__(self) -> str:
@@ -70,19 +70,27 @@ class ClusterTables:
     # -- reading ----------------------------------------------------------------------------------------------
 
     async def get(self, address: TableAddress) -> Table:
-        view = self._view
-        if self.settled and self._clock.monotonic() - view.confirmed_at > UNCONFIRMED_MAX_S:
+        if self.settled and self._clock.monotonic() - self._view.confirmed_at > UNCONFIRMED_MAX_S:
             await self._records.refresh()
-        if self._served_version != view.version:
+        return self._find_served(address) or await self._get_slowly(address)
+
+    def get_nowait(self, address: TableAddress) -> Table | None:
+        """Return what `get` returns, or None if that would have to read the catalog."""
+        if self.settled and self._clock.monotonic() - self._view.confirmed_at > UNCONFIRMED_MAX_S:
+            return None
+        return self._find_served(address)
+
+    def _find_served(self, address: TableAddress) -> Table | None:
+        """Return a table that serves requests according to this node's view."""
+        tables = self._view.tables
+        if self._served_from is not tables:
             self._served.clear()
-            self._served_version = view.version
+            self._served_from = tables
         found = self._served.get(address)
-        if found is not None:
-            return found
-        record = view.tables.get(address)
-        if record is None or record.status not in _SERVED:
-            return await self._get_slowly(address)
-        found = self._served[address] = _table(record)
+        if found is None:
+            record = tables.get(address)
+            if record is not None and record.status in _SERVED:
+                found = self._served[address] = _table(record)
         return found
 
     async def _get_slowly(self, address: TableAddress) -> Table:

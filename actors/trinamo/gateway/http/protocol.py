@@ -94,6 +94,14 @@ class ApiRequest:
 Handle = Callable[[ApiRequest], Awaitable[bytes | ApiError]]
 """Performs an operation and returns the JSON body of its result. An `ApiError` is returned, which is cheaper, or raised."""
 
+Done = Callable[[bytes | ApiError | None], None]
+"""Takes the result of an operation on the fast path. None means that it had no effect, and must be given to `Handle`."""
+
+StartFast = Callable[[ApiRequest, Done], None]
+"""Begins an operation on the fast path (`trinamo.gateway.fast_path`). Calls `Done` once, perhaps before it returns."""
+
+FAST_OPERATIONS: Final = frozenset({"GetItem", "PutItem", "UpdateItem", "DeleteItem"})
+
 
 async def perform_large(handle: Handle, request: ApiRequest) -> bytes | ApiError:
     """Perform the operation of a large request. Then free its parameters in a worker thread.

@@ -59,6 +59,7 @@ class Layout:
         "content_type",
         "dated",
         "from_browser",
+        "is_plain",
         "origin",
         "spellings",
     )
@@ -74,6 +75,8 @@ class Layout:
         self.origin = find(b"origin", b"")
         self.dated = b"x-amz-date" in self.spellings or b"date" in self.spellings
         self.from_browser = any(name in self.spellings for name in BROWSER_HEADERS)
+        self.is_plain = not (self.from_browser or self.content_encoding or b"expect" in self.spellings)
+        """Whether no header asks for special treatment."""
 
 
 @functools.lru_cache(LAYOUTS_MAX)
@@ -184,6 +187,11 @@ class RequestReader:
     def head_size(self) -> int:
         """The received bytes of an incomplete head, 0 if there is none."""
         return self._received if self.partial and self._head is None else 0
+
+    @property
+    def has_plain_head(self) -> bool:
+        """Whether the incomplete request only lacks its body, and its layout `is_plain`."""
+        return self._head is not None and self._layout.is_plain
 
     def close(self) -> None:
         """Release what was received. The parser refers to its reader, so otherwise it would stay until the next garbage

@@ -8,20 +8,15 @@
 2. A connection stays open after every answer to well-formed HTTP, whatever the status. Malformed or
    oversized HTTP is answered (400, 413, 431) and the connection closed.
 3. If `handle` raises an exception, only this request gets a 500.
-
-What a request costs (boto3's PutItem of 1,284 bytes, an answer of 500; CPython 3.11, best of many runs, in µs):
-
-    reading 3.7    of which llhttp 1.8
-    admitting 2.3  of which JSON 1.2
-    rendering 1.7  of which the request id 0.4, the CRC 0.3
-    the rest of this module 3.0
-    sockets, epoll and trio 15 at 16 connections, 27 at one; with trio.SocketStream 35 and 62
+4. A small request for one item is first tried on the fast path (`trinamo.gateway.fast_path`), while the connection's task
+   sleeps. The task takes over at anything unusual, with the result if there is one. So no request takes effect twice.
 """
 
 import functools
 from collections.abc import Awaitable, Callable
 from typing import Final
 
+import attrs
 import trio
 
 from trinamo.gateway.connections import (
@@ -38,11 +33,16 @@ from trinamo.gateway.http.compression import COMPRESSED_SIZE_MIN, GZIP_LINE, acc
 from trinamo.gateway.http.protocol import (
     CONTROL_PREFIX,
     CORS,
+    FAST_OPERATIONS,
     JSON,
+    JSON_1_0,
+    TARGETS,
     Admission,
     ApiRequest,
+    Done,
     Handle,
     ReplyDropped,
+    StartFast,
     json_type,
     perform_large,
 )
@@ -70,6 +70,7 @@ from trinamo.gateway.memory_budget import (
 from trinamo.model.requests import errors
 from trinamo.model.requests.errors import ApiError
 from trinamo.world import Clock, Random
+from trinamo.world.stream import TcpStream
 
 AnswerControl = Callable[[HttpRequest], Awaitable[Answer]]
 """Answers a request under `/_trinamo/`: `trinamo.gateway.control.ControlRouter.answer`."""
@@ -87,8 +88,31 @@ REFUSED_PAGES_MAX: Final = 100  # reasons that are logged
 RECEIVING: Final = Phase("receiving", 60.0, 5.0, is_replaceable=True)
 ANSWERING: Final = Phase("answering", float("inf"))
 
+_FAST_MEMORY: Final = {
+    target: memory_of(operation.name, SMALL_SIZE)
+    for target, operation in TARGETS.items()
+    if operation.name in FAST_OPERATIONS
+}
 
-class HttpServer(ConnectionServer[Connection]):
+
+@attrs.define(eq=False)
+class HttpConnection(Connection):
+    """A connection, its received requests, and what the fast path has done with the first of them."""
+
+    reader: RequestReader = attrs.Factory(RequestReader)
+    started: float | None = None
+    """When the fast path began the request."""
+    in_flight: Subject | None = None
+    """The request, while the fast path performs it."""
+    finished: trio.Event | None = None
+    """Set when that has ended. There is one only if the task has taken over meanwhile."""
+    result: bytes | ApiError | None = None
+    """The result of the fast path, if it was not sent."""
+    unsent: bytes = b""
+    """The end of a response that did not fit into the socket's buffer."""
+
+
+class HttpServer(ConnectionServer[HttpConnection]):
     """Serves the API over HTTP, and `/_trinamo/` if there is a `control`."""
 
     def __init__(
@@ -99,6 +123,7 @@ class HttpServer(ConnectionServer[Connection]):
         handle: Handle,
         control: AnswerControl | None = None,
         *,
+        start_fast: StartFast | None = None,
         web_policy: WebPolicy = WebPolicy(),
         budget: MemoryBudget | None = None,
         connections_max: int = CONNECTIONS_MAX,
@@ -110,33 +135,38 @@ class HttpServer(ConnectionServer[Connection]):
         self._refused_pages: set[str] = set()
         self._admission = admission
         self._handle = handle
+        self._start_fast = start_fast
         self._control = control
         self._renderer = Renderer(clock, random)
 
     # -- connections ------------------------------------------------------------------------------------------
 
-    def _connect(self, stream: ByteStream) -> Connection:
-        return Connection(stream, self._now)
+    def _connect(self, stream: ByteStream) -> HttpConnection:
+        return HttpConnection(stream, self._now)
 
     def _finish(self, connection: Connection) -> None:
         if connection.phase is IDLE:  # others end after their next answer
             connection.cancel()
 
-    async def _exchange(self, connection: Connection) -> None:
-        reader = RequestReader()
+    async def _exchange(self, connection: HttpConnection) -> None:
+        reader = connection.reader
         extend_memory.set(functools.partial(self._extend_memory, connection))
         try:
             await self._answer_until_closed(connection, reader)
         finally:
             reader.close()
 
-    async def _answer_until_closed(self, connection: Connection, reader: RequestReader) -> None:
-        receive = connection.stream.receive_some
+    async def _answer_until_closed(self, connection: HttpConnection, reader: RequestReader) -> None:
+        stream = connection.stream
+        fast = stream if self._start_fast is not None and isinstance(stream, TcpStream) else None
         while not (self._stopping and connection.phase is IDLE):
-            received = await receive(RECEIVE_SIZE)
-            if not received or connection.cancelled:
+            if fast is None or reader.partial or not await self._use_fast_path(connection, fast):
+                received = await stream.receive_some(RECEIVE_SIZE)
+                if not received:
+                    return
+                reader.receive(received)
+            if connection.cancelled:
                 return
-            reader.receive(received)
             if reader.requests:
                 connection.phase = ANSWERING
                 if not await self._answer_all(connection, reader.requests):
@@ -171,7 +201,7 @@ class HttpServer(ConnectionServer[Connection]):
             connection.held = size
         return True
 
-    async def _answer_all(self, connection: Connection, requests: list[HttpRequest]) -> bool:
+    async def _answer_all(self, connection: HttpConnection, requests: list[HttpRequest]) -> bool:
         """Answer `requests` and clear the list. Return whether the connection stays open."""
         last = requests[-1]
         ready: list[bytes] = []
@@ -210,15 +240,127 @@ class HttpServer(ConnectionServer[Connection]):
                 return
             drained += len(dropped)
 
+    # -- the fast path ----------------------------------------------------------------------------------------
+
+    async def _use_fast_path(self, connection: HttpConnection, stream: TcpStream) -> bool:
+        """Sleep while the fast path answers the requests. Returns False if the next thing to do is to receive."""
+        done = functools.partial(stream.defer, functools.partial(self._on_result, connection, stream))
+        begin = functools.partial(self._begin, connection, stream, done)
+        try:
+            await stream.feed(functools.partial(self._on_received, connection, stream, begin))
+        finally:
+            connection.finished = None if connection.in_flight is None else trio.Event()
+        if connection.finished is not None:
+            await connection.finished.wait()
+            connection.finished = None
+        if connection.unsent:
+            await stream.send_all(connection.unsent)
+            connection.unsent = b""
+            self._become_idle(connection)
+            return True
+        reader = connection.reader
+        return bool(reader.requests) or reader.partial or reader.refusal is not None
+
+    def _on_received(
+        self,
+        connection: HttpConnection,
+        stream: TcpStream,
+        begin: Callable[[HttpRequest], None],
+        received: bytes,
+    ) -> None:
+        """Parse received bytes. Wake the task unless they are one request, or the beginning of a small one."""
+        reader = connection.reader
+        reader.receive(received)
+        if reader.refusal is None and connection.in_flight is None:
+            if not reader.partial:
+                if len(reader.requests) == 1:
+                    stream.defer(begin, reader.requests[0])
+                    return
+            elif not reader.requests and reader.has_plain_head and reader.body_size <= SMALL_SIZE:
+                if connection.phase is IDLE:  # boto3 sends head and body separately
+                    connection.phase, connection.since = RECEIVING, self._now
+                return
+        stream.wake_receiver()
+
+    def _begin(self, connection: HttpConnection, stream: TcpStream, done: Done, request: HttpRequest) -> None:
+        """Begin a request on the fast path, or wake the task."""
+        assert self._start_fast is not None
+        connection.phase = ANSWERING
+        layout, headers = request.layout, request.headers
+        memory = _FAST_MEMORY.get(headers.get(layout.amz_target, b""))
+        is_plain = (
+            layout.is_plain
+            and request.keep_alive
+            and request.url == b"/"
+            and headers.get(layout.content_type) == JSON_1_0
+        )
+        if memory is not None and is_plain and len(request.body) <= SMALL_SIZE:
+            connection.started = self._clock.monotonic()
+            admitted = self._admission.admit(request, JSON_1_0)
+            if type(admitted) is ApiRequest and self._budget.acquire_nowait(memory):
+                connection.held += memory
+                connection.in_flight = subject_of(admitted)
+                self._start_fast(admitted, done)
+                return
+        stream.wake_receiver()
+
+    def _on_result(
+        self, connection: HttpConnection, stream: TcpStream, result: bytes | ApiError | None
+    ) -> None:
+        """Send a result of the fast path, or leave the request to the task."""
+        subject, connection.in_flight = connection.in_flight, None
+        assert subject is not None
+        try:
+            if connection.finished is not None:
+                connection.result = result
+                connection.finished.set()
+            elif type(result) is not bytes or not self._send_result(connection, stream, subject, result):
+                connection.result = result
+                stream.wake_receiver()
+        except Exception as error:  # noqa: BLE001 - it ends this connection, and must not reach the replica
+            self._report(error)
+            connection.cancel()
+
+    def _send_result(
+        self, connection: HttpConnection, stream: TcpStream, subject: Subject, body: bytes
+    ) -> bool:
+        """Send the response to the only request of a connection, or return False."""
+        requests, started = connection.reader.requests, connection.started
+        assert started is not None
+        if (
+            self._stopping
+            or len(requests) > 1
+            or (len(body) >= COMPRESSED_SIZE_MIN and _accepts_gzip(requests[0]))
+        ):
+            return False
+        request, connection.started = requests.pop(), None
+        if self._request_log is not None:
+            self._request_log.add(started, subject, request.body, body)
+        self._requests += 1
+        response = self._renderer.render(200, JSON_1_0, body, True)
+        sent = stream.send_nowait(response)
+        if sent == len(response):
+            self._become_idle(connection)
+        else:
+            connection.unsent, connection.phase, connection.since = response[sent:], SENDING, self._now
+            self._release_memory(connection, connection.held - len(connection.unsent))
+            stream.wake_receiver()
+        return True
+
+    def _become_idle(self, connection: Connection) -> None:
+        self._budget.release(connection.held)
+        connection.phase, connection.since, connection.held = IDLE, self._now, 0
+
     # -- requests ---------------------------------------------------------------------------------------------
 
-    async def _answer(self, connection: Connection, request: HttpRequest, last: HttpRequest) -> bytes:
+    async def _answer(self, connection: HttpConnection, request: HttpRequest, last: HttpRequest) -> bytes:
         """Return the response to one request. `last` is the last of the received requests."""
         layout = request.layout
         content_type = json_type(request.headers.get(layout.content_type, b""))
         headers = b""
         subject = None
-        started = self._clock.monotonic()
+        started, result = connection.started or self._clock.monotonic(), connection.result
+        connection.started = connection.result = None
         outcome: bytes | ApiError | Answer | ApiRequest
         try:
             if self._control is not None and request.url != b"/" and request.path.startswith(CONTROL_PREFIX):
@@ -238,7 +380,9 @@ class HttpServer(ConnectionServer[Connection]):
                 if isinstance(outcome, ApiRequest):
                     subject = subject_of(outcome)
                     await self._reserve_memory(connection, memory_of(outcome.operation, body_size))
-                    if outcome.large:
+                    if result is not None:
+                        outcome = result
+                    elif outcome.large:
                         outcome = await perform_large(self._handle, outcome)
                     else:
                         outcome = await self._handle(outcome)
@@ -262,9 +406,7 @@ class HttpServer(ConnectionServer[Connection]):
         else:
             return self._render(request, outcome, keep_alive, headers)
         self._log_request(request, started, subject, outcome)
-        if len(body) >= COMPRESSED_SIZE_MIN and accepts_gzip(
-            request.headers.get(layout.accept_encoding, b"")
-        ):
+        if len(body) >= COMPRESSED_SIZE_MIN and _accepts_gzip(request):
             body = await compress(body)
             headers += GZIP_LINE
         return self._renderer.render(status, content_type or JSON, body, keep_alive, headers)
@@ -293,3 +435,7 @@ class HttpServer(ConnectionServer[Connection]):
         if request.method == b"HEAD":  # RFC 9110 9.3.2: the headers of a GET, and no body
             return response[: len(response) - len(outcome.body)]
         return response
+
+
+def _accepts_gzip(request: HttpRequest) -> bool:
+    return accepts_gzip(request.headers.get(request.layout.accept_encoding, b""))

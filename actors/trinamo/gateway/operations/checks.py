@@ -29,7 +29,9 @@ LEGACY: Final = (
     "ScanFilter",
 )
 _LEGACY: Final = frozenset(LEGACY)
-_NO_EXPRESSIONS: Final = Expressions()
+NO_EXPRESSIONS: Final = Expressions()
+PLAIN_MEMBERS: Final = frozenset({"TableName", "Key", "Item", "ConsistentRead", "ReturnConsumedCapacity"})
+"""Most requests of GetItem and PutItem have no other members, and then only their values need to be checked."""
 
 
 def check_values(attributes: Attributes) -> None:
@@ -85,7 +87,7 @@ def read_given_expressions(request: Request, parameters: Sequence[str]) -> Expre
         if request.get(name) is not None:
             break
     else:
-        return _NO_EXPRESSIONS  # most requests of GetItem and PutItem
+        return NO_EXPRESSIONS
     texts = {name: request.get(name) for name in parameters}
     values = request.get("ExpressionAttributeValues")
     return Expressions.read(

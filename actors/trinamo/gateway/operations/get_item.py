@@ -5,9 +5,11 @@ from typing import Any, Final
 import orjson
 
 from trinamo.expressions import PROJECTION, Expressions
-from trinamo.gateway.database import Database
+from trinamo.gateway.database import Database, Table
 from trinamo.gateway.operations import members
 from trinamo.gateway.operations.checks import (
+    NO_EXPRESSIONS,
+    PLAIN_MEMBERS,
     check_expressions_given,
     check_paths,
     check_values,
@@ -36,6 +38,8 @@ SHAPE: Final = Structure(
 
 def check(request: Request) -> Expressions:
     """Check a request, as far as possible without its table. Returns its expressions. Raises `ApiError`."""
+    if PLAIN_MEMBERS.issuperset(request) and request["Key"].error is None:
+        return NO_EXPRESSIONS
     check_expressions_given(request, (PROJECTION,))
     projection = legacy_projection(request)
     check_values(request["Key"])
@@ -45,20 +49,32 @@ def check(request: Request) -> Expressions:
 async def _perform(database: Database, caller: Caller, request: Request) -> bytes:
     expressions = check(request)
     table = await database.tables.get(table_address(request["TableName"], *caller))
-    check_paths(expressions, table)
-    key = encode_key_parameter(table.spec.keys, request["Key"].tree)
-    consistent: bool = request.get("ConsistentRead", False)
-    stored = await database.items.get(table, key, consistent=consistent)
-    whole = expressions.projection is None
-    if whole and stored is not None and "ReturnConsumedCapacity" not in request:
-        return b'{"Item":%b}' % stored.item
-    answer: dict[str, Any] = {}
-    if stored is not None:
-        await before_decoding(None if whole else stored.item)
-        answer["Item"] = project_stored(stored.item, expressions)
+    key = make_key(request, expressions, table)
+    stored = await database.items.get(table, key, consistent=request.get("ConsistentRead", False))
+    if stored is None:
+        return render(request, expressions, None, 0)
+    if expressions.projection is not None:
+        await before_decoding(stored.item)
+    return render(request, expressions, stored.item, stored.size)
+
+
+def make_key(request: Request, expressions: Expressions, table: Table) -> bytes:
+    """Return the encoded key of a request. Raises `ApiError` if the key or the projection does not fit the table."""
+    if expressions is not NO_EXPRESSIONS:
+        check_paths(expressions, table)
+    return encode_key_parameter(table.spec.keys, request["Key"].tree)
+
+
+def render(request: Request, expressions: Expressions, item: bytes | None, size: int) -> bytes:
+    """Return the answer for an encoded item and its size; None and 0 if there is no item."""
     requested = request.get("ReturnConsumedCapacity")
+    if item is not None and expressions.projection is None and requested is None:
+        return b'{"Item":' + item + b"}"
+    answer: dict[str, Any] = {}
+    if item is not None:
+        answer["Item"] = project_stored(item, expressions)
     if requested is not None:
-        units = read_units(0 if stored is None else stored.size, consistent=consistent)
+        units = read_units(size, consistent=request.get("ConsistentRead", False))
         add_if(answer, "ConsumedCapacity", consumed_capacity(request["TableName"], units, requested))
     return orjson.dumps(answer)
 

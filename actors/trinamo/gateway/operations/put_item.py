@@ -6,6 +6,8 @@ from trinamo.expressions import CONDITION, Expressions
 from trinamo.gateway.database import Database, Put, Table
 from trinamo.gateway.operations import members
 from trinamo.gateway.operations.checks import (
+    NO_EXPRESSIONS,
+    PLAIN_MEMBERS,
     check_paths,
     check_returns_old_or_nothing,
     check_values,
@@ -42,9 +44,11 @@ SHAPE: Final = Structure(
 def check(request: Request) -> Expressions:
     """Check a request, as far as possible without its table. Returns its expressions. Raises `ApiError`."""
     check_values(request["Item"])
-    expressions = read_expressions(request, (CONDITION,))
-    check_returns_old_or_nothing(request)
-    expressions = expressions.with_legacy(condition=legacy_condition(request))
+    expressions = NO_EXPRESSIONS
+    if not PLAIN_MEMBERS.issuperset(request):
+        expressions = read_expressions(request, (CONDITION,))
+        check_returns_old_or_nothing(request)
+        expressions = expressions.with_legacy(condition=legacy_condition(request))
     if request["Item"].size > ITEM_SIZE_MAX:
         raise item_too_large()
     return expressions
@@ -62,11 +66,13 @@ async def _perform(database: Database, caller: Caller, request: Request) -> byte
 def make_put(request: Request, expressions: Expressions, table: Table) -> Put:
     """Return the write of a request. Raises `ApiError` if the item does not fit the table."""
     item, indexes = request["Item"], table.indexes
-    check_paths(expressions, table)
+    condition = None
+    if expressions is not NO_EXPRESSIONS:
+        check_paths(expressions, table)
+        condition = checked_expression(expressions.condition)
     key = encode_put_key(table.spec.keys, item.tree)
     if indexes is not None:
         indexes.check_put(item.tree, item.size)
-    condition = checked_expression(expressions.condition)
     return Put(key, encode_item(item.tree), item.size, condition, needs_old_item(request, table))
 
 

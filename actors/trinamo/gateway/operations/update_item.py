@@ -60,10 +60,7 @@ def check(request: Request) -> Expressions:
 async def _perform(database: Database, caller: Caller, request: Request) -> bytes:
     expressions = check(request)
     table = await database.tables.get(table_address(request["TableName"], *caller))
-    write = make_update(request, expressions, table)
-    if expressions.update is not None and "ExpressionAttributeValues" in request:
-        values = request["ExpressionAttributeValues"]
-        expressions.update.plan.compiled.check_assigned_size(values.tree, values.size)
+    write = make_bounded_update(request, expressions, table)
     try:
         written = await database.items.write(table, write)
     except ApiError as error:
@@ -79,6 +76,15 @@ async def _perform(database: Database, caller: Caller, request: Request) -> byte
         new = update.apply(old, write.attributes)
     returned = None if wanted == "ALL_OLD" else returned_as(wanted, update, write.attributes, written, old)
     return write_answer(request, table, written, new, returned, old)
+
+
+def make_bounded_update(request: Request, expressions: Expressions, table: Table) -> UpdateWrite:
+    """Return the write of a request, as `make_update` does. Also refuses one that assigns more than an item can hold."""
+    write = make_update(request, expressions, table)
+    if expressions.update is not None and "ExpressionAttributeValues" in request:
+        values = request["ExpressionAttributeValues"]
+        expressions.update.plan.compiled.check_assigned_size(values.tree, values.size)
+    return write
 
 
 def make_update(request: Request, expressions: Expressions, table: Table) -> UpdateWrite:

@@ -1,0 +1,142 @@
+"""The fast path: operations on one item, performed by function calls and one callback instead of a task.
+
+The general path (`trinamo.gateway.operations.registry.perform`) can wait anywhere: for the catalog, for a leader, for a split.
+That costs a dozen coroutines and two switches of tasks, although most requests wait only for their partition, or not at all.
+
+1. The fast path has no rules of its own. It checks a request and renders its answer with the functions of its operation.
+2. It tries once. Whatever fails without an effect is left to the general path, which repeats it and reports the error.
+3. If the outcome of a write is unknown, the answer is an internal server error, as on the general path.
+
+`tests/gateway/test_fast_path.py` holds both paths to the same answers, and the simulator uses both.
+"""
+
+from collections.abc import Callable
+from functools import partial
+from typing import Any, Final
+
+import structlog
+
+from trinamo.base import OperatingError
+from trinamo.cluster import CatalogView, PartitionRecord, Router
+from trinamo.expressions import Expressions
+from trinamo.gateway.clustered import ClusterTables
+from trinamo.gateway.clustered.write_messages import to_message, to_written
+from trinamo.gateway.database import Delete, Put, Table, Update
+from trinamo.gateway.http.protocol import ApiRequest, Done
+from trinamo.gateway.memory_budget import SMALL_SIZE
+from trinamo.gateway.operations import delete_item, get_item, put_item, update_item
+from trinamo.gateway.operations.write_answers import write_answer
+from trinamo.model.requests.errors import ApiError, internal_server_error
+from trinamo.model.requests.shapes import Request, Structure
+from trinamo.model.tables.specs import table_address
+from trinamo.model.values.sizes import FastPathMiss
+from trinamo.partition.messages import Found, Get, Write, WriteResults
+from trinamo.partition.stored import item_of, size_of
+
+_Check = Callable[[Request], Expressions]
+_MakeWrite = Callable[[Request, Expressions, Table], Put | Delete | Update]
+_Render = Callable[[Any], bytes | ApiError | None]
+"""Returns the result for the answer or error of a partition."""
+_Call = tuple[PartitionRecord, Get | Write, _Render]
+
+_WRITES: Final[dict[str, tuple[Structure, _Check, _MakeWrite]]] = {
+    "PutItem": (put_item.SHAPE, put_item.check, put_item.make_put),
+    "UpdateItem": (update_item.SHAPE, update_item.check, update_item.make_bounded_update),
+    "DeleteItem": (delete_item.SHAPE, delete_item.check, delete_item.make_delete),
+}
+_log = structlog.get_logger("trinamo.gateway")
+
+
+class FastPath:
+    """Performs the `FAST_OPERATIONS` on one node."""
+
+    def __init__(self, tables: ClusterTables, view: CatalogView, router: Router) -> None:
+        self.in_flight = 0
+        """The number of requests that wait for a partition."""
+        self._tables = tables
+        self._view = view
+        self._router = router
+
+    def __repr__(self) -> str:
+        return f"<FastPath {self.in_flight} in flight>"
+
+    def start(self, request: ApiRequest, done: Done) -> None:
+        """Begin an operation. Calls `done` once, perhaps before it returns."""
+        try:
+            step = self._get(request) if request.operation == "GetItem" else self._write(request)
+        except (ApiError, FastPathMiss):
+            step = None
+        except Exception:  # noqa: BLE001 - a bug must not harm other requests
+            _log.exception("fast path failed", operation=request.operation)
+            step = None
+        if isinstance(step, tuple):
+            route, message, render = step
+            self.in_flight += 1
+            self._router.call_once(route, message, partial(self._finish, render, done))
+        else:
+            done(step)
+
+    def _finish(self, render: _Render, done: Done, answer: object) -> None:
+        self.in_flight -= 1
+        try:
+            result = render(answer)
+        except ApiError as error:
+            result = error
+        except Exception:  # noqa: BLE001 - a bug must not reach the replica
+            _log.exception("fast path failed")
+            result = internal_server_error()
+        done(result)
+
+    def _get(self, given: ApiRequest) -> _Call | bytes | None:
+        if not (self._tables.settled or given.parameters.get("ConsistentRead")):
+            return None  # any replica may answer
+        request = get_item.SHAPE.accept(given.parameters)
+        expressions = get_item.check(request)
+        table = self._tables.get_nowait(table_address(request["TableName"], given.account, given.region))
+        if table is None:
+            return None
+        key = get_item.make_key(request, expressions, table)
+        route = self._view.routes[table.table_id].of(key)
+        message = Get(route.epoch, (key,))
+        found = self._router.answer_now(route, message)
+        if found is None:
+            return route, message, partial(_render_get, request, expressions)
+        return _render_get(request, expressions, found)
+
+    def _write(self, given: ApiRequest) -> _Call | None:
+        if given.parameters.get("ReturnValues", "NONE") != "NONE":
+            return None  # as below, but before the work
+        shape, check, make_write = _WRITES[given.operation]
+        request = shape.accept(given.parameters)
+        expressions = check(request)
+        table = self._tables.get_nowait(table_address(request["TableName"], given.account, given.region))
+        if table is None:
+            return None
+        write = make_write(request, expressions, table)
+        if write.return_old:
+            return None  # the old item may take long to decode
+        if "ReturnItemCollectionMetrics" not in request:
+            request.pop("Item", None)  # the next request reuses its memory, which is in the processor's cache
+        route = self._view.routes[table.table_id].of(write.key)
+        return route, Write(route.epoch, (to_message(write),)), partial(self._render_write, request, table)
+
+    def _render_write(
+        self, request: Request, table: Table, answer: WriteResults | OperatingError
+    ) -> bytes | ApiError | None:
+        if not isinstance(answer, WriteResults):
+            return None if answer.outcome_known else internal_server_error()
+        result = answer.results[0]
+        if result.error is not None:
+            return None
+        return write_answer(request, table, to_written(table, self._view, result), None)
+
+
+def _render_get(request: Request, expressions: Expressions, answer: Found | OperatingError) -> bytes | None:
+    if not isinstance(answer, Found):
+        return None
+    stored = answer.values[0]
+    if stored is None:
+        return get_item.render(request, expressions, None, 0)
+    if len(stored) > SMALL_SIZE:
+        return None  # it may take long to decode and to send
+    return get_item.render(request, expressions, item_of(stored), size_of(stored))
