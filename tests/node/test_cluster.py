@@ -6,7 +6,7 @@ import pytest
 import trio
 from trio.testing import MockClock
 
-from cluster.clusters import running, until
+from cluster.clusters import HERE, replica, running, until
 from trinamo.gateway.control import BadControlRequest
 from trinamo.node.cluster import Cluster
 from trinamo.node.status import cluster_status
@@ -85,3 +85,16 @@ async def test_five_replicas_stay_five_and_survive_two_crashes(autojump_clock: M
         await cluster.faults.crash("n1")
         await cluster.faults.crash("n2")
         assert (await cluster.ask("Scan", {"TableName": "tab"}))["Items"] == [ITEM]
+
+
+async def test_leadership_does_not_return_before_a_transfer_is_reported(autojump_clock: MockClock) -> None:
+    async with running() as cluster:
+        await create_table(cluster)
+        await cluster.ask("PutItem", {"TableName": "tab", "Item": ITEM})
+        [route] = cluster.nodes[0].view.tables[HERE].partitions
+        core = replica(cluster, "n1", route.partition).core
+        for target in "n3", "n2", "n3":
+            term = core.term
+            await cluster.faults.transfer("tab", target)
+            assert (core.leader, core.term) == (target, term + 1)
+            await until(cluster, lambda: core.committed_in_term)

@@ -5,15 +5,19 @@ leaders are spread over all nodes.
 """
 
 from typing import Final
+from weakref import WeakKeyDictionary
 
-from trinamo.base import NodeId
+from trinamo.base import NodeId, Term
 from trinamo.cluster.control_context import ControlContext
 from trinamo.cluster.control_loop import TableLoop
 from trinamo.cluster.records import PartitionRecord, TableRecord, node_number
+from trinamo.partition import Replica
 
 TRANSFERS_MAX: Final = 20
 """The maximum number of transfers in each `interval_s`. A node that returns may be preferred for hundreds of partitions. If all were
 transferred together, requests would wait for seconds."""
+LEADS_MIN_S: Final = 0.1
+"""A new leader keeps its leadership at least this long. The fault `transfer` checks every 50 ms whether its target leads."""
 
 
 class PreferredLeaders(TableLoop):
@@ -24,6 +28,7 @@ class PreferredLeaders(TableLoop):
     def __init__(self, context: ControlContext) -> None:
         super().__init__(context)
         self._begun: list[float] = []  # the times of the transfers during the last `interval_s`
+        self._first_seen: WeakKeyDictionary[Replica, tuple[Term, float]] = WeakKeyDictionary()
 
     async def reconcile(self) -> None:
         since = self.context.clock.monotonic() - self.interval_s
@@ -41,7 +46,11 @@ class PreferredLeaders(TableLoop):
         replica, preferred = context.host.replicas.get(route.partition), preferred_leader(context, route)
         if replica is None or preferred == context.node or not replica.core.leads:
             return True
-        if len(self._begun) >= TRANSFERS_MAX or not context.host.hears(preferred):
+        if (
+            self._is_new_leader(replica)
+            or len(self._begun) >= TRANSFERS_MAX
+            or not context.host.hears(preferred)
+        ):
             return False
         status = replica.core.status()
         possible = replica.core.committed_in_term and not context.host.is_leaving(preferred)
@@ -50,6 +59,13 @@ class PreferredLeaders(TableLoop):
                 replica.transfer(preferred)
                 self._begun.append(context.clock.monotonic())
         return False
+
+    def _is_new_leader(self, replica: Replica) -> bool:
+        """Whether this loop has seen a replica lead in its present term for less than `LEADS_MIN_S`."""
+        now, seen = self.context.clock.monotonic(), self._first_seen.get(replica)
+        if seen is None or seen[0] != replica.core.term:
+            seen = self._first_seen[replica] = replica.core.term, now
+        return now - seen[1] < LEADS_MIN_S
 
 
 def preferred_leader(context: ControlContext, route: PartitionRecord) -> NodeId:
