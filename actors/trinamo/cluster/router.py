@@ -89,6 +89,10 @@ class Router:
         leader = None if replica is None else replica.core.leader
         return leader or self._leaders.get(partition)
 
+    def forget_leader(self, partition: PartitionId) -> None:
+        """Forget which node has last answered for a partition, because a request to it has failed."""
+        self._leaders.pop(partition, None)
+
     def answer_now(self, route: PartitionRecord, request: Request[R]) -> R | None:
         """Return the answer if this node leads the partition and can answer without waiting, else None."""
         replica = self._host.replicas.get(route.partition)
@@ -109,7 +113,7 @@ class Router:
             try:
                 answer = await self._ask(node, route, request)
             except OperatingError as error:
-                self._leaders.pop(route.partition, None)
+                self.forget_leader(route.partition)
                 if not self._may_repeat(route, request, error):
                     if unknown is not None and isinstance(error, StorageFull):
                         raise unknown from error  # only this attempt certainly had no effect
@@ -138,7 +142,10 @@ class Router:
     def call_once(
         self, route: PartitionRecord, request: Request[Any], callback: Callable[[Any], None]
     ) -> None:
-        """Send a request to the known leader of a partition. `callback` is that of a `CallbackReply`."""
+        """Send a request to the known leader of a partition, without retries.
+
+        `callback` gets the answer or the error, under the rules of `CallbackReply`. After an error it must call `forget_leader`.
+        """
         reply: CallbackReply[Any] = CallbackReply(self._clock.monotonic() + ANSWER_MAX_S, callback)
         self._system.send_request(
             self.leader(route.partition) or route.replicas[0], route.partition, request, reply

@@ -72,12 +72,14 @@ class FastPath:
         if isinstance(step, tuple):
             route, message, render = step
             self.in_flight += 1
-            self._router.call_once(route, message, partial(self._finish, render, done))
+            self._router.call_once(route, message, partial(self._finish, route, render, done))
         else:
             done(step)
 
-    def _finish(self, render: _Render, done: Done, answer: object) -> None:
+    def _finish(self, route: PartitionRecord, render: _Render, done: Done, answer: object) -> None:
         self.in_flight -= 1
+        if isinstance(answer, OperatingError):
+            self._router.forget_leader(route.partition)
         try:
             result = render(answer)
         except ApiError as error:

@@ -88,9 +88,10 @@ class ClusterTables:
             self._served_from = tables
         found = self._served.get(address)
         if found is None:
-            record = tables.get(address)
+            record = self._records.known(address)
             if record is not None and record.status in _SERVED:
-                found = self._served[address] = _table(record)
+                # With `--shared` a table has any number of addresses, so only its own is kept.
+                found = self._served[record.address] = self._served.get(record.address) or _table(record)
         return found
 
     async def _get_slowly(self, address: TableAddress) -> Table:

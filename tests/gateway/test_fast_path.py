@@ -1,0 +1,322 @@
+"""The fast path of a cluster: it gives the answers of the general path, or has no effect."""
+
+import itertools
+from collections import Counter
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import orjson
+import pytest
+import structlog.testing
+import trio
+from trio.testing import MockClock
+
+from cluster.clusters import HERE, replica, running, until
+from trinamo.gateway.http.protocol import DYNAMODB, FAST_OPERATIONS, ApiRequest, StartFast
+from trinamo.gateway.memory_budget import SMALL_SIZE
+from trinamo.model.requests.errors import ApiError
+from trinamo.model.tables.specs import TableStatus
+from trinamo.node.cluster import Cluster
+from trinamo.node.config import Config
+
+Json = dict[str, Any]
+Result = bytes | ApiError | None
+
+NAMES, VALUES = "ExpressionAttributeNames", "ExpressionAttributeValues"
+ONE: Json = {"N": "1"}
+KEY: Json = {"pk": {"S": "a"}, "sk": ONE}
+ADD_ONE: Json = {"UpdateExpression": "ADD n :one", VALUES: {":one": ONE}}
+OTHER_REGION = "eu-west-1"
+
+
+def request(operation: str, members: Json, region: str = HERE.region) -> ApiRequest:
+    parameters = orjson.loads(orjson.dumps({"TableName": "tab", **members}))  # a copy: operations change it
+    return ApiRequest(operation, DYNAMODB, parameters, HERE.account, region)
+
+
+def increment(key: Json = KEY) -> ApiRequest:
+    return request("UpdateItem", {"Key": key, **ADD_ONE})
+
+
+def begin(start: StartFast, given: ApiRequest) -> trio.MemoryReceiveChannel[Result]:
+    sender, receiver = trio.open_memory_channel[Result](1)
+    start(given, sender.send_nowait)
+    return receiver
+
+
+async def fast(cluster: Cluster, given: ApiRequest) -> Result:
+    return await begin(cluster.start_fast, given).receive()
+
+
+def response(result: bytes | ApiError | None) -> tuple[int, bytes]:
+    assert result is not None, "the request was left to the general path"
+    return (200, result) if isinstance(result, bytes) else (result.status, result.body())
+
+
+async def create(cluster: Cluster, region: str = HERE.region, *, indexed: bool = False) -> None:
+    def keys(partition: str, sort: str) -> list[Json]:
+        return [{"AttributeName": partition, "KeyType": "HASH"}, {"AttributeName": sort, "KeyType": "RANGE"}]
+
+    table: Json = {"TableName": "tab", "BillingMode": "PAY_PER_REQUEST", "KeySchema": keys("pk", "sk")}
+    types = {"pk": "S", "sk": "N"}
+    if indexed:
+        types["text"] = "S"
+        for kind, schema in ("Local", keys("pk", "text")), ("Global", keys("text", "sk")):
+            index = {"IndexName": kind, "KeySchema": schema, "Projection": {"ProjectionType": "ALL"}}
+            table[f"{kind}SecondaryIndexes"] = [index]
+    definitions = [{"AttributeName": name, "AttributeType": code} for name, code in types.items()]
+    await cluster.ask("CreateTable", {**table, "AttributeDefinitions": definitions}, region)
+    view = cluster.nodes[0].view
+    await until(cluster, lambda: all(each.status is TableStatus.ACTIVE for each in view.tables.values()))
+
+
+async def scan(cluster: Cluster, region: str = HERE.region, **members: str) -> Any:
+    return (await cluster.ask("Scan", {"TableName": "tab", **members}, region))["Items"]
+
+
+async def assert_nothing_in_flight(cluster: Cluster) -> None:
+    with trio.fail_after(1):
+        async with cluster.barrier.closed():
+            assert not any(slot.node and slot.node.fast_path.in_flight for slot in cluster.slots)
+
+
+# Both paths
+
+STORED: Json = {**KEY, "n": {"N": "7"}, "text": {"S": "old"}, "list": {"L": [ONE, {"S": "é" * 3_000}]}}
+BAD_KEYS: list[Any] = [
+    {"pk": {"S": "a"}},
+    {**KEY, "pk": {"S": ""}},
+    {**KEY, "pk": ONE},
+    {**KEY, "sk": {"N": "one"}},
+    {**KEY, "sk": {}},
+    None,
+    [],
+]
+KEYS: list[Json] = [KEY, {"sk": {"N": "02.0"}, "pk": {"S": "a"}}]
+ATTRIBUTES: list[Json] = [
+    {"text": {"S": "é" * 300}, "map": {"M": {"b": {"B": "YQ=="}, "l": {"L": [{"NULL": True}]}}}},
+    {"numbers": {"NS": ["10", "2.50"]}, "strings": {"SS": ["b", "a"]}, "n": {"N": "1e2"}},
+    {"text": ONE},
+    {"strings": {"SS": ["a", "a"]}},
+    {"n": {"N": "1", "S": None}},
+]
+UPDATES: list[Json] = [
+    {},
+    {"UpdateExpression": "SET #t = :t REMOVE n", NAMES: {"#t": "text"}, VALUES: {":t": {"S": "new"}}},
+    {"UpdateExpression": "SET n = absent + n"},
+    {"UpdateExpression": "SET sk = n"},
+    {"UpdateExpression": "SET"},
+    {"AttributeUpdates": {"n": {"Action": "ADD", "Value": ONE}}},
+    {"AttributeUpdates": {"text": {"Action": "ADD", "Value": ONE}}},
+]
+OPTIONS: list[Json] = [
+    {},
+    *({"ReturnConsumedCapacity": value} for value in ("NONE", "TOTAL", "INDEXES", "ALL", None)),
+    *({"TableName": name} for name in ("absent", "", 1)),
+    {NAMES: {"#unused": "n"}},
+    {"Unknown": 1},
+]
+READ_OPTIONS: list[Json] = [
+    {"ConsistentRead": True, "ReturnConsumedCapacity": "TOTAL"},
+    {"ConsistentRead": "yes"},
+    {"ProjectionExpression": "n, #l[0]", NAMES: {"#l": "list"}},
+    {"ProjectionExpression": "absent"},
+    {"ProjectionExpression": "pk.inner"},
+    {"AttributesToGet": ["n"]},
+]
+WRITE_OPTIONS: list[Json] = [
+    *({"ReturnValues": value} for value in ("NONE", "ALL_OLD", "UPDATED_NEW", None)),
+    {"ReturnItemCollectionMetrics": "SIZE"},
+    {"ConditionExpression": "n > sk"},
+    {"ConditionExpression": "n < sk", "ReturnValuesOnConditionCheckFailure": "ALL_OLD"},
+    {"ConditionExpression": "n = :absent"},
+    {"Expected": {"n": {"Exists": False}}},
+]
+
+
+def cases() -> Iterator[tuple[str, Json]]:
+    """Yield valid and invalid requests, for an item that exists and for one that does not."""
+    for operation in sorted(FAST_OPERATIONS):
+        member = "Item" if operation == "PutItem" else "Key"
+        update = ADD_ONE if operation == "UpdateItem" else {}
+        options = OPTIONS + (READ_OPTIONS if operation == "GetItem" else WRITE_OPTIONS)
+        for key, option in itertools.product(KEYS, options):
+            yield operation, {member: key, **update, **option}
+        yield from ((operation, {member: key}) for key in BAD_KEYS)
+    for key, option in itertools.product(KEYS, ({}, {"ReturnConsumedCapacity": "INDEXES"})):
+        yield from (("PutItem", {"Item": key | attributes, **option}) for attributes in ATTRIBUTES)
+        yield from (("UpdateItem", {"Key": key, **update, **option}) for update in UPDATES)
+
+
+@pytest.mark.parametrize("indexed", [False, True])
+async def test_both_paths_give_the_same_answers_and_store_the_same_items(
+    autojump_clock: MockClock, indexed: bool
+) -> None:
+    """Each path has its table, in a Region of its own. Before each request, both tables hold only `STORED`."""
+    regions = HERE.region, OTHER_REGION
+    reset = {"tab": [{"PutRequest": {"Item": STORED}}, {"DeleteRequest": {"Key": KEYS[1]}}]}
+    answered: Counter[tuple[str, int]] = Counter()
+    items = None
+    async with running(nodes=1) as cluster:
+        for region in regions:
+            await create(cluster, region, indexed=indexed)
+        for case in cases():
+            for region in regions if items != [STORED] else ():
+                await cluster.ask("BatchWriteItem", {"RequestItems": reset}, region)
+            with structlog.testing.capture_logs() as logs:
+                result = await fast(cluster, request(*case))
+            assert not [line for line in logs if line["log_level"] == "error"], case
+            items = await scan(cluster)
+            if result is None:
+                assert items == [STORED], case
+                continue
+            answered[case[0], response(result)[0]] += 1
+            assert response(result) == response(await cluster.handle(request(*case, OTHER_REGION))), case
+            assert items == await scan(cluster, OTHER_REGION), case
+        await assert_nothing_in_flight(cluster)
+    assert all(answered[operation, 200] >= 10 for operation in FAST_OPERATIONS), answered
+    assert all(answered[operation, 400] for operation in FAST_OPERATIONS - {"GetItem"}), answered
+
+
+async def test_a_write_reaches_the_indexes_and_the_followers(autojump_clock: MockClock) -> None:
+    async with running() as cluster:
+        await create(cluster, indexed=True)
+        assert await fast(cluster, request("PutItem", {"Item": STORED})) == b"{}"
+        assert await scan(cluster, IndexName="Local") == await scan(cluster, IndexName="Global") == [STORED]
+        [route] = cluster.nodes[0].view.tables[HERE].partitions
+        follower, written = replica(cluster, "n3", route.partition), trio.current_time()
+        await until(cluster, lambda: follower.state.applied.counts[0] == 1)
+        assert trio.current_time() - written < 0.3
+
+
+async def test_the_leader_may_be_on_another_node(autojump_clock: MockClock) -> None:
+    async with running() as cluster:
+        await create(cluster)
+        await cluster.faults.transfer("tab", "n2")
+        assert await fast(cluster, increment()) == b"{}"
+        _, body = response(await fast(cluster, request("GetItem", {"Key": KEY})))
+        assert orjson.loads(body) == {"Item": {**KEY, "n": ONE}}
+
+
+async def test_shared_tables_have_the_fast_path_in_every_region(autojump_clock: MockClock) -> None:
+    async with running(nodes=1, shared=True) as cluster:
+        await create(cluster)
+        assert await fast(cluster, request("PutItem", {"Item": KEY}, OTHER_REGION)) == b"{}"
+        assert await scan(cluster) == [KEY]
+
+
+# What is left to the general path
+
+
+async def test_a_large_item_is_left_to_the_general_path(autojump_clock: MockClock) -> None:
+    async with running(nodes=1) as cluster:
+        await create(cluster)
+        await cluster.handle(request("PutItem", {"Item": {**KEY, "text": {"S": "x" * SMALL_SIZE}}}))
+        assert await fast(cluster, request("GetItem", {"Key": KEY})) is None
+
+
+async def test_in_realistic_mode_only_strong_reads_take_the_fast_path(autojump_clock: MockClock) -> None:
+    async with running(nodes=1, mode="realistic") as cluster:
+        await create(cluster)
+        assert await fast(cluster, request("GetItem", {"Key": KEY})) is None
+        assert await fast(cluster, request("GetItem", {"Key": KEY, "ConsistentRead": True})) == b"{}"
+
+
+async def test_injected_faults_are_not_bypassed(autojump_clock: MockClock) -> None:
+    async with running(nodes=1) as cluster:
+        await create(cluster)
+        cluster.faults.throttle()
+        assert await fast(cluster, increment()) is None
+        cluster.faults.clear()
+        assert await fast(cluster, increment()) == b"{}"
+
+
+async def test_the_isolation_of_accounts_is_not_bypassed(autojump_clock: MockClock) -> None:
+    cluster = Cluster(Config(nodes=1, auth=Path("credentials")))
+    async with trio.open_nursery() as nursery:
+        await nursery.start(cluster.run)
+        await create(cluster)
+        foreign = request("PutItem", {"TableName": HERE.arn, "Item": KEY})
+        foreign.account = "111111111111"
+        assert await fast(cluster, foreign) is None
+        nursery.cancel_scope.cancel()
+
+
+async def test_the_barrier_waits_for_a_write_and_holds_back_the_next(autojump_clock: MockClock) -> None:
+    async with running(nodes=1) as cluster:
+        await create(cluster)
+        first = begin(cluster.start_fast, increment())
+        with trio.fail_after(1):
+            async with cluster.barrier.closed():
+                assert first.receive_nowait() == b"{}"
+                assert await fast(cluster, increment()) is None
+
+
+async def test_a_deleted_table_is_forgotten(autojump_clock: MockClock) -> None:
+    async with running(nodes=1) as cluster:
+        for _ in range(2):
+            await create(cluster)
+            assert await fast(cluster, increment()) == b"{}"
+            assert await scan(cluster) == [{**KEY, "n": ONE}]
+            await cluster.ask("DeleteTable", {"TableName": "tab"})
+            assert await fast(cluster, increment()) is None
+
+
+async def test_writes_during_a_split_take_effect_once(autojump_clock: MockClock) -> None:
+    keys = [{**KEY, "pk": {"S": str(number)}} for number in range(8)]
+    async with running(nodes=1, split_bytes=50) as cluster:
+        await create(cluster)
+        view, rounds = cluster.nodes[0].view, 0
+        for key in keys:
+            await cluster.handle(request("PutItem", {"Item": key}))
+        splitting, partitions = trio.Event(), len(view.tables[HERE].partitions)
+        view.subscribe(lambda _: splitting.set())
+        with trio.fail_after(60):
+            await splitting.wait()
+            while len(view.tables[HERE].partitions) == partitions:
+                rounds += 1
+                autojump_clock.jump(0.01)
+                for key in keys:
+                    result = await fast(cluster, increment(key)) or await cluster.handle(increment(key))
+                    assert result == b"{}"
+        assert [item["n"] for item in await scan(cluster)] == [{"N": str(rounds)}] * len(keys)
+
+
+# Failures
+
+
+async def test_a_write_that_is_refused_is_left_to_the_general_path(autojump_clock: MockClock) -> None:
+    async with running() as cluster:
+        await create(cluster)
+        [route] = cluster.nodes[0].view.tables[HERE].partitions
+        replica(cluster, "n1", route.partition).transfer(cluster.nodes[1].id)
+        assert await fast(cluster, increment()) is None
+        assert await scan(cluster) == []
+
+
+async def test_after_a_crash_a_read_is_repeated_and_a_write_is_not(autojump_clock: MockClock) -> None:
+    async with running() as cluster:
+        await create(cluster)
+        await cluster.faults.transfer("tab", "n2")
+        write = begin(cluster.start_fast, increment())
+        read = begin(cluster.start_fast, request("GetItem", {"Key": KEY}))
+        cluster.nodes[0].crash()
+        assert response(await write.receive())[0] == 500
+        assert await read.receive() is None
+        await assert_nothing_in_flight(cluster)
+
+
+async def test_a_node_without_a_replica_forgets_a_leader_that_is_silent(autojump_clock: MockClock) -> None:
+    """No Raft message tells such a node about the next leader."""
+    async with running(nodes=4) as cluster:
+        await create(cluster)
+        [route] = cluster.nodes[0].view.tables[HERE].partitions
+        [gateway] = [node for node in cluster.nodes if node.id not in route.replicas]
+        silent = max(route.replicas[1:])
+        await cluster.faults.transfer("tab", silent)
+        await gateway.handle(increment())
+        assert gateway.router.leader(route.partition) == silent
+        cluster.faults.pause(silent)
+        assert response(await begin(gateway.fast_path.start, increment()).receive())[0] == 500
+        assert gateway.router.leader(route.partition) is None
