@@ -97,7 +97,7 @@ class TcpStream:
         """
         if self._readable or not _HAS_EPOLL:
             return
-        self._consume = consume
+        self._consume, self._consume_error = consume, None
         try:
             await self._wait_readable()
         finally:
