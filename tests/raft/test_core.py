@@ -813,3 +813,22 @@ def test_of_two_members_that_ask_for_pre_votes_together_only_the_first_voter_cam
         (first if to == A else second).step(sender, message, 0.0)
         collect()
     assert (first.leads, first.term, second.leader) == (True, 2, A)
+
+
+def test_a_follower_adopts_the_commit_index_of_appends_only_after_enough_bytes() -> None:
+    member = core(1, [entry(1, 1)], config=attrs.evolve(CONFIG, apply_bytes_min=2_500))
+    commits = []
+    for last in range(1, 8):
+        member.step(A, append(1, last, 1, [entry(last + 1, 1, bytes(1_000))], commit=last), 0.0)
+        assert (A, AppendAck(Term(1), Index(last + 1))) in persist(member).messages_after_sync
+        commits.append(member.commit)
+    assert commits == [0, 0, 3, 3, 3, 6, 6]
+
+
+def test_a_follower_always_adopts_the_commit_index_of_a_heartbeat() -> None:
+    member = core(1, config=attrs.evolve(CONFIG, apply_bytes_min=2_500))
+    member.step(A, append(1, 0, 0, [entry(1, 1)], commit=1), 0.0)
+    assert not persist(member).committed
+    assert not member.on_idle_heartbeat(A, 1, 1, 0.0)
+    member.step(A, Heartbeat(Term(1), Index(1), 1), 0.0)
+    assert list(take(member).committed) == [entry(1, 1)]
