@@ -1,7 +1,7 @@
 """Counts the machine instructions that a server executes for a request, with Valgrind.
 
 A time depends on what else the machine does. This count does not: two runs differ by one or two hundredths. It leaves out
-sockets and the garbage collector, and says nothing about waits.
+the kernel and the garbage collector, includes a minimal client, and says nothing about waits.
 """
 
 import json

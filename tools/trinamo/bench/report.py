@@ -312,7 +312,7 @@ def instructions_as_json(rows: Sequence[Instructions]) -> str:
 
 
 def instructions_table(rows: Sequence[Instructions]) -> Table:
-    table = plain_table("Instructions for one request, without sockets")
+    table = plain_table("Instructions for one request, without the kernel")
     table.add_column("operation", no_wrap=True)
     table.add_column("source", no_wrap=True)
     for name in ("thousands", "÷ trinamo"):
