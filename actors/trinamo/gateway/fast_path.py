@@ -36,8 +36,9 @@ from trinamo.partition.stored import item_of, size_of
 _Check = Callable[[Request], Expressions]
 _MakeWrite = Callable[[Request, Expressions, Table], Put | Delete | Update]
 _Render = Callable[[Any], bytes | ApiError | None]
-"""Returns the result for the answer or error of a partition."""
+"""Turns the answer or error of a partition into the argument of `Done`."""
 _Call = tuple[PartitionRecord, Get | Write, _Render]
+"""A partition, the message to send to it, and the function for its answer."""
 
 _WRITES: Final[dict[str, tuple[Structure, _Check, _MakeWrite]]] = {
     "PutItem": (put_item.SHAPE, put_item.check, put_item.make_put),
@@ -61,7 +62,7 @@ class FastPath:
         return f"<FastPath {self.in_flight} in flight>"
 
     def start(self, request: ApiRequest, done: Done) -> None:
-        """Begin an operation. Calls `done` once, perhaps before it returns."""
+        """Begin an operation. Calls `done` once, perhaps before it returns: with the result, or None for the general path."""
         try:
             step = self._get(request) if request.operation == "GetItem" else self._write(request)
         except (ApiError, FastPathMiss):
@@ -91,7 +92,7 @@ class FastPath:
 
     def _get(self, given: ApiRequest) -> _Call | bytes | None:
         if not (self._tables.settled or given.parameters.get("ConsistentRead")):
-            return None  # any replica may answer
+            return None  # the general path chooses a replica, which may have old data
         request = get_item.SHAPE.accept(given.parameters)
         expressions = get_item.check(request)
         table = self._tables.get_nowait(table_address(request["TableName"], given.account, given.region))
@@ -107,7 +108,7 @@ class FastPath:
 
     def _write(self, given: ApiRequest) -> _Call | None:
         if given.parameters.get("ReturnValues", "NONE") != "NONE":
-            return None  # as below, but before the work
+            return None  # it needs the old item (`return_old` below), so do not check it twice
         shape, check, make_write = _WRITES[given.operation]
         request = shape.accept(given.parameters)
         expressions = check(request)
@@ -129,7 +130,7 @@ class FastPath:
             return None if answer.outcome_known else internal_server_error()
         result = answer.results[0]
         if result.error is not None:
-            return None
+            return None  # nothing was written
         return write_answer(request, table, to_written(table, self._view, result), None)
 
 

@@ -382,7 +382,10 @@ class Cluster:
         return answer_in_first_process(self, self.processes, request)
 
     def start_fast(self, request: ApiRequest, done: Done) -> None:
-        """Begin a request on the fast path of a node, unless faults or policies may concern it: a `StartFast`."""
+        """Begin a request on the fast path of a node. This is a `StartFast`.
+
+        Only the general path injects faults, isolates accounts, and waits for a quorum or at the barrier.
+        """
         node = self._connected_node()
         if (
             node is None

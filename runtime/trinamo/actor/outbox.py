@@ -10,7 +10,8 @@ block, and the leader their acknowledgements. The frames are the same.
 1. No message is processed before the block has ended. So an actor is never entered while it works.
 2. Messages that result from the answers are left to the tasks of the links. So two nodes cannot hold the event loop by
    answering each other.
-3. So are all messages of a block that ends with an exception: its actor must be stopped before it gets an answer.
+3. If a block ends with an exception, its messages are left to the tasks too: its actor must be stopped before it gets an
+   answer.
 """
 
 from typing import TYPE_CHECKING

@@ -39,7 +39,7 @@ class RaftConfig:
     """Appends sent to one peer and not yet acknowledged."""
     apply_bytes_min: int = 0
     """Bytes of entries that a follower receives before it adopts the commit index of an append, so that it applies several
-    entries together. That of a heartbeat is always adopted."""
+    entries together. The commit index of a heartbeat is always adopted, which bounds the delay."""
     uncommitted_bytes_max: int = 64 * 1024 * 1024
     """Bytes proposed and not yet committed; beyond it proposals are refused. One proposal always fits."""
 

@@ -10,8 +10,9 @@
    never wait again.
 4. With `feed`, the task of the epoll reads the bytes and passes them to a function. To wake a task takes as long as to parse
    a request.
-5. That task works in stages: it reads all ready sockets, then calls their functions, then those that these `defer`. The same
-   code runs many times in a row and stays in the processor's caches, which saves a sixth of the time of a small request.
+5. That task works in stages: it reads all ready sockets, then calls the function of each, then the functions that were
+   passed to `defer` meanwhile. The same code runs many times in a row and stays in the processor's caches, which saves a
+   sixth of the time of a small request.
 
 One task may receive and one may send. Systems without epoll use `wait_readable`.
 """
@@ -106,7 +107,10 @@ class TcpStream:
             raise self._consume_error
 
     def defer(self, function: Callable[[T], None], argument: T) -> None:
-        """Within `feed`, call a function in the next stage, before any task runs. In other tasks, call it at once."""
+        """Call `function(argument)`, at once unless the caller runs in the task of the epoll, as `consume` does.
+
+        There the call is made in the next stage (rule 5), before any other task runs, and `feed` raises its exception.
+        """
         assert self._epoll is not None
         deferred = self._epoll.deferred
         if deferred is None:

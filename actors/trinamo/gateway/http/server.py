@@ -9,7 +9,8 @@
    oversized HTTP is answered (400, 413, 431) and the connection closed.
 3. If `handle` raises an exception, only this request gets a 500.
 4. A small request for one item is first tried on the fast path (`trinamo.gateway.fast_path`), while the connection's task
-   sleeps. The task takes over at anything unusual, with the result if there is one. So no request takes effect twice.
+   sleeps. The task is woken for everything else: another kind of request, an error, pipelining, a full socket, a stop. It
+   waits for the fast path's result, and calls `handle` only if that is None. So no request takes effect twice.
 """
 
 import functools
@@ -103,9 +104,9 @@ class HttpConnection(Connection):
     started: float | None = None
     """When the fast path began the request."""
     in_flight: Subject | None = None
-    """The request, while the fast path performs it."""
+    """What the request log needs of the request, while the fast path performs it."""
     finished: trio.Event | None = None
-    """Set when that has ended. There is one only if the task has taken over meanwhile."""
+    """Set when the request in flight has its result. It exists only if the connection's task was woken before that."""
     result: bytes | ApiError | None = None
     """The result of the fast path, if it was not sent."""
     unsent: bytes = b""
@@ -243,7 +244,10 @@ class HttpServer(ConnectionServer[HttpConnection]):
     # -- the fast path ----------------------------------------------------------------------------------------
 
     async def _use_fast_path(self, connection: HttpConnection, stream: TcpStream) -> bool:
-        """Sleep while the fast path answers the requests. Returns False if the next thing to do is to receive."""
+        """Sleep while the fast path answers requests, then finish what it has begun.
+
+        Returns True if the caller must look at the reader again, and False if it must receive more bytes first.
+        """
         done = functools.partial(stream.defer, functools.partial(self._on_result, connection, stream))
         begin = functools.partial(self._begin, connection, stream, done)
         try:
@@ -324,7 +328,7 @@ class HttpServer(ConnectionServer[HttpConnection]):
     def _send_result(
         self, connection: HttpConnection, stream: TcpStream, subject: Subject, body: bytes
     ) -> bool:
-        """Send the response to the only request of a connection, or return False."""
+        """Send the response to the only request of a connection. Returns False if the connection's task must do that."""
         requests, started = connection.reader.requests, connection.started
         assert started is not None
         if (
