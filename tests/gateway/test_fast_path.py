@@ -13,6 +13,7 @@ import trio
 from trio.testing import MockClock
 
 from cluster.clusters import HERE, replica, running, until
+from trinamo.gateway.clustered.tables import UNCONFIRMED_MAX_S
 from trinamo.gateway.http.protocol import DYNAMODB, FAST_OPERATIONS, ApiRequest, StartFast
 from trinamo.gateway.memory_budget import SMALL_SIZE
 from trinamo.model.requests.errors import ApiError
@@ -83,7 +84,8 @@ async def assert_nothing_in_flight(cluster: Cluster) -> None:
 
 # Both paths
 
-STORED: Json = {**KEY, "n": {"N": "7"}, "text": {"S": "old"}, "list": {"L": [ONE, {"S": "é" * 3_000}]}}
+STORED: Json = {**KEY, "n": {"N": "7"}, "text": {"S": "old"}, "list": {"L": [ONE, {"S": "\n" * 5_000}]}}
+"""It costs more than one read unit, and its JSON would cost another."""
 BAD_KEYS: list[Any] = [
     {"pk": {"S": "a"}},
     {**KEY, "pk": {"S": ""}},
@@ -261,6 +263,15 @@ async def test_a_deleted_table_is_forgotten(autojump_clock: MockClock) -> None:
             assert await scan(cluster) == [{**KEY, "n": ONE}]
             await cluster.ask("DeleteTable", {"TableName": "tab"})
             assert await fast(cluster, increment()) is None
+
+
+async def test_a_view_of_the_catalog_is_not_used_long_after_it_was_confirmed(
+    autojump_clock: MockClock,
+) -> None:
+    async with running(nodes=1) as cluster:
+        await create(cluster)
+        autojump_clock.jump(2 * UNCONFIRMED_MAX_S)
+        assert await fast(cluster, increment()) is None
 
 
 async def test_writes_during_a_split_take_effect_once(autojump_clock: MockClock) -> None:
