@@ -11,8 +11,8 @@ import trio
 from structlog.testing import capture_logs
 from trio.testing import MockClock
 
-from cluster.clusters import HERE, crash, node, restart, running, spec, until
-from trinamo.actor import Request
+from cluster.clusters import HERE, crash, restart, running, spec, until
+from trinamo.actor import Envelope, Reply, Request
 from trinamo.base import NodeId, NotLeader, PartitionId, WrongEpoch
 from trinamo.cluster import CatalogView, PartitionRecord, Router, Unroutable
 from trinamo.cluster.split_points import find_split_key
@@ -375,10 +375,9 @@ async def test_a_read_that_is_confirmed_after_the_range_ended_is_refused(
         route = cluster.nodes[0].view.tables[HERE].partitions[0]
         replica = await led(cluster, route)
         monkeypatch.setattr(RaftCore, "lease_valid", lambda *_: False)
-        leader, deadline = node(cluster, replica.host.node), cluster.clock.monotonic() + 5
-        reply = leader.system.ask(leader.id, route.partition, Get(route.epoch, (b"\x80",)), deadline)
-        while not replica._read_index_queue:
-            await trio.lowlevel.checkpoint()
+        reply: Reply[Any] = Reply(cluster.clock.monotonic() + 5)
+        replica.receive([Envelope(replica.host.node, Get(route.epoch, (b"\x80",)), reply)])
+        assert replica._read_index_queue
         replica.state.end = b"\x40"
         with pytest.raises(WrongEpoch):
             await reply.wait()

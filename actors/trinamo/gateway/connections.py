@@ -194,10 +194,10 @@ class ConnectionServer(ABC, Generic[C]):
             await stream.aclose()
 
     def _report(self, error: Exception) -> None:
-        """Count and log the exception that ends a connection, unless it only says that the peer is gone."""
+        """Count and log the exception that is being handled, unless it only says that the peer is gone."""
         if not isinstance(error, trio.BrokenResourceError | trio.ClosedResourceError):
             self._failures += 1
-            self._log.error("connection failed", exc_info=error)
+            self._log.exception("connection failed")
 
     def _replace(self) -> bool:
         """End the connection that has been idle for longest, or one that waits for the rest of a request. Return False

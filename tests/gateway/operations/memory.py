@@ -289,7 +289,7 @@ def _all_rows(rows: _Rows, name: str | None, *, fetch_items: bool) -> list[Row]:
             else:
                 entry_key = GlobalIndexKeys(table, index.key.partition, index.key.sort).of_item(entry)
             found.append(Row(entry_key, item_size(entry), *shown))
-    return sorted(found)
+    return sorted(found, key=lambda row: row.key)
 
 
 def _collection_size(rows: _Rows, key: bytes) -> int | None:
