@@ -102,8 +102,8 @@ def test_what_does_not_replay_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
     """A network that draws other random numbers here than in another process."""
     begin = Hub.__init__
 
-    def other_random_numbers(self: Hub, rng: random.Random, *rest: Any) -> None:
-        begin(self, random.Random(77), *rest)
+    def other_random_numbers(self: Hub, rng: random.Random, *rest: Any, **named: Any) -> None:
+        begin(self, random.Random(77), *rest, **named)
 
     with monkeypatch.context() as patch:
         patch.setattr(Hub, "__init__", other_random_numbers)

@@ -9,6 +9,7 @@
 4. A pipe holds at most `CHANNEL_FRAMES_MAX` frames, those under way included. Further senders wait.
 5. All random numbers are drawn in the order of calls, and deliveries happen in the order (moment, number), so a seed
    replays a run.
+6. A `direct` hub passes frames by function calls while it has no faults, as the network of one process does.
 """
 
 import math
@@ -22,7 +23,7 @@ import trio
 from trinamo.base import LinkDown, NodeId
 from trinamo.sim.deterministic import VirtualClock
 from trinamo.sim.trace import Trace
-from trinamo.world import Channel, Random
+from trinamo.world import Channel, Crashed, Random
 from trinamo.world.network import serve_channel
 
 CHANNEL_FRAMES_MAX: Final = 1_024  # as on the memory network
@@ -51,12 +52,13 @@ NO_FAULTS = NetworkFaults()
 class _Pipe:
     """One direction of a channel: arrived frames, waiting tasks, and the number of frames under way."""
 
-    __slots__ = ("frames", "last_arrival", "on_way", "receiver", "senders", "source", "target")
+    __slots__ = ("consume", "frames", "last_arrival", "on_way", "receiver", "senders", "source", "target")
 
     def __init__(self, source: NodeId, target: NodeId) -> None:
         self.source = source
         self.target = target
         self.frames: deque[bytes] = deque()
+        self.consume: Callable[[bytes], bool] | None = None
         self.on_way = 0
         self.last_arrival = 0.0
         self.receiver: trio.lowlevel.Task | None = None
@@ -127,14 +129,20 @@ class SimulatedChannel:
         self._hub.post(self, self._outbox, frame)
 
     def send_nowait(self, frame: bytes) -> bool:
-        """Send one frame, unless the channel is full or has ended. Every second channel refuses: TCP has only `send`."""
-        if self._outbox.full or self.ended or self.number % 2:
+        """Send one frame, unless the channel is full or has ended.
+
+        If the hub is not `direct`, every second channel always refuses, since TCP has only `send`.
+        """
+        hub = self._hub
+        if self._outbox.full or self.ended or (self.number % 2 and not hub.direct):
             return False
-        self._hub.post(self, self._outbox, frame)
+        if not hub.pass_now(self, self._outbox, frame):
+            hub.post(self, self._outbox, frame)
         return True
 
     def intercept(self, consume: Callable[[bytes], bool]) -> None:
-        """Do nothing: every frame takes some time, and arrives by `receive`."""
+        """Offer frames to `consume` while `receive` waits, if the hub is `direct`."""
+        self._inbox.consume = consume
 
     async def receive(self) -> bytes:
         """Wait for the next frame. One task receives at a time."""
@@ -227,7 +235,10 @@ def _virtual_clock() -> VirtualClock:
 class Hub:
     """Connects the simulated nodes."""
 
-    def __init__(self, random: Random, trace: Trace, network_faults: NetworkFaults = NO_FAULTS) -> None:
+    def __init__(
+        self, random: Random, trace: Trace, network_faults: NetworkFaults = NO_FAULTS, *, direct: bool = False
+    ) -> None:
+        self.direct = direct
         self.network_faults = network_faults
         self._random = random
         self._trace = trace
@@ -329,13 +340,29 @@ class Hub:
 
     # Delivery
 
-    def post(self, channel: SimulatedChannel, pipe: _Pipe, frame: bytes) -> None:
-        """Send a frame, or lose it."""
-        network_faults, chance = self.network_faults, self._random.random
+    def pass_now(self, channel: SimulatedChannel, pipe: _Pipe, frame: bytes) -> bool:
+        """Let the other end process a frame at once. Returns False if the frame must be posted."""
+        if not self.direct or self.network_faults != NO_FAULTS or (pipe.source, pipe.target) in self._cuts:
+            return False
+        if pipe.on_way or pipe.receiver is None or pipe.consume is None:
+            return False
+        self._trace.note(f"{self._count(channel, pipe, frame)} at once", frame)
+        try:
+            return pipe.consume(frame)
+        except Crashed:
+            return True  # the receiver has crashed, and the sender goes on
+
+    def _count(self, channel: SimulatedChannel, pipe: _Pipe, frame: bytes) -> str:
+        """Count a frame that is sent, and return its line for the trace."""
         self.frames += 1
         if self._sent and (sent := self._sent.pop((pipe.source, pipe.target), None)) is not None:
             sent.set()
-        label = f"{trio.current_time():.6f} {pipe.source}→{pipe.target} {channel.number} {len(frame)} B"
+        return f"{trio.current_time():.6f} {pipe.source}→{pipe.target} {channel.number} {len(frame)} B"
+
+    def post(self, channel: SimulatedChannel, pipe: _Pipe, frame: bytes) -> None:
+        """Send a frame, or lose it."""
+        network_faults, chance = self.network_faults, self._random.random
+        label = self._count(channel, pipe, frame)
         if (pipe.source, pipe.target) in self._cuts or chance() < network_faults.loss_rate:
             self._trace.note(f"{label} lost", frame)
             return

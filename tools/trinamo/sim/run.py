@@ -138,6 +138,9 @@ class SystemUnderTest(CrashableCluster, ObservedCluster, Protocol):
         """Describe how replicas differ that should be equal."""
 
 
+DIRECT_RATE: Final = 0.25
+"""The share of seeds in which nodes pass frames by function calls, as those of one process do."""
+
 Build = Callable[[Sequence[Machine], Knobs], SystemUnderTest]
 
 
@@ -155,7 +158,8 @@ class _Run:
         traits = random.Random(f"{seed}/traits")
         durability = traits.choice((Durability.OS, Durability.FSYNC))
         self._trace = trace
-        self._hub = Hub(random.Random(f"{seed}/network"), self._trace)
+        direct = random.Random(f"{seed}/direct").random() < DIRECT_RATE
+        self._hub = Hub(random.Random(f"{seed}/network"), self._trace, direct=direct)
         self._failpoints = FailpointPlan(seed)
         nodes = settings.nodes or random.Random(f"{seed}/nodes").choice(NODES)
         machines = [
