@@ -59,12 +59,13 @@ class GlobalIndex:
     def _derive(self, change: Change, derived: list[dict[bytes, EntryChange]]) -> Iterator[None]:
         """Add the changes of entries for one change of an item. A backfill record has no old item, and no sizes."""
         old, new = change.old, change.new
-        old_entry = self.index.entry(_decoded(old))
+        old_entry = None if old is None else self.index.entry(decode_item(old))
         if old is not None and has_many_values(old):
             yield
-        item = _decoded(new)
+        item = None if new is None else decode_item(new)
         new_entry = self.index.entry(item)
-        if new is not None and has_many_values(new):
+        is_large = new is not None and has_many_values(new)
+        if is_large:
             yield
         if old_entry == new_entry:
             return
@@ -72,7 +73,7 @@ class GlobalIndex:
             self._add(derived, (self.keys.of_item(old_entry), 0, None))
         old_entry = None
         if new is not None and new_entry is not None:
-            if has_many_values(new):
+            if is_large:
                 yield
             stored = new if new_entry is item else encode_item(new_entry)
             size = change.new_size if new_entry is item and change.new_size else item_size(new_entry)
@@ -84,7 +85,3 @@ class GlobalIndex:
 
     def _add(self, derived: list[dict[bytes, EntryChange]], change: EntryChange) -> None:
         derived[bisect_right(self.starts, change[0]) - 1][change[0]] = change
-
-
-def _decoded(item: bytes | None) -> Item | None:
-    return None if item is None else decode_item(item)

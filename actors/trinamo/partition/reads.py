@@ -124,6 +124,8 @@ class Reads:
     def get(self, request: Get) -> Found:
         """Return the values of keys, or of the first ones if they are large."""
         get = self._reader(request).get if request.lag_s else self._get
+        if len(request.keys) == 1:
+            return Found((get(ITEM, request.keys[0]),))
         values: list[bytes | None] = []
         size = 0
         for key in request.keys:

@@ -112,4 +112,4 @@ def encode_payload(timestamp: int, commands: Sequence[Command]) -> bytes:
 def decode_payload(payload: bytes) -> tuple[int, list[Command]]:
     """Return the timestamp and the commands of a log entry."""
     timestamp, encoded = cbor2.loads(payload)
-    return timestamp, [COMMANDS[number](*fields) for number, *fields in encoded]
+    return timestamp, [COMMANDS[fields.pop(0)](*fields) for fields in encoded]

@@ -45,7 +45,7 @@ class StateUpdate:
     """Applies the commands of log entries to a batch. `commit` writes the batch to the store."""
 
     __slots__ = (
-        "_batch", "_counts", "_deleted", "_feed_size", "_items", "_items_seen", "_number", "_recorded", "_records", "_removed", "_reports_replaced", "_term",
+        "_batch", "_counts", "_deleted", "_feed_size", "_items", "_number", "_recorded", "_records", "_removed", "_reports_replaced", "_term",
         "_written", "events", "index", "state", "timestamp",
     )  # fmt: skip
 
@@ -59,9 +59,7 @@ class StateUpdate:
         self._counts = list(state.applied.counts)
         self._deleted = state.applied.deleted
         self._feed_size = state.feed.size
-        # The new items of the first `_items_seen` elements of `events.items`.
         self._items: dict[bytes, bytes | None] = {}
-        self._items_seen = 0
         self._number = 0  # of the next record of this entry
         self._recorded = 0  # bytes of records of this entry
         self._records: dict[tuple[int, int], bytes] = {}  # the records in this batch
@@ -120,12 +118,8 @@ class StateUpdate:
 
     def item(self, key: bytes) -> bytes | None:
         """Return the item bytes of a key after all earlier commands."""
-        items, changed = self._items, self.events.items
-        if self._items_seen < len(changed):
-            items.update(changed[self._items_seen :])
-            self._items_seen = len(changed)
-        if key in items:
-            return items[key]
+        if key in self._items:
+            return self._items[key]
         stored = self.state.keyspace.get(ITEM, key)
         return None if stored is None else item_of(stored)
 
@@ -134,6 +128,7 @@ class StateUpdate:
         if self.state.settings.feed and reason != PURGED:
             self.record(key, self.item(key) if old_size else None, item, reason, old_size, size)
         count_change(self._counts, ITEM, size, old_size)
+        self._items[key] = item
         self.events.items.append((key, item))
         if self._reports_replaced:
             self.events.replaced.append((ITEM, key, self.get(ITEM, key), self.index))

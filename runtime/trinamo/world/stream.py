@@ -138,7 +138,7 @@ class TcpStream:
         self._receiver = None
         return Abort.SUCCEEDED
 
-    def on_readable(self, *, finished: bool) -> None:
+    def on_readable(self, finished: bool) -> None:
         """Called when bytes have arrived, or when the peer has `finished` and nothing more will be reported."""
         consume = self._consume
         if consume is not None and self._receiver is not None and not finished:
@@ -247,7 +247,7 @@ class _Epoll:
     def _serve(self, ready: list[tuple[int, int]]) -> None:
         self.deferred = []
         for descriptor, events in ready:
-            self._streams[descriptor].on_readable(finished=events != select.EPOLLIN)
+            self._streams[descriptor].on_readable(events != select.EPOLLIN)
         for stream, function, argument in self.deferred:  # it grows meanwhile
             try:
                 function(argument)

@@ -245,7 +245,7 @@ class ClusterItems:
 
         async def write(route: PartitionRecord, keys: list[bytes]) -> None:
             nonlocal locked, full
-            request = Write(route.epoch, tuple(to_message(by_key[key]) for key in keys))
+            request = Write(route.epoch, tuple([to_message(by_key[key]) for key in keys]))
             try:
                 answer = await self._router.call(route, request)
             except WrongEpoch:

@@ -55,23 +55,19 @@ class Renderer:
     ) -> bytes:
         """Return the bytes of a response. `status` and `content_type` must be of a small set, since the first lines are
         cached."""
+        second = int(self._clock.wall())
+        if second != self._second:
+            self._second, self._date = second, formatdate(second, usegmt=True).encode()
         return b"%b%b\r\nContent-Length: %d\r\nx-amzn-RequestId: %b\r\nx-amz-crc32: %d\r\n%b\r\n%b" % (
             self._heads.get((status, content_type, keep_alive))
             or self._head(status, content_type, keep_alive),
-            self._date_now(),
+            self._date,
             len(body),
             self._ids.draw(),
             zlib.crc32(body),
             headers,
             body,
         )
-
-    def _date_now(self) -> bytes:
-        second = int(self._clock.wall())
-        if second != self._second:
-            self._second = second
-            self._date = formatdate(second, usegmt=True).encode()
-        return self._date
 
     def _head(self, status: int, content_type: bytes | None, keep_alive: bool) -> bytes:
         type_line = b"Content-Type: %b\r\n" % content_type if content_type else b""

@@ -1,6 +1,6 @@
 """BatchWriteItem: up to 25 puts and deletes. Each is atomic, the batch is not."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
 import orjson
@@ -107,12 +107,7 @@ class _TableWrites(NamedTuple):
 
 async def _perform(database: Database, caller: Caller, request: Request) -> bytes:
     check(request)
-    requests: dict[str, list[Request]] = request["RequestItems"]
-    found = await find_tables(database, caller, requests)
-    keys = ((name, _key(write, found[name])) for name, writes in requests.items() for write in writes)
-    check_different_items(found, keys, duplicate_keys)
-    tables = without_errors(found)
-    batch = [await _table_writes(request, name, table, requests[name]) for name, table in tables.items()]
+    batch = await _make_writes(request, await find_tables(database, caller, request["RequestItems"]))
     unprocessed: dict[str, list[Request]] = {}
     capacities = []
     collections: dict[str, list[Request]] = {}
@@ -145,6 +140,22 @@ async def _perform(database: Database, caller: Caller, request: Request) -> byte
     return orjson.dumps(answer)
 
 
+async def _make_writes(request: Request, found: Mapping[str, Table | ApiError]) -> list[_TableWrites]:
+    """Return the writes of all tables. Raises `ApiError`; that of an item that occurs twice comes before all others."""
+    requests: dict[str, list[Request]] = request["RequestItems"]
+    try:
+        tables = without_errors(found)
+        batch = [await _table_writes(request, name, table, requests[name]) for name, table in tables.items()]
+    except ApiError:  # not all keys can be encoded, so compare their attributes
+        keys = ((name, _key(write, found[name])) for name, writes in requests.items() for write in writes)
+        check_different_items(found, keys, duplicate_keys)
+        raise
+    items = [(one.table.table_id, write.key) for one in batch for write in one.writes]
+    if len(set(items)) < len(items):
+        raise duplicate_keys()
+    return batch
+
+
 def _key(write: Request, table: Table | ApiError) -> Item:
     """Return the key of a write, {} for a put if it is unknown or incomplete."""
     if "DeleteRequest" in write:
@@ -172,7 +183,7 @@ def _write(table: Table, write: Request, *, return_old: bool) -> Put | Delete:
     key = encode_batch_put_key(keys, item.tree)
     if indexes is not None:
         indexes.check_put(item.tree, item.size)
-    return Put(key, encode_item(item.tree), item.size, return_old=return_old)
+    return Put(key, encode_item(item.tree), item.size, None, return_old)
 
 
 def _render(write: Request) -> Request:

@@ -72,16 +72,11 @@ class Index:
         """Return the entry of an item, None if the index does not contain it. If all is projected, it is the item itself."""
         if item is None:
             return None
-        length = 0
-        for attribute in self.attributes:
-            value = item.get(attribute.name)
-            if value is None or not value.get(attribute.type):
+        if not _has_short_values(self.attributes, item):
+            if not all(item.get(each.name, {}).get(each.type) for each in self.attributes):
                 return None
-            length += len(value[attribute.type])
-        if length > _SHORT_KEY and any(
-            _size(part, item) > size_max for part, size_max, _ in _parts(self.key)
-        ):
-            return None
+            if any(_size(part, item) > size_max for part, size_max, _ in _parts(self.key)):
+                return None
         names = self.projected_names
         return item if names is None else {name: value for name, value in item.items() if name in names}
 
@@ -127,7 +122,8 @@ class Indexes:
     def check_put(self, item: Item, size: int) -> None:
         """Check that the indexes allow an item of this size to be put. Raises `ApiError`."""
         for key in self.keys:
-            _check_key(key, item, _always, _empty_in_put)
+            if key.vector is not None or not _has_short_values(key.partition + key.sort, item):
+                _check_key(key, item, _always, _empty_in_put)
         if (
             size * (1 + len(self.local)) > ITEM_SIZE_MAX
             and size_with_entries(self.local, item, size) > ITEM_SIZE_MAX
@@ -292,6 +288,17 @@ def _kind(attribute: KeyAttribute) -> str:
 
 _SHORT_KEY = SORT_KEY_SIZE_MAX // 4  # so many characters are within both limits, whatever they are
 _KeyPart = tuple[tuple[KeyAttribute, ...], int, Callable[[], ApiError]]
+
+
+def _has_short_values(attributes: Sequence[KeyAttribute], item: Item) -> bool:
+    """Whether an item has all these key attributes, with their types, not empty, and certainly not too long. Most have."""
+    length = 0
+    for attribute in attributes:
+        content = item[attribute.name].get(attribute.type) if attribute.name in item else None
+        if not content:
+            return False
+        length += len(content)
+    return length <= _SHORT_KEY
 
 
 def _parts(key: IndexKey) -> tuple[_KeyPart, _KeyPart]:

@@ -20,9 +20,8 @@ Invariants.
 4. A partition prefix, a key with one sort value and a key with two are never equal.
 """
 
-import hashlib
 from collections.abc import Iterable
-from typing import Final, Literal
+from typing import Literal
 
 import attrs
 
@@ -33,10 +32,14 @@ from trinamo.model.values.items import AttributeValue, Item, type_of
 from trinamo.model.values.numbers import decode_number, encode_number
 from trinamo.wire import Message
 
+try:  # CPython's own takes half the time of OpenSSL's for a short key
+    from _md5 import md5  # type: ignore[import-not-found]  # it has no stub
+except ImportError:
+    from hashlib import md5
+
 HASH_SIZE = 16
 SortOperator = Literal["=", "<", "<=", ">", ">=", "BETWEEN", "begins_with"]
 
-_HASH: Final = hashlib.md5(usedforsecurity=False)
 _END = b"\x00\x00"
 _ESCAPED_ZERO = b"\x00\xff"
 
@@ -256,9 +259,8 @@ def encode_typed(value: AttributeValue) -> bytes:
 
 def _with_hash(encoded: bytes) -> bytes:
     """Return an encoded partition value after its hash."""
-    hashed = _HASH.copy()  # takes less time than a new one
-    hashed.update(encoded)
-    return hashed.digest() + encoded
+    hashed: bytes = md5(encoded, usedforsecurity=False).digest()
+    return hashed + encoded
 
 
 def _escape(content: bytes) -> bytes:
