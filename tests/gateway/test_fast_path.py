@@ -20,6 +20,7 @@ from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.specs import TableStatus
 from trinamo.node.cluster import Cluster
 from trinamo.node.config import Config
+from trinamo.world.stream import READY_MAX
 
 Json = dict[str, Any]
 Result = bytes | ApiError | None
@@ -331,3 +332,19 @@ async def test_a_node_without_a_replica_forgets_a_leader_that_is_silent(autojump
         cluster.faults.pause(silent)
         assert response(await begin(gateway.fast_path.start, increment()).receive())[0] == 500
         assert gateway.router.leader(route.partition) is None
+
+
+async def test_an_index_keeps_up_with_all_writes_that_a_node_accepts(autojump_clock: MockClock) -> None:
+    """Otherwise many connections would be throttled after some seconds."""
+    async with running() as cluster:
+        await create(cluster, indexed=True)
+        table = cluster.nodes[0].view.tables[HERE]
+        index = replica(cluster, "n1", table.indexes[0].partitions[0].partition)
+        results: list[Result] = []
+        for number in range(100 * READY_MAX):
+            item = {**KEY, "sk": {"N": str(number)}, "text": {"S": "a"}, "note": {"S": "x" * 800}}
+            cluster.start_fast(request("PutItem", {"Item": item}), results.append)
+            if number % READY_MAX == 0:
+                await trio.lowlevel.checkpoint()
+        assert set(results) == {b"{}"}
+        assert len(results) - index.state.applied.counts[0] < 1_000

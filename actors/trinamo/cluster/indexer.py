@@ -26,9 +26,10 @@ from trinamo.partition.feed import Change
 from trinamo.partition.feed_progress import FeedProgress
 from trinamo.partition.global_indexes import EntryChange, GlobalIndex
 from trinamo.partition.messages import AdvanceCursors, ApplyIndexChanges, ReadCursors
-from trinamo.partition.reads import ROWS_PER_SLICE
 from trinamo.partition.settings import FeedConsumer
 
+CHANGES_AT_ONCE: Final = 400
+"""For one request to the index. It takes about eight passes of the event loop, and in each a node accepts up to 32 writes."""
 CURSOR_UPDATE_ENTRIES: Final = 256
 CURSOR_LAG_MAX_S: Final = 0.5
 BUSY_S: Final = 0.05
@@ -111,7 +112,7 @@ class IndexWorker(FeedWorker):
 
     def _read(self, led: LedPartition, position: int) -> FeedRange:
         """Read the next changes for those partitions of the index that have applied the least."""
-        count = 1 if self.context.failpoints.buggify("index: one change at a time") else ROWS_PER_SLICE
+        count = 1 if self.context.failpoints.buggify("index: one change at a time") else CHANGES_AT_ONCE
         changes = read_entries(led, position, count)
         if changes.first_kept > position + 1:
             raise StorageError(

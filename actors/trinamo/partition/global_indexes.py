@@ -19,8 +19,8 @@ from trinamo.model.values.items import Item, decode_item, encode_item, has_many_
 from trinamo.model.values.sizes import item_size
 from trinamo.partition.feed import BACKFILLED, Change
 
-DERIVED_AT_ONCE: Final = 32  # changes; each takes about 30 µs
-DERIVED_SIZE: Final = 32_768  # bytes of their items; with vectors of 256 numbers they take 1 ms
+DERIVED_AT_ONCE: Final = 128  # changes; each takes about 15 µs
+DERIVED_SIZE: Final = 131_072  # bytes of their items; with vectors of 256 numbers they take 4 ms
 EntryChange = tuple[bytes, int, bytes | None]
 """(key, size, entry bytes or None), as in `ApplyIndexChanges`."""
 
