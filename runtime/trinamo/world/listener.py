@@ -17,6 +17,8 @@ LOOPBACK_HOSTS: Final = ("127.0.0.1", "::1")
 DESCRIPTORS_MAX: Final = 10_240  # macOS accepts no more, and no more are needed
 
 _BACKLOG: Final = 1_024  # many clients may connect at once; the kernel lowers this to its own limit
+_ACCEPTED_AT_ONCE: Final = 8
+"""Under load a pass of the event loop takes milliseconds. With many more, one of several processes would take a whole pool."""
 _ACCEPT_PAUSE_S: Final = 0.1  # as long as trio waits when there are no file descriptors left
 _OUT_OF_RESOURCES: Final = frozenset({errno.EMFILE, errno.ENFILE, errno.ENOMEM, errno.ENOBUFS})
 _NO_IPV6: Final = frozenset({errno.EAFNOSUPPORT, errno.EADDRNOTAVAIL})
@@ -169,13 +171,18 @@ def _close_all(listeners: Iterable[socket.socket]) -> None:
 async def _accept(listener: socket.socket, accept: Callable[[TcpStream], None]) -> None:
     while True:
         await trio.lowlevel.wait_readable(listener)
+        await _accept_some(listener, accept)
+
+
+async def _accept_some(listener: socket.socket, accept: Callable[[TcpStream], None]) -> None:
+    for _ in range(_ACCEPTED_AT_ONCE):
         try:
-            connection, _ = listener.accept()
+            connection = listener.accept()[0]
         except OSError as error:
-            # Other errors belong to a connection that ended before it was accepted.
+            # Other errors mean that no connection waits, or that one ended before it was accepted.
             if error.errno in _OUT_OF_RESOURCES:
                 await trio.sleep(_ACCEPT_PAUSE_S)
-            continue
+            return
         try:
             stream = TcpStream(connection)
         except OSError:  # it ended just now
