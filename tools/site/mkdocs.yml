@@ -56,6 +56,7 @@ nav:
       - The client: reference/client.md
       - Clusters in tests: reference/testing.md
       - Compatibility: compatibility.md
+      - Performance: performance.md
   - How it works:
       - Architecture: architecture.md
       - Storage: design/storage.md
