@@ -13,7 +13,7 @@ def test_a_start_is_measured() -> None:
 
 @pytest.mark.usefixtures("without_wrk")
 def test_every_operation_is_measured_without_errors(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(rounds, "WARMUP_SECONDS", 0.05)
+    monkeypatch.setattr(rounds, "FIRST_WARMUP", rounds.WARMUP)
     with systems.trinamo() as system:
         workloads = tuple(Workload(operation, items=4 * payload.ORDERS) for operation in payload.OPERATIONS)
         plan = Plan(workloads, (4,), seconds=0.2, rounds=1)

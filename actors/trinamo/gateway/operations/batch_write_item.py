@@ -150,7 +150,7 @@ async def _make_writes(request: Request, found: Mapping[str, Table | ApiError]) 
         keys = ((name, _key(write, found[name])) for name, writes in requests.items() for write in writes)
         check_different_items(found, keys, duplicate_keys)
         raise
-    items = [(one.table.table_id, write.key) for one in batch for write in one.writes]
+    items = [(one.table.address, write.key) for one in batch for write in one.writes]
     if len(set(items)) < len(items):
         raise duplicate_keys()
     return batch
