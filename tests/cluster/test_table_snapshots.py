@@ -1,5 +1,7 @@
 """A restore replaces all tables or none, whatever fails."""
 
+import tracemalloc
+from collections.abc import Awaitable, Callable
 from typing import Any, TypeVar
 
 import attrs
@@ -12,14 +14,17 @@ from trinamo.actor import Request
 from trinamo.base import OperatingError, OutcomeUnknown
 from trinamo.cluster import Catalog, PartitionRecord, Router, TableCopy, restore_snapshot, take_snapshot
 from trinamo.cluster.catalog_cleanup import ABANDONED_AFTER_S
+from trinamo.gateway.control import BadControlRequest
 from trinamo.gateway.database import Put
 from trinamo.model.tables.keys import KeyAttribute, encode_put_key
 from trinamo.model.tables.specs import IndexSpec, Projection, TableSpec, TableStatus
 from trinamo.model.values.items import encode_item
 from trinamo.model.values.sizes import item_size
 from trinamo.node.cluster import Cluster
+from trinamo.node.snapshots import HOLD_S, requests_held
 from trinamo.partition.messages import CompareAndSwap, Write
 from trinamo.wire import Message
+from trinamo.world.spool import Spool
 
 R = TypeVar("R", bound=Message)
 G = KeyAttribute("g", "S")
@@ -71,12 +76,19 @@ async def items(cluster: Cluster) -> set[str]:
     return {item["pk"]["S"] for item in found["Items"]}
 
 
+async def take(
+    cluster: Cluster, on_progress: Callable[[], Awaitable[None]] = trio.lowlevel.checkpoint
+) -> list[TableCopy]:
+    one = node(cluster, "n1")
+    return await take_snapshot(one.catalog, one.router, lambda _: True, one.world.clock, Spool(), on_progress)
+
+
 async def copied(cluster: Cluster, table: TableSpec | None = None) -> list[TableCopy]:
     """Make a table with the item `before`, copy it, and put `after` beside it."""
     one = node(cluster, "n1")
     await one.database.tables.create(HERE, table or spec())
     await put(cluster, "before")
-    copies = await take_snapshot(one.catalog, one.router, lambda _: True, one.world.clock)
+    copies = await take(cluster)
     await put(cluster, "after")
     return copies
 
@@ -159,7 +171,7 @@ async def test_a_restore_writes_large_items_in_small_requests(autojump_clock: Mo
         await one.database.tables.create(HERE, spec())
         for number in range(10):
             await put(cluster, str(number), "x" * 390_000)
-        copies = await take_snapshot(one.catalog, one.router, lambda _: True, one.world.clock)
+        copies = await take(cluster)
         router = RecordingRouter(cluster)
         await restore(cluster, copies, router)
         assert sum(router.written) > 10 * 390_000
@@ -206,3 +218,47 @@ async def test_a_long_restore_is_not_taken_for_an_abandoned_one(autojump_clock: 
         await restore(cluster, copies)
         assert cluster.clock.monotonic() - begin > 1.5 * ABANDONED_AFTER_S
         assert await items(cluster) == {"before"}
+
+
+async def test_a_large_snapshot_is_not_kept_in_memory(autojump_clock: MockClock) -> None:
+    async with running(partitions=3) as cluster:
+        await node(cluster, "n1").database.tables.create(HERE, spec())
+        values = {str(number): f"{number:03}" * 130_000 for number in range(60)}
+        for pk, value in values.items():
+            await put(cluster, pk, value)
+        tracemalloc.start()
+        try:
+            copies = await take(cluster, lambda: trio.sleep(1))  # a node keeps answers until its next tick
+            _, peak = tracemalloc.get_traced_memory()
+        finally:
+            tracemalloc.stop()
+        assert peak < sum(map(len, values.values())) / 2
+        await cluster.reset()
+        await restore(cluster, copies)
+        for pk, value in values.items():
+            found = await cluster.ask("GetItem", {"TableName": HERE.name, "Key": {"pk": {"S": pk}}})
+            assert found["Item"]["g"]["S"] == value
+
+
+async def test_requests_are_held_as_long_as_a_snapshot_makes_progress(autojump_clock: MockClock) -> None:
+    async with running(partitions=3) as cluster:
+        await node(cluster, "n1").database.tables.create(HERE, spec())
+        begin = trio.current_time()
+        async with requests_held(cluster, "s1") as renew:
+
+            async def slowly() -> None:
+                await trio.sleep(0.7 * HOLD_S)
+                await renew()
+
+            await take(cluster, slowly)
+            assert trio.current_time() - begin > 2 * HOLD_S
+            assert not cluster.barrier.enter_nowait()
+        assert cluster.barrier.is_idle
+
+
+async def test_a_snapshot_that_is_stuck_fails_and_releases_requests(autojump_clock: MockClock) -> None:
+    async with running() as cluster:
+        await cluster.barrier.enter()  # a request that does not end
+        with pytest.raises(BadControlRequest, match="no progress"):
+            await cluster.snapshots.take()
+        assert cluster.barrier.enter_nowait()

@@ -21,6 +21,7 @@ from recovery.stream_consumer import Consumer, check_history, images, working
 
 NODES = ("n1", "n2", "n3")
 ITEMS = 40
+COLLECTION = [{"pk": {"S": "one"}, "sk": {"N": str(number)}} for number in range(ITEMS)]
 ACCOUNTS = Accounts(8)
 SPLIT_SECONDS = 0.5
 WAIT_SECONDS_MAX = 30.0
@@ -62,6 +63,20 @@ def query(client: Any, _: int) -> str | None:
     return missing_or_twice("Query", every_item(client.query, TableName="items", Limit=11, **IN_INDEX))
 
 
+def query_collection(client: Any, number: int) -> str | None:
+    """Read an item collection that is divided among more and more partitions, forwards and backwards in turn."""
+    forward = number % 2 == 0
+    found = every_item(
+        client.query,
+        TableName="collection",
+        Limit=7,
+        KeyConditionExpression="pk = :pk",
+        ExpressionAttributeValues={":pk": COLLECTION[0]["pk"]},
+        ScanIndexForward=forward,
+    )
+    return None if found == (COLLECTION if forward else COLLECTION[::-1]) else f"Query returned {found}"
+
+
 def missing_or_twice(what: str, found: list[dict[str, Any]]) -> str | None:
     times = Counter(item["pk"]["S"] for item in found)
     wrong = {pk: times[pk] for pk in map(name, range(ITEMS)) if times[pk] != 1}
@@ -78,16 +93,20 @@ def key(number: int) -> dict[str, Any]:
 
 def split_and_crash(server: Server, rng: random.Random, cycles: int, nodes: Sequence[str] = NODES) -> int:
     """Split a partition every half second, while nodes crash and return. Returns the number of splits."""
-    splits = 0
+    splits = in_collection = 0
     for cycle in range(cycles):
         begin, node = time.monotonic(), rng.choice(nodes)
         if cycle % 3 == 1:
             server.change("faults", verb="crash", node=node)
         for chosen in ({"table": "items"}, {"table": "items", "index": "by-sk"}, {"table": "accounts"}):
             splits += server.try_change("split", **chosen)[0] == 200
+        in_collection += (
+            server.try_change("split", table="collection", key=rng.choice(COLLECTION[1:]))[0] == 200
+        )
         if cycle % 3 == 1:
             server.change("faults", verb="restart", node=node)
         time.sleep(max(0.0, begin + SPLIT_SECONDS - time.monotonic()))
+    assert in_collection
     return splits
 
 
@@ -124,18 +143,20 @@ def split_crash_and_replace(server: Server, rng: random.Random, cycles: int) -> 
 
 
 def use_during(change: Callable[[Server, random.Random, int], int], cycles: int, seed: int) -> int:
-    """Use two tables while `change` changes the cluster. Returns the number of changes."""
+    """Use three tables while `change` changes the cluster. Returns the number of changes."""
     with serving("--partitions", "1") as server:
         db = connect(server.url)
         create_table(
             db, "items", sort_type="N", GlobalSecondaryIndexes=[INDEX], **specification("NEW_AND_OLD_IMAGES")
         )
         ACCOUNTS.open(db)
+        create_table(db, "collection", sort_type="N")
+        load(db, "collection", COLLECTION)
         arn = db.describe_table(TableName="items")["Table"]["LatestStreamArn"]
         streams = connect(server.url, service="dynamodbstreams", read_seconds=10.0)
         consumer = Consumer(streams, arn, random.Random(seed))
         load(db, "items", [{**key(number), "n": {"N": "1"}} for number in range(ITEMS)])
-        works = (write, scan, parallel_scan, query, ACCOUNTS.transfer, ACCOUNTS.add_up)
+        works = (write, scan, parallel_scan, query, query_collection, ACCOUNTS.transfer, ACCOUNTS.add_up)
         clients = [Worker(work, server.url) for work in works]
         with working([(consumer.run, (), ())]):
             with working([(client.run, (), ()) for client in clients]):

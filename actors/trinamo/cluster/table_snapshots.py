@@ -8,13 +8,16 @@ catalog replaces the old tables with the new ones. The caller must prevent write
    it was committed before the removal, or it fails, because the catalog has changed.
 3. A running restore renews its hidden tables every `RENEW_S`. Tables that are not renewed for some time are removed
    (`trinamo.cluster.catalog_cleanup`), because their node has crashed or is partitioned from the others.
+4. Items are streamed to a spool and back, so only one slice of each table is in memory.
 """
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
+from itertools import groupby
 from typing import Final, NamedTuple
 
 import attrs
+import cbor2
 import structlog
 import trio
 
@@ -26,6 +29,7 @@ from trinamo.cluster.records import RESTORING, Counters, PartitionRecord, TableR
 from trinamo.cluster.router import Router
 from trinamo.cluster.tasks import for_each
 from trinamo.cluster.transitions import complete, update_streams
+from trinamo.cluster.view import Routes
 from trinamo.model.tables.specs import TableStatus, stream_label
 from trinamo.partition.messages import ItemWrite, Read, WaitForIndex, Write, WriteKind
 from trinamo.partition.reads import ROWS_PER_SLICE
@@ -33,6 +37,7 @@ from trinamo.partition.stored import item_of, size_of
 from trinamo.partition.transaction_messages import ReadPrepared
 from trinamo.partition.writes import INDEX_LAGS
 from trinamo.world import Clock
+from trinamo.world.spool import Spool
 
 _SIZE_AT_ONCE: Final = 1 << 20
 _PREPARED_CHECK_S: Final = 0.05  # between two checks whether all prepared transactions are finished
@@ -51,55 +56,77 @@ class CopiedRow(NamedTuple):
 
 @attrs.frozen
 class TableCopy:
-    """A table as it was at one moment."""
+    """A table as it was at one moment. Its rows are in a spool, between the positions `start` and `end`."""
 
     record: TableRecord
-    rows: Sequence[CopiedRow]
+    spool: Spool
+    start: int
+    end: int
+
+    def rows(self) -> Iterator[CopiedRow]:
+        """Yield the rows in the order of their keys. Raises `StorageError`."""
+        for slice_ in self.spool.read(self.start, self.end):
+            for key, value in cbor2.loads(slice_):
+                yield CopiedRow(key, size_of(value), item_of(value))
 
 
 async def take_snapshot(
-    catalog: Catalog, router: Router, chosen: Callable[[TableRecord], bool], clock: Clock
+    catalog: Catalog,
+    router: Router,
+    chosen: Callable[[TableRecord], bool],
+    clock: Clock,
+    spool: Spool,
+    on_progress: Callable[[], Awaitable[None]],
 ) -> list[TableCopy]:
-    """Return copies of the chosen tables, without those that are being deleted. Raises operating errors.
+    """Copy the chosen tables into a spool, without those that are being deleted. Raises operating errors.
 
     A transaction whose coordinator has failed may be committed in some partitions only. So all transactions are finished
-    first. If a partition is split meanwhile, all tables are read again.
+    first. `on_progress` is called after each slice of rows.
     """
-    while True:
-        with suppress(WrongEpoch):
-            return await _copy_tables(catalog, router, chosen, clock)
-
-
-async def _copy_tables(
-    catalog: Catalog, router: Router, chosen: Callable[[TableRecord], bool], clock: Clock
-) -> list[TableCopy]:
-    await catalog.refresh()
-    tables = [
-        record
-        for record in catalog.view.tables.values()
-        if chosen(record) and record.is_visible and record.status is not TableStatus.DELETING
-    ]
-    for record in tables:
-        for route in record.partitions:
-            while (await router.call(route, ReadPrepared(route.epoch))).transactions:
-                await clock.sleep_until(clock.monotonic() + _PREPARED_CHECK_S)
     copies: list[TableCopy] = []
-    for record in tables:
-        rows = [row for route in record.partitions for row in await _read_rows(router, route)]
-        copies.append(TableCopy(record, rows))
+    for record in await _tables_without_transactions(catalog, router, chosen, clock):
+        position = spool.end
+        key: bytes | None = record.partitions[0].start
+        while key is not None:
+            key = await _copy_slice(catalog, router, record, key, spool)
+            await on_progress()
+        copies.append(TableCopy(record, spool, position, spool.end))
     return copies
 
 
-async def _read_rows(router: Router, route: PartitionRecord) -> list[CopiedRow]:
-    rows: list[CopiedRow] = []
-    start = route.start
+async def _tables_without_transactions(
+    catalog: Catalog, router: Router, chosen: Callable[[TableRecord], bool], clock: Clock
+) -> list[TableRecord]:
+    """Return the chosen tables as soon as none has a prepared transaction."""
     while True:
-        read = Read(route.epoch, start, route.end, ROWS_PER_SLICE, _SIZE_AT_ONCE)
-        answer = await router.call(route, read)
-        rows += [CopiedRow(key, size_of(value), item_of(value)) for key, value in answer.rows]
-        if answer.done:
-            return rows
-        start = rows[-1].key + b"\x00"
+        await catalog.refresh()
+        tables = [
+            record
+            for record in catalog.view.tables.values()
+            if chosen(record) and record.is_visible and record.status is not TableStatus.DELETING
+        ]
+        with suppress(WrongEpoch):
+            for route in [route for record in tables for route in record.partitions]:
+                while (await router.call(route, ReadPrepared(route.epoch))).transactions:
+                    await clock.sleep_until(clock.monotonic() + _PREPARED_CHECK_S)
+            return tables
+
+
+async def _copy_slice(
+    catalog: Catalog, router: Router, table: TableRecord, start: bytes, spool: Spool
+) -> bytes | None:
+    """Copy some rows from `start` on. Returns the key at which to continue, None at the end of the table."""
+    while (routes := catalog.view.routes.get(table.table_id)) is not None:
+        route = routes.of(start)
+        try:
+            answer = await router.call(
+                route, Read(route.epoch, start, route.end, ROWS_PER_SLICE, _SIZE_AT_ONCE)
+            )
+        except WrongEpoch:
+            continue  # the partition was split, and the router has waited until the view shows that
+        spool.append(cbor2.dumps(answer.rows))
+        return (route.end or None) if answer.done else answer.rows[-1][0] + b"\x00"
+    raise WrongEpoch(f"the table {table.spec.name} was removed meanwhile")
 
 
 async def restore_snapshot(
@@ -189,10 +216,8 @@ class _Restore:
     async def _fill_table(self, pair: tuple[TableRecord, TableCopy]) -> None:
         record, copy = pair
         await configure_all(self._router, record)
-        for route in record.partitions:
-            inside = [
-                row for row in copy.rows if route.start <= row.key and (not route.end or row.key < route.end)
-            ]
+        routes = Routes(record, tuple(route.start for route in record.partitions))
+        for route, inside in groupby(copy.rows(), lambda row: routes.of(row.key)):
             for rows in _batches(inside):
                 await self._write(
                     route, [ItemWrite(WriteKind.PUT, row.key, row.item, row.size) for row in rows]

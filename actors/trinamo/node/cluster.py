@@ -123,7 +123,7 @@ class Cluster:
             sink=sink_of(config.kinesis_endpoint),
         )
         self.wall_clock = WallClock(self, settled=self.node_config.settled)
-        self.snapshots = Snapshots(self)
+        self.snapshots = Snapshots(self, config.data)
         self.barrier = RequestBarrier()
         self._injector = FaultInjector(self)
         self.faults = ClusterFaults(self, self._injector)

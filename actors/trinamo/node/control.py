@@ -13,7 +13,7 @@ from trinamo.gateway.http.request_log import RequestLog
 from trinamo.node.health import HealthCheck
 from trinamo.node.live_cluster import elsewhere, everywhere
 from trinamo.node.node_report import NodeReport
-from trinamo.node.processes import Processes
+from trinamo.node.processes import CONTROL, Processes
 from trinamo.node.splits import split_table
 from trinamo.node.status import cluster_status
 from trinamo.node.transactions_in_doubt import transactions_in_doubt
@@ -41,7 +41,7 @@ class ControlDelegation:
         )  # a node that is removed may have been asked
         try:
             result: dict[str, Any] = await processes.call_first(
-                nodes, "control", repeatable=repeatable, method=method, name=name, body=body
+                nodes, CONTROL, repeatable=repeatable, method=method, name=name, body=body
             )
         except OperatingError as error:
             if error.outcome_known:
@@ -208,5 +208,5 @@ def make_router(
         return router.durations()
 
     if processes is not None:
-        processes.functions |= {"control": perform, "server": server, "durations": durations}
+        processes.functions |= {CONTROL: perform, "server": server, "durations": durations}
     return router

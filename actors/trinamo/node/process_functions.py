@@ -142,6 +142,10 @@ async def _hold_requests(cluster: "Cluster", parameters: Parameters) -> None:
     await cluster.start(partial(cluster.barrier.hold, parameters["id"], cluster.clock, parameters["seconds"]))
 
 
+async def _extend_hold(cluster: "Cluster", parameters: Parameters) -> bool:
+    return cluster.barrier.extend(parameters["id"], parameters["seconds"])
+
+
 async def _release_requests(cluster: "Cluster", parameters: Parameters) -> None:
     cluster.barrier.release(parameters["id"])
 
@@ -155,6 +159,7 @@ _PROCESS_FUNCTIONS: Final[dict[str, Callable[["Cluster", Parameters], Awaitable[
     "restart": _restart,
     "reset triggers": _reset_triggers,
     "hold requests": _hold_requests,
+    "extend hold": _extend_hold,
     "release requests": _release_requests,
     "perform": perform_for_another,
 }

@@ -7,8 +7,11 @@ one process, which calls the functions of `trinamo.node.process_functions` in al
    do not affect them.
 2. Parameters and results are what CBOR can encode. A parameter that a process does not know is ignored.
 3. A call that fails with an error whose outcome is known had no effect.
+4. A call fails if the other process is silent for a second, and after `CALL_MAX_S`. Only a whole control request has no time
+   limit: a snapshot, or the removal of a node, takes as long as its data needs.
 """
 
+import math
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Final
@@ -24,7 +27,8 @@ from trinamo.gateway.control import BadControlRequest
 from trinamo.wire import Message, decode_payload
 from trinamo.world import World
 
-CALL_MAX_S: Final = 30.0  # longer than any control request takes
+CALL_MAX_S: Final = 30.0
+CONTROL: Final = "control"  # the function that performs a control request
 ALIVE_CHECK_S: Final = 0.05
 HEARTBEAT_S: Final = 0.25  # a link that is silent for a second is suspected
 SERVICE: Final = "/process"  # the name of these links behind the port of a process
@@ -119,7 +123,7 @@ class Processes:
 
     async def call(self, node: NodeId, function: str, /, **parameters: Any) -> Any:
         """Call a function in the process of a node. Raises `BadControlRequest`, or an `OperatingError`."""
-        deadline = self._world.clock.monotonic() + CALL_MAX_S
+        deadline = math.inf if function == CONTROL else self._world.clock.monotonic() + CALL_MAX_S
         request = Call(function, cbor2.dumps(parameters))
         answer = await self._system.ask(node, _ACTOR, request, deadline).wait()
         if answer.refusal is not None:

@@ -5,7 +5,7 @@ from contextlib import asynccontextmanager
 
 import trio
 
-from trinamo.world import Clock, move_on_at
+from trinamo.world import Clock
 
 
 class RequestBarrier:
@@ -15,7 +15,7 @@ class RequestBarrier:
         self._in_progress = 0
         self._opened: trio.Event | None = None  # while requests are held back: set when they may proceed
         self._idle = trio.Event()
-        self._holds: dict[str, trio.Event] = {}
+        self._holds: dict[str, trio.CancelScope] = {}
 
     def __repr__(self) -> str:
         state = "open" if self._opened is None else "closed"
@@ -69,15 +69,24 @@ class RequestBarrier:
         task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED,
     ) -> None:
         """Hold back new requests until `release`, but at most for this time. Reports started when those in progress have ended."""
-        released = self._holds[id_] = trio.Event()
+        lease = self._holds[id_] = clock.cancel_scope(clock.monotonic() + seconds)
         try:
             async with self.closed():
                 task_status.started()
-                await move_on_at(clock, clock.monotonic() + seconds, released.wait)
+                with lease:
+                    await trio.sleep_forever()
         finally:
             del self._holds[id_]
+
+    def extend(self, id_: str, seconds: float) -> bool:
+        """Make a hold last longer. Returns False if it has ended."""
+        lease = self._holds.get(id_)
+        if lease is None or lease.cancel_called:
+            return False
+        lease.deadline += seconds
+        return True
 
     def release(self, id_: str) -> None:
         """End a hold."""
         if id_ in self._holds:
-            self._holds[id_].set()
+            self._holds[id_].cancel()

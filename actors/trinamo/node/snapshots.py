@@ -1,7 +1,12 @@
-"""Snapshots of tables, for tests that all start with the same data. They are lost when the process ends."""
+"""Snapshots of tables, for tests that all start with the same data. They are lost when the process ends.
 
-from collections.abc import AsyncIterator, Callable
-from contextlib import asynccontextmanager
+Requests are held back while a snapshot is taken. This hold is a lease in every process, which is renewed as long as the
+copy makes progress. So a snapshot may have any size, and one that is stuck, or whose process dies, blocks nobody for long.
+"""
+
+from collections.abc import AsyncIterator, Awaitable, Callable
+from contextlib import ExitStack, asynccontextmanager
+from pathlib import Path
 from typing import Final
 
 import trio
@@ -10,18 +15,54 @@ from trinamo.base import OperatingError
 from trinamo.cluster import TableCopy, TableRecord, TransferLedger, restore_snapshot, take_snapshot
 from trinamo.gateway.control import BadControlRequest
 from trinamo.node.live_cluster import LiveCluster, elsewhere, everywhere, live_node
-from trinamo.world import move_on_at
+from trinamo.world.spool import Spool
 
 SNAPSHOTS_MAX: Final = 64
-SNAPSHOT_MAX_S: Final = 10.0  # how long requests may be held back for a snapshot
+HOLD_S: Final = 10.0  # the lease: longer than a read waits for an election
+RENEW_AFTER_S: Final = 1.0
 
 Chosen = Callable[[TableRecord], bool]
 
 
-class Snapshots:
-    """Takes and restores snapshots of a cluster's tables."""
+@asynccontextmanager
+async def requests_held(cluster: LiveCluster, id_: str) -> AsyncIterator[Callable[[], Awaitable[None]]]:
+    """Hold back the requests of all processes, and yield a function that renews the lease.
 
-    def __init__(self, cluster: LiveCluster) -> None:
+    Raises `BadControlRequest` if the lease ends here or in another process. It ends here first, because it is counted from
+    before the call to the others. Their requests are held first, because these may need this process.
+    """
+    clock = cluster.clock
+    renewed = clock.monotonic()
+    lease = clock.cancel_scope(renewed + HOLD_S)
+
+    async def renew() -> None:
+        nonlocal renewed
+        elapsed = clock.monotonic() - renewed
+        if elapsed >= RENEW_AFTER_S:
+            if await elsewhere(cluster, "extend hold", id=id_, seconds=elapsed) != [True] * len(holders):
+                raise BadControlRequest("the snapshot failed: a process has failed or started meanwhile")
+            lease.deadline += elapsed
+            renewed += elapsed
+
+    try:
+        with lease:
+            holders = await elsewhere(cluster, "hold requests", id=id_, seconds=HOLD_S)
+            async with cluster.barrier.closed():
+                yield renew
+    finally:
+        with trio.CancelScope(shield=True):
+            await elsewhere(cluster, "release requests", id=id_)
+    if lease.cancelled_caught:
+        raise BadControlRequest(
+            f"the snapshot made no progress for {HOLD_S:.0f} seconds: requests or transactions did not end"
+        )
+
+
+class Snapshots:
+    """Takes and restores snapshots of a cluster's tables. Large ones are temporary files in `directory`."""
+
+    def __init__(self, cluster: LiveCluster, directory: Path | None = None) -> None:
+        self._directory = directory
         self._cluster = cluster
         self._taken = 0
         self._snapshots: dict[str, tuple[Chosen, list[TableCopy]]] = {}
@@ -36,40 +77,25 @@ class Snapshots:
         """
         if len(self._snapshots) >= SNAPSHOTS_MAX:
             raise BadControlRequest(f"there are {SNAPSHOTS_MAX} snapshots already; a reset removes them")
-        node, clock, chosen = live_node(self._cluster), self._cluster.clock, tables_of(account, region)
-        copies: list[TableCopy] = []
+        node, chosen = live_node(self._cluster), tables_of(account, region)
         self._taken += 1
         # Each process has its own snapshots. None must restore that of another, or of one that has ended.
         id_ = f"s{self._taken}"
         if self._cluster.processes is not None:
             id_ += f"-{node.world.random.getrandbits(32):08x}"
-
-        async def copy() -> None:
-            async with self._requests_held(id_):
-                copies.extend(await take_snapshot(node.catalog, node.router, chosen, node.world.clock))
-
-        try:
-            completed = await move_on_at(clock, clock.monotonic() + SNAPSHOT_MAX_S, copy)
-        except OperatingError as error:
-            raise BadControlRequest(f"the snapshot failed: {error}") from error
-        if not completed:
-            raise BadControlRequest(
-                f"the snapshot was not taken within {SNAPSHOT_MAX_S:.0f} seconds: "
-                "the tables are too large, or requests in progress did not end"
-            )
+        spool = Spool(self._directory)
+        with ExitStack() as on_failure:
+            on_failure.callback(spool.close)
+            try:
+                async with requests_held(self._cluster, id_) as renew:
+                    copies = await take_snapshot(
+                        node.catalog, node.router, chosen, node.world.clock, spool, renew
+                    )
+            except OperatingError as error:
+                raise BadControlRequest(f"the snapshot failed: {error}") from error
+            on_failure.pop_all()
         self._snapshots[id_] = (chosen, copies)
         return id_
-
-    @asynccontextmanager
-    async def _requests_held(self, snapshot: str) -> AsyncIterator[None]:
-        """Hold back the requests of all processes. Those of others come first, because they may need this one."""
-        try:
-            await elsewhere(self._cluster, "hold requests", id=snapshot, seconds=SNAPSHOT_MAX_S)
-            async with self._cluster.barrier.closed():
-                yield
-        finally:
-            with trio.CancelScope(shield=True):
-                await elsewhere(self._cluster, "release requests", id=snapshot)
 
     async def restore(self, id_: str) -> None:
         """Restore the tables of a snapshot, and remove tables that were created after it. Raises `BadControlRequest`."""

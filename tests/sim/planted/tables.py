@@ -1,9 +1,7 @@
 """Bugs to plant in how tables are created, changed, restored and deleted. Each breaks one rule of the control plane."""
 
-from collections.abc import Sequence
 from typing import Any
 
-import attrs
 import pytest
 import trio
 
@@ -94,14 +92,8 @@ def _restore_keeps(patch: pytest.MonkeyPatch) -> None:
 
 @plant("a restore leaves the last item of each table out", QUIET)
 def _restore_forgets(patch: pytest.MonkeyPatch) -> None:
-    fill = _Restore._fill_table
-
-    async def fill_but_one(self: _Restore, pair: tuple[Any, TableCopy]) -> None:
-        record, copy = pair
-        rows: Sequence[Any] = copy.rows[:-1]
-        await fill(self, (record, attrs.evolve(copy, rows=rows)))
-
-    patch.setattr(_Restore, "_fill_table", fill_but_one)
+    rows = TableCopy.rows
+    patch.setattr(TableCopy, "rows", lambda self: iter([*rows(self)][:-1]))
 
 
 @plant("an index is ACTIVE before it is filled", QUIET)

@@ -37,9 +37,10 @@ def reset(account: str | None, region: str | None, url: str, token: str | None) 
 def snapshot(account: str | None, region: str | None, url: str, token: str | None) -> None:
     """Keep a copy of all tables as they are at one moment, and print its id for `trinamo restore`.
 
-    The cluster keeps it in memory until it ends or is reset.
+    The cluster keeps it until it ends or is reset. Requests wait while it is taken.
     """
-    click.echo(control_request(url, token, "POST", "snapshot", _namespace(account, region))["id"])
+    taken = control_request(url, token, "POST", "snapshot", _namespace(account, region), seconds_max=None)
+    click.echo(taken["id"])
 
 
 @click.command(epilog=examples("trinamo restore s1"))
@@ -47,4 +48,4 @@ def snapshot(account: str | None, region: str | None, url: str, token: str | Non
 @cluster_options
 def restore(id_: str, url: str, token: str | None) -> None:
     """Restore the tables of a snapshot. ID is what `trinamo snapshot` printed."""
-    control_request(url, token, "POST", "restore", {"id": id_})
+    control_request(url, token, "POST", "restore", {"id": id_}, seconds_max=None)
