@@ -52,10 +52,12 @@ class VirtualClock(SystemClock):
 
     def seconds_to_other_timer(self) -> float:
         """Return the time until the next deadline in the event loop that is not one of this clock."""
-        for scope in self._deadlines:
+        deadlines = {scope: scope.deadline for scope in self._deadlines}  # a lease may have been extended
+        for scope in deadlines:
             scope.deadline = math.inf
         seconds = trio.lowlevel.current_statistics().seconds_to_next_deadline
-        self._set_deadlines()
+        for scope, deadline in deadlines.items():
+            scope.deadline = deadline
         return seconds
 
     def skip(self, seconds: float) -> None:
