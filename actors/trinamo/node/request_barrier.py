@@ -5,6 +5,7 @@ from contextlib import asynccontextmanager
 
 import trio
 
+from trinamo.base import DeadlineExceeded
 from trinamo.world import Clock
 
 
@@ -68,15 +69,22 @@ class RequestBarrier:
         *,
         task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED,
     ) -> None:
-        """Hold back new requests until `release`, but at most for this time. Reports started when those in progress have ended."""
+        """Hold back new requests until `release`, but at most for this time. Reports started when those in progress have ended.
+
+        Raises `DeadlineExceeded` if the hold ends before they do.
+        """
         lease = self._holds[id_] = clock.cancel_scope(clock.monotonic() + seconds)
+        started = False
         try:
-            async with self.closed():
-                task_status.started()
-                with lease:
+            with lease:
+                async with self.closed():
+                    started = True
+                    task_status.started()
                     await trio.sleep_forever()
         finally:
             del self._holds[id_]
+        if not started:
+            raise DeadlineExceeded("requests in progress did not end")
 
     def extend(self, id_: str, seconds: float) -> bool:
         """Make a hold last longer. Returns False if it has ended."""

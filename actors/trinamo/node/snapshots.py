@@ -35,12 +35,15 @@ async def requests_held(cluster: LiveCluster, id_: str) -> AsyncIterator[Callabl
     renewed = clock.monotonic()
     lease = clock.cancel_scope(renewed + HOLD_S)
 
+    async def extend_elsewhere(seconds: float) -> None:
+        if await elsewhere(cluster, "extend hold", id=id_, seconds=seconds) != [True] * len(holders):
+            raise BadControlRequest("the snapshot failed: a process has failed or started meanwhile")
+
     async def renew() -> None:
         nonlocal renewed
         elapsed = clock.monotonic() - renewed
         if elapsed >= RENEW_AFTER_S:
-            if await elsewhere(cluster, "extend hold", id=id_, seconds=elapsed) != [True] * len(holders):
-                raise BadControlRequest("the snapshot failed: a process has failed or started meanwhile")
+            await extend_elsewhere(elapsed)
             lease.deadline += elapsed
             renewed += elapsed
 
@@ -49,6 +52,7 @@ async def requests_held(cluster: LiveCluster, id_: str) -> AsyncIterator[Callabl
             holders = await elsewhere(cluster, "hold requests", id=id_, seconds=HOLD_S)
             async with cluster.barrier.closed():
                 yield renew
+            await extend_elsewhere(0.0)  # a process that started after the last renewal may have written
     finally:
         with trio.CancelScope(shield=True):
             await elsewhere(cluster, "release requests", id=id_)
@@ -65,6 +69,7 @@ class Snapshots:
         self._directory = directory
         self._cluster = cluster
         self._taken = 0
+        self._taking = trio.Lock()  # a snapshot that waited at a barrier for another would use up its lease
         self._snapshots: dict[str, tuple[Chosen, list[TableCopy]]] = {}
 
     def __repr__(self) -> str:
@@ -75,9 +80,13 @@ class Snapshots:
 
         Raises `BadControlRequest`.
         """
+        async with self._taking:
+            return await self._take(tables_of(account, region))
+
+    async def _take(self, chosen: Chosen) -> str:
         if len(self._snapshots) >= SNAPSHOTS_MAX:
             raise BadControlRequest(f"there are {SNAPSHOTS_MAX} snapshots already; a reset removes them")
-        node, chosen = live_node(self._cluster), tables_of(account, region)
+        node = live_node(self._cluster)
         self._taken += 1
         # Each process has its own snapshots. None must restore that of another, or of one that has ended.
         id_ = f"s{self._taken}"
