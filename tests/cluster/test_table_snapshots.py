@@ -2,6 +2,7 @@
 
 import tracemalloc
 from collections.abc import Awaitable, Callable
+from functools import partial
 from typing import Any, TypeVar
 
 import attrs
@@ -11,7 +12,7 @@ from trio.testing import MockClock
 
 from cluster.clusters import HERE, crash, node, running, spec, until
 from trinamo.actor import Request
-from trinamo.base import OperatingError, OutcomeUnknown
+from trinamo.base import OperatingError, OutcomeUnknown, WrongEpoch
 from trinamo.cluster import Catalog, PartitionRecord, Router, TableCopy, restore_snapshot, take_snapshot
 from trinamo.cluster.catalog_cleanup import ABANDONED_AFTER_S
 from trinamo.gateway.control import BadControlRequest
@@ -22,7 +23,8 @@ from trinamo.model.values.items import encode_item
 from trinamo.model.values.sizes import item_size
 from trinamo.node.cluster import Cluster
 from trinamo.node.snapshots import HOLD_S, requests_held
-from trinamo.partition.messages import CompareAndSwap, Write
+from trinamo.node.splits import split_table
+from trinamo.partition.messages import CompareAndSwap, Read, Write
 from trinamo.wire import Message
 from trinamo.world.spool import Spool
 
@@ -77,10 +79,13 @@ async def items(cluster: Cluster) -> set[str]:
 
 
 async def take(
-    cluster: Cluster, on_progress: Callable[[], Awaitable[None]] = trio.lowlevel.checkpoint
+    cluster: Cluster,
+    on_progress: Callable[[], Awaitable[None]] = trio.lowlevel.checkpoint,
+    router: Router | None = None,
 ) -> list[TableCopy]:
     one = node(cluster, "n1")
-    return await take_snapshot(one.catalog, one.router, lambda _: True, one.world.clock, Spool(), on_progress)
+    router = router or one.router
+    return await take_snapshot(one.catalog, router, lambda _: True, one.world.clock, Spool(), on_progress)
 
 
 async def copied(cluster: Cluster, table: TableSpec | None = None) -> list[TableCopy]:
@@ -228,7 +233,7 @@ async def test_a_large_snapshot_is_not_kept_in_memory(autojump_clock: MockClock)
             await put(cluster, pk, value)
         tracemalloc.start()
         try:
-            copies = await take(cluster, lambda: trio.sleep(1))  # a node keeps answers until its next tick
+            copies = await take(cluster, partial(trio.sleep, 1))  # a node keeps answers until its next tick
             _, peak = tracemalloc.get_traced_memory()
         finally:
             tracemalloc.stop()
@@ -262,3 +267,39 @@ async def test_a_snapshot_that_is_stuck_fails_and_releases_requests(autojump_clo
         with pytest.raises(BadControlRequest, match="no progress"):
             await cluster.snapshots.take()
         assert cluster.barrier.enter_nowait()
+
+
+class SplittingRouter(Router):
+    """A router that splits the table before it sends the second read, whose route is then outdated."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        one = node(cluster, "n1")
+        super().__init__(one.world.clock, one.world.random, one.system, one.host, one.view)
+        self._cluster = cluster
+        self._reads = 0
+
+    async def call(self, route: PartitionRecord, request: Request[R]) -> R:
+        if isinstance(request, Read):
+            self._reads += 1
+            if self._reads == 2:
+                await split_table(self._cluster, HERE.name)
+        return await super().call(route, request)
+
+
+async def test_a_snapshot_has_each_item_once_although_a_partition_is_split(autojump_clock: MockClock) -> None:
+    async with running() as cluster:
+        one = node(cluster, "n1")
+        await one.database.tables.create(HERE, spec())
+        for number in range(10):
+            await put(cluster, str(number), "x" * 390_000)
+        [copy] = await take(cluster, router=SplittingRouter(cluster))
+        assert len(one.view.tables[HERE].partitions) == 2
+        keys = [row.key for row in copy.rows()]
+        assert len(keys) == len(set(keys)) == 10
+
+
+async def test_a_snapshot_fails_if_its_table_is_removed_meanwhile(autojump_clock: MockClock) -> None:
+    async with running(partitions=3) as cluster:
+        await node(cluster, "n1").database.tables.create(HERE, spec())
+        with pytest.raises(WrongEpoch, match="removed meanwhile"):
+            await take(cluster, cluster.reset)
