@@ -1,6 +1,8 @@
 """Claims about spools."""
 
+import os
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -25,4 +27,14 @@ def test_only_a_large_spool_needs_its_directory(tmp_path: Path) -> None:
     spool = Spool(tmp_path / "missing")
     spool.append(b"small")
     with pytest.raises(StorageError, match="could not be written"):
+        spool.append(bytes(MEMORY_MAX))
+
+
+def test_a_spool_leaves_the_last_space_of_a_disk_to_the_stores(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(os, "statvfs", lambda _: SimpleNamespace(f_blocks=1 << 30, f_bavail=1, f_frsize=4096))
+    spool = Spool(tmp_path)
+    spool.append(b"small")
+    with pytest.raises(StorageError, match="almost full"):
         spool.append(bytes(MEMORY_MAX))

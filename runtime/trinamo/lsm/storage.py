@@ -6,7 +6,6 @@ of the process, closes the engine.
 """
 
 import gc
-import os
 import shutil
 from collections.abc import Callable
 from pathlib import Path
@@ -17,13 +16,10 @@ from trinamo.lsm.crashable import CrashableEngine, Faults
 from trinamo.lsm.memory import MemoryEngine
 from trinamo.lsm.rocks import RocksEngine
 from trinamo.world import Durability, Random
+from trinamo.world.disk_space import is_almost_full
 from trinamo.world.threads import run_in_thread
 
 T = TypeVar("T")
-
-SPACE_KEPT = 64 << 20
-"""The free bytes below which new data is refused. Three nodes with full write buffers flush 48 MB, and a compaction needs
-space before it frees any. On a small disk the limit is a quarter of it."""
 
 
 class MemoryStorage:
@@ -103,8 +99,7 @@ class DirectoryStorage:
         return self.open()
 
     def almost_full(self) -> bool:
-        disk = os.statvfs(self._path)  # half the time of `shutil.disk_usage`, and every write passes here
-        return disk.f_bavail * disk.f_frsize < min(SPACE_KEPT, disk.f_blocks * disk.f_frsize // 4)
+        return is_almost_full(self._path)
 
     async def run(self, work: Callable[[], T]) -> T:
         return await run_in_thread(work)

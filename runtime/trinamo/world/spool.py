@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import IO, Final
 
 from trinamo.base import StorageError
+from trinamo.world.disk_space import is_almost_full
 
 MEMORY_MAX: Final = 1 << 20  # the data of most tests, and of all simulations, so these use no disk
 _LENGTH_SIZE: Final = 4
@@ -21,7 +22,8 @@ class Spool:
     """
 
     def __init__(self, directory: Path | None = None) -> None:
-        self._file = tempfile.SpooledTemporaryFile(MEMORY_MAX, dir=directory and str(directory))  # noqa: SIM115  # see `close`
+        self._directory = directory or Path(tempfile.gettempdir())
+        self._file = tempfile.SpooledTemporaryFile(MEMORY_MAX, dir=str(self._directory))  # noqa: SIM115  # see `close`
         self.close = weakref.finalize(self, _discard, self._file)
         self.end = 0
         """The position of the next record."""
@@ -32,6 +34,8 @@ class Spool:
     def append(self, record: bytes) -> None:
         """Add a record. Raises `StorageError`."""
         with _as_storage_error("written"):
+            if self.end + len(record) > MEMORY_MAX and is_almost_full(self._directory):
+                raise StorageError(f"the disk of {self._directory} is almost full")
             self._file.seek(self.end)
             written = self._file.write(len(record).to_bytes(_LENGTH_SIZE) + record)
             self._file.flush()  # so that a full disk is reported now, and not to a reader

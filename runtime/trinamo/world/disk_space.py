@@ -1,0 +1,14 @@
+"""The free space that is kept on a disk (docs/design/storage.md, rule 12)."""
+
+import os
+from pathlib import Path
+
+SPACE_KEPT = 64 << 20
+"""The free bytes below which new data is refused. Three nodes with full write buffers flush 48 MB, and a compaction needs
+space before it frees any. On a small disk the limit is a quarter of it."""
+
+
+def is_almost_full(directory: Path) -> bool:
+    """Return whether new data must be refused on the disk of a directory."""
+    disk = os.statvfs(directory)  # half the time of `shutil.disk_usage`, and every write passes here
+    return disk.f_bavail * disk.f_frsize < min(SPACE_KEPT, disk.f_blocks * disk.f_frsize // 4)
