@@ -30,10 +30,15 @@ class TablePlacement:
 
     @property
     def _nodes(self) -> tuple[NodeId, ...]:
-        """The nodes that get replicas of new partitions."""
-        nodes = self._view.topology.nodes
-        active = tuple(record.node for record in nodes if record.state is NodeState.ACTIVE)
-        return active or self._view.topology.node_ids  # all others may have been replaced by nodes that join
+        """The nodes that get replicas of new partitions: the active ones, and joining ones if those are too few.
+
+        A partition that began with two replicas would have no quorum after one crash, and could not get a third.
+        """
+        topology = self._view.topology
+        nodes = tuple(record.node for record in topology.nodes if record.state is NodeState.ACTIVE)
+        if len(nodes) < topology.replication_factor:
+            nodes += tuple(record.node for record in topology.nodes if record.state is NodeState.JOINING)
+        return nodes or topology.node_ids
 
     def draw_id(self) -> str:
         """Draw a random UUID."""
