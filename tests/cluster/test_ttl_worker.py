@@ -7,7 +7,8 @@ from typing import Any
 
 import attrs
 import pytest
-from trio.testing import MockClock
+import trio
+from trio.testing import MockClock, wait_all_tasks_blocked
 
 from cluster.clusters import HERE, KEYS, leads, node, replica, running, spec, until
 from trinamo.cluster import PartitionRecord, TableRecord, ttl_worker
@@ -309,3 +310,20 @@ async def test_an_expired_item_that_a_transaction_has_locked_is_deleted_later(
         await until(one.cluster, lambda: not replica(one.cluster, "n1", one.route.partition).state.locks)
         await one.cluster.wall_clock.advance(10)
         await one.until_gone(b"a")
+
+
+async def test_a_new_leader_that_applies_the_time_to_live_late_looks_for_expired_items(
+    autojump_clock: MockClock,
+) -> None:
+    async with expiring_table() as one:
+        cluster, partition = one.cluster, one.route.partition
+        await one.change("at", enabled=False)
+        await until(cluster, lambda: replica(cluster, "n2", partition).state.settings.expiry is None)
+        await one.change("at", enabled=True)
+        await wait_all_tasks_blocked()
+        assert replica(cluster, "n2", partition).state.settings.expiry is None
+        cluster.faults.delay_frames(ms=5)
+        replica(cluster, "n1", partition).transfer(node(cluster, "n2").id)
+        await until(cluster, lambda: leads(cluster, "n2", partition))
+        await trio.sleep(0.3)
+        assert replica(cluster, "n2", partition).expiries is not None

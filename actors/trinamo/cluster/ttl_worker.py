@@ -19,6 +19,7 @@ import trio
 
 from trinamo.base import PartitionId
 from trinamo.cluster.control_context import ControlContext, LedPartition
+from trinamo.cluster.partition_settings import is_outdated
 from trinamo.cluster.partition_workers import PartitionWorker, PartitionWorkers, WorkerKey
 from trinamo.cluster.records import TableRecord
 from trinamo.model.tables.specs import TableStatus
@@ -33,6 +34,9 @@ LATE_MAX_S: Final = 600
 KEYS_AT_ONCE: Final = 50  # docs/design/evaluation.md, rule 9: deleting one takes 15 µs, more with indexes
 READ_PAUSE_S: Final = 0.001  # between reads of a hundred items: a million take about fifteen seconds
 CLOCK_CHECK_S: Final = 60.0  # the wall clock of the machine may have been changed
+SETTINGS_CHECK_S: Final = (
+    0.05  # a new leader may not have applied the settings yet, and nothing notifies of that
+)
 _NAME: Final = "time to live"
 
 
@@ -82,6 +86,10 @@ class TtlWorker(PartitionWorker):
     async def step(self, led: LedPartition) -> float | None:
         replica = self._replica = led.replica
         attribute = replica.state.settings.expiry
+        if led.table.expiry not in (None, attribute) and is_outdated(
+            replica.state.settings, led.table, led.route
+        ):
+            return SETTINGS_CHECK_S
         if attribute is None:
             replica.expiries = None
             self._answer_flush_requests(done=True)
