@@ -5,8 +5,10 @@ import trio
 from trio.testing import MockClock, wait_all_tasks_blocked
 
 from cluster.clusters import HERE, running, spec, until
+from trinamo.cluster import TableRecord
 from trinamo.cluster.control_loop import TableLoop
 from trinamo.cluster.records import TableRecord
+from trinamo.cluster.replica_assignment import ReplicaAssignment
 from trinamo.cluster.worker_set import WorkerSet
 from trinamo.model.tables.specs import TableStatus
 
@@ -65,3 +67,24 @@ async def test_an_attempt_does_the_work_that_another_one_is_doing_once_more(
             await wait_all_tasks_blocked()
             await loop.attempt()
             assert loop.done == 2
+
+
+async def test_tables_are_reconciled_in_an_order_that_does_not_depend_on_hashes(
+    autojump_clock: MockClock,
+) -> None:
+    reconciled: list[str] = []
+
+    class Recorder(TableLoop):
+        async def reconcile_table(self, table_id: str, table: TableRecord | None) -> bool:
+            reconciled.append(table_id)
+            return True
+
+    async with running() as cluster:
+        one = cluster.nodes[0]
+        for name in [f"tab{number}" for number in range(8)]:
+            await one.database.tables.create(HERE._replace(name=name), spec(name))
+        loop = Recorder(one.loop(ReplicaAssignment).context)
+        for _ in range(2):
+            loop.notify()
+            await loop.reconcile()
+        assert reconciled == 2 * list(one.view.routes)

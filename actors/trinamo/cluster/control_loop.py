@@ -85,7 +85,8 @@ class TableLoop(ControlLoop):
         self._due: dict[str, None] = {}  # the ids of tables that must be reconciled
         self._all_due = True
         self._all_due_at = 0.0
-        self._known: set[str] = set()  # the ids of tables that were reconciled and not removed since
+        # The ids of tables that were reconciled and not removed since. The order of a set would differ between runs.
+        self._known: dict[str, None] = {}
         self._failed: dict[str, _Failure] = {}  # by the id of the table, until it is reconciled
         self._reconciling = trio.Lock()
 
@@ -123,9 +124,9 @@ class TableLoop(ControlLoop):
         """Reconcile one table. Returns False if it must be reconciled again."""
         routes, failure = self.context.view.routes.get(table_id), self._failed.get(table_id)
         if routes is None:
-            self._known.discard(table_id)
+            self._known.pop(table_id, None)
         else:
-            self._known.add(table_id)
+            self._known[table_id] = None
         if failure is not None:
             failure.backoff.on_start()
         try:

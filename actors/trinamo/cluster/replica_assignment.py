@@ -77,7 +77,7 @@ class ReplicaAssignment(TableLoop):
             for held in store.records():
                 if held.partition != SYSTEM_PARTITION:
                     self._held.setdefault(held.owner.decode(), set()).add(held.partition)
-            self._known.update(self._held)
+            self._known.update(dict.fromkeys(self._held))
             self._all_due = True
             self._topology_version = -1
         if self.context.view.topology.version != self._topology_version:
