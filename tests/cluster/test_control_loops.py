@@ -5,7 +5,6 @@ import trio
 from trio.testing import MockClock, wait_all_tasks_blocked
 
 from cluster.clusters import HERE, running, spec, until
-from trinamo.cluster import TableRecord
 from trinamo.cluster.control_loop import TableLoop
 from trinamo.cluster.records import TableRecord
 from trinamo.cluster.replica_assignment import ReplicaAssignment
