@@ -153,21 +153,22 @@ def test_a_fault_that_makes_no_sense_is_refused(together: Server) -> None:
     assert all(alive(together).values())
 
 
-def test_who_asked_the_gateway_of_a_node_that_crashes_is_answered_at_once(together: Server) -> None:
-    """The outcome is unknown (docs/design/routing.md, rule 3), so the answer is a 500, at once and not after the usual wait for a leader."""
+def test_a_request_to_a_node_that_crashes_fails_only_with_an_internal_error(together: Server) -> None:
+    """The outcome is unknown (docs/design/routing.md, rule 3), so the answer is a 500.
+
+    `tests/node/test_crashed_gateway.py` bounds the wait for it, in virtual time.
+    """
     client = connect(together.url)
     create_table(client, "asked.in.vain", sort=None)
-    stop, slowest, codes = threading.Event(), [0.0], set[str]()
+    stop, codes = threading.Event(), set[str]()
 
     def ask() -> None:
         sender = connect(together.url)
         while not stop.is_set():
-            begin = time.monotonic()
             try:
                 sender.get_item(TableName="asked.in.vain", Key={"pk": {"S": "a"}}, ConsistentRead=True)
             except ClientError as error:
                 codes.add(error.response["Error"]["Code"])
-            slowest[0] = max(slowest[0], time.monotonic() - begin)
 
     askers = [threading.Thread(target=ask) for _ in range(8)]
     for sender in askers:
@@ -183,5 +184,4 @@ def test_who_asked_the_gateway_of_a_node_that_crashes_is_answered_at_once(togeth
         for sender in askers:
             sender.join()
     assert codes <= {"InternalServerError"}
-    assert slowest[0] < OUTAGE_SECONDS_MAX
     client.delete_table(TableName="asked.in.vain")
