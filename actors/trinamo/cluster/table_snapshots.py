@@ -8,7 +8,7 @@ catalog replaces the old tables with the new ones. The caller must prevent write
    it was committed before the removal, or it fails, because the catalog has changed.
 3. A running restore renews its hidden tables every `RENEW_S`. Tables that are not renewed for some time are removed
    (`trinamo.cluster.catalog_cleanup`), because their node has crashed or is partitioned from the others.
-4. Items are streamed to a spool and back, so only one slice of each table is in memory.
+4. Items are streamed to a spool and back in slices, so a table need not fit into memory.
 """
 
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
@@ -216,7 +216,7 @@ class _Restore:
     async def _fill_table(self, pair: tuple[TableRecord, TableCopy]) -> None:
         record, copy = pair
         await configure_all(self._router, record)
-        routes = Routes(record, tuple(route.start for route in record.partitions))
+        routes = Routes(record)
         for route, inside in groupby(copy.rows(), lambda row: routes.of(row.key)):
             for rows in _batches(inside):
                 await self._write(

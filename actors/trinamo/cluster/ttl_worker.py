@@ -34,9 +34,8 @@ LATE_MAX_S: Final = 600
 KEYS_AT_ONCE: Final = 50  # docs/design/evaluation.md, rule 9: deleting one takes 15 µs, more with indexes
 READ_PAUSE_S: Final = 0.001  # between reads of a hundred items: a million take about fifteen seconds
 CLOCK_CHECK_S: Final = 60.0  # the wall clock of the machine may have been changed
-SETTINGS_CHECK_S: Final = (
-    0.05  # a new leader may not have applied the settings yet, and nothing notifies of that
-)
+SETTINGS_CHECK_S: Final = 0.05
+"""Between two checks whether a new leader has applied the table's time to live."""
 _NAME: Final = "time to live"
 
 

@@ -28,7 +28,11 @@ class Routes:
     """Finds the partition of a key. `starts` are the first keys of the table's partitions."""
 
     record: TableRecord
-    starts: tuple[bytes, ...]
+    starts: tuple[bytes, ...] = attrs.field(init=False)
+
+    @starts.default
+    def _first_keys(self) -> tuple[bytes, ...]:
+        return tuple(route.start for route in self.record.partitions)
 
     def of(self, key: bytes) -> PartitionRecord:
         return self.record.partitions[bisect_right(self.starts, key) - 1]
@@ -124,7 +128,7 @@ class CatalogView:
         self._publish(counters, tables, dict.fromkeys(changed))
 
     def _add(self, record: TableRecord) -> None:
-        self.routes[record.table_id] = Routes(record, tuple(p.start for p in record.partitions))
+        self.routes[record.table_id] = Routes(record)
         self.partitions.update((each.partition, each) for each in record.all_partitions)
         self._moving.update((each.partition, each) for each in record.all_partitions if each.move is not None)
         self.tables_of.update((each.partition, record) for each in record.all_partitions)

@@ -27,7 +27,7 @@ from trinamo.gateway.control import BadControlRequest
 from trinamo.wire import Message, decode_payload
 from trinamo.world import World
 
-CALL_MAX_S: Final = 30.0
+CALL_MAX_S: Final = 30.0  # longer than any function takes, except `CONTROL`
 CONTROL: Final = "control"  # the function that performs a control request
 ALIVE_CHECK_S: Final = 0.05
 HEARTBEAT_S: Final = 0.25  # a link that is silent for a second is suspected

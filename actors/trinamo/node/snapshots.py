@@ -28,8 +28,8 @@ Chosen = Callable[[TableRecord], bool]
 async def requests_held(cluster: LiveCluster, id_: str) -> AsyncIterator[Callable[[], Awaitable[None]]]:
     """Hold back the requests of all processes, and yield a function that renews the lease.
 
-    Raises `BadControlRequest` if the lease ends here or in another process. It ends here first, because it is counted from
-    before the call to the others. Their requests are held first, because these may need this process.
+    Raises `BadControlRequest` if the lease ends in any process. The local lease begins before the others, so it also ends first.
+    The other processes close their barriers before this one does, because their requests may need this process.
     """
     clock = cluster.clock
     renewed = clock.monotonic()

@@ -22,8 +22,9 @@ class Spool:
     """
 
     def __init__(self, directory: Path | None = None) -> None:
-        self._directory = directory or Path(tempfile.gettempdir())
-        self._file = tempfile.SpooledTemporaryFile(MEMORY_MAX, dir=str(self._directory))  # noqa: SIM115  # see `close`
+        self._directory = directory
+        name = None if directory is None else str(directory)
+        self._file = tempfile.SpooledTemporaryFile(MEMORY_MAX, dir=name)  # noqa: SIM115  # see `close`
         self.close = weakref.finalize(self, _discard, self._file)
         self.end = 0
         """The position of the next record."""
@@ -34,8 +35,10 @@ class Spool:
     def append(self, record: bytes) -> None:
         """Add a record. Raises `StorageError`."""
         with _as_storage_error("written"):
-            if self.end + len(record) > MEMORY_MAX and is_almost_full(self._directory):
-                raise StorageError(f"the disk of {self._directory} is almost full")
+            if self.end + len(record) > MEMORY_MAX:
+                directory = self._directory or Path(tempfile.gettempdir())  # it writes a file to find one
+                if is_almost_full(directory):
+                    raise StorageError(f"the disk of {directory} is almost full")
             self._file.seek(self.end)
             written = self._file.write(len(record).to_bytes(_LENGTH_SIZE) + record)
             self._file.flush()  # so that a full disk is reported now, and not to a reader
