@@ -1,11 +1,11 @@
 """Claims about the crash of any one node while clients write: requests are still served, and no acknowledged write is lost.
 
 One cluster serves the whole module. Every test leaves it with three nodes that have caught up.
+`test_outage.py` bounds how long writers wait, in virtual time.
 """
 
 import itertools
 import threading
-import time
 from collections.abc import Iterator
 
 import pytest
@@ -17,8 +17,6 @@ from recovery.cluster_view import alive, leaders, stragglers
 from recovery.writers import History, broken_promises, writing
 
 NODES = ("n1", "n2", "n3")
-# An election takes under a second; the rest is for a machine whose processors are shared.
-OUTAGE_SECONDS_MAX = 2.0
 CATCH_UP_SECONDS_MAX = 10.0
 WARM_SECONDS_MAX = 10.0
 WRITERS = 4
@@ -59,29 +57,17 @@ def _wait_for_writes(histories: list[History], count: int, seconds: float) -> No
     )
 
 
-def _longest_outage(history: History, since: float) -> float:
-    """Return the longest pause between acknowledgements from a moment on."""
-    moments = [
-        max(m for m in history.acknowledged_at if m <= since),
-        *(m for m in history.acknowledged_at if m > since),
-    ]
-    return max(after - before for before, after in itertools.pairwise(moments))
-
-
 def _crash_and_return(server: Server, node: str, table: str) -> None:
     client = connect(server.url)
     create_table(client, table, sort_type="N")
     histories = _histories()
     with writing(server.url, table, histories):
         _wait_for_writes(histories, WRITES_BEFORE, WARM_SECONDS_MAX)
-        crashed = time.monotonic()
         server.change("faults", verb="crash", node=node)
         assert server.view("clock")  # the process still answers
         assert alive(server) == {each: each != node for each in NODES}
         _wait_for_writes(histories, WRITES_AFTER, WARM_SECONDS_MAX)
         assert node not in leaders(server)
-    outages = [_longest_outage(history, crashed) for history in histories]
-    assert max(outages) < OUTAGE_SECONDS_MAX, outages
     assert broken_promises(client, table, histories) == []
 
     server.change("faults", verb="restart", node=node)
