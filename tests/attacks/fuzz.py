@@ -3,6 +3,9 @@
 Most run in this process, over streams that never wait, so a case takes some 100 µs. With `--sockets`, others go to servers in
 processes of their own, which takes six times as long. So 10 million cases and 500,000 over sockets take about 20 minutes of CPU time.
 
+With `--items`, requests for one item go to the fast path and to the general path, which must agree (`both_paths.py`). Such a case
+takes about 15 ms.
+
 Each case has a random generator of its own, and can be repeated alone: `--only KIND NUMBER`. A case fails if it raises an unexpected
 exception, or takes more than `SECONDS_MAX` of CPU time.
 """
@@ -15,17 +18,21 @@ import resource
 import socket
 import sys
 import time
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from concurrent.futures import ProcessPoolExecutor
 from typing import Any, Final, TypeVar
 from urllib.parse import urlsplit
 
 import cbor2
+import orjson
 import structlog
 import trio
 import trio.testing
 
+from attacks.both_paths import open_both_paths
 from attacks.conftest import peak_mb
+from cluster.clusters import HERE
+from dynamodb.fuzz import Fuzz, mutated_body
 from dynamodb.raw import send, target
 from dynamodb.server import serving
 from gateway.http.raw_client import AUTHORIZATION, WALL_START, TrioClock, post
@@ -36,6 +43,7 @@ from trinamo.gateway.connections import ConnectionServer
 from trinamo.gateway.control import ControlPolicy, ControlRouter
 from trinamo.gateway.dispatcher import Dispatcher
 from trinamo.gateway.http import Admission, ApiRequest, HttpServer
+from trinamo.gateway.http.protocol import DYNAMODB, FAST_OPERATIONS
 from trinamo.gateway.http.sigv4 import Credentials, Secret
 from trinamo.node import node as node  # so that the messages of all packages are known
 from trinamo.wire import decode_payload, encode_frame, from_wire, to_wire
@@ -45,7 +53,9 @@ from trinamo.wire.message import _registry
 SECONDS_MAX: Final = 0.5  # a request has at most 16 MB; far more than any case here should take
 SECONDS_MAX_OVER_SOCKETS: Final = 30.0
 BATCH: Final = 10_000
+ITEMS_BATCH: Final = 1_000  # each has clusters of its own, whose logs grow because their time stands still
 SOCKETS_BATCH: Final = 50_000  # each has a server of its own
+ITEM_BODY_MAX: Final = 100_000  # far more than the fast path takes
 KEYS: Final[Credentials] = {"AKIDEXAMPLE": Secret("secret")}
 
 JSON_TYPE: Final = "Content-Type: application/json"
@@ -73,6 +83,13 @@ HTTP_TOKENS: Final = (
     b"Host: \r\n", b"Origin: http://[\r\n", b"Date: x\r\n", b"Date: Mon, 99 Nov 2026 03:57:00 +9999\r\n", b"X-Amz-Date: \r\n",
     b"Authorization: AWS4-\r\n", b"Authorization: " + AUTHORIZATION.encode() + b"\r\n", b"HTTP/1.1", b"HTTP/9.9", b"CONNECT", b"HEAD",
 )  # fmt: skip
+ITEM_TARGETS: Final = tuple(f"{DYNAMODB}.{name}" for name in sorted(FAST_OPERATIONS))
+ITEM_HEADERS: Final = (
+    "Accept-Encoding: gzip",
+    "Origin: http://localhost:3000",
+    "Origin: http://example.com",
+    "Expect: 100-continue",
+)
 HELLO: Final = to_wire(Hello(CALLS_VERSION, "AKIDEXAMPLE", "us-east-1", None))
 CALLS: Final = (
     cbor2.dumps([HELLO]),
@@ -152,6 +169,29 @@ def calls_case(rng: random.Random) -> bytes:
     payloads = [mutate(rng, choice(rng, CALLS), CBOR_TOKENS) for _ in range(choice(rng, (1, 2, 3)))]
     data = encode_frame(CALLS[0]) * below(rng, 2) + b"".join(map(encode_frame, payloads))
     return data if below(rng, 9) else mutate(rng, data, CBOR_TOKENS)
+
+
+def items_case(rng: random.Random, fuzz: Fuzz) -> list[bytes]:
+    """Return a PutItem and more requests for its item, in the pieces in which a client sends them."""
+    pieces, unsent = [], b""
+    targets = [f"{DYNAMODB}.PutItem", *(choice(rng, ITEM_TARGETS) for _ in range(1 + below(rng, 5)))]
+    for number, operation in enumerate(targets, 1):
+        tree = fuzz.plausible(rng, operation) | {"TableName": HERE.name}
+        key = {"pk": {"S": "a"}}
+        tree |= {"Item": tree["Item"] | key} if "Item" in tree else {"Key": key}
+        body = mutated_body(rng, tree)[:ITEM_BODY_MAX] if below(rng, 2) else orjson.dumps(tree)
+        request = post(operation, body, headers=() if below(rng, 6) else (choice(rng, ITEM_HEADERS),))
+        if number == len(targets) and not below(rng, 3):  # only the last: the connection may end with it
+            request = mutate(rng, request, HTTP_TOKENS)
+        unsent += request
+        if not below(rng, 3):
+            cut = below(rng, len(unsent))
+            pieces.append(unsent[:cut])
+            unsent = unsent[cut:]
+        if below(rng, 6):
+            pieces.append(unsent)
+            unsent = b""
+    return [piece for piece in (*pieces, unsent) if piece]
 
 
 class ReplayedStream:
@@ -241,23 +281,34 @@ class Readers:
 NAMES: Final = sorted(_registry)
 
 
-NUMBERS: Final = {"http": 0, "calls": 1, "message": 2, "sockets": 3}
+NUMBERS: Final = {"http": 0, "calls": 1, "message": 2, "sockets": 3, "items": 4}
 """The kinds of cases. A text as the seed of a random generator would take longer."""
+
+
+@contextlib.asynccontextmanager
+async def open_kind(kind: str) -> AsyncIterator[Callable[[random.Random], Awaitable[None]]]:
+    """Yield the function that runs one case of a kind."""
+    if kind == "items":
+        fuzz = Fuzz(0)
+        async with open_both_paths(Clock()) as paths:
+            yield lambda rng: paths.compare(rng, items_case(rng, fuzz))
+    else:
+        yield Readers().kinds[kind]
 
 
 async def run(kind: str, numbers: Sequence[int]) -> float:
     """Run cases of one kind, and return the CPU time of the slowest. Raises `Failed` with the command that repeats the case."""
-    readers = Readers()
     slowest = 0.0
-    for number in numbers:
-        begin = time.thread_time()
-        try:
-            await readers.kinds[kind](random.Random(number * len(NUMBERS) + NUMBERS[kind]))
-            slowest = max(slowest, time.thread_time() - begin)
-            if slowest > SECONDS_MAX:
-                raise Failed(f"it took {slowest:.1f} s")
-        except Exception as error:
-            raise Failed(f"{error!r}: python -m attacks.fuzz --only {kind} {number}") from error
+    async with open_kind(kind) as run_case:
+        for number in numbers:
+            begin = time.thread_time()
+            try:
+                await run_case(random.Random(number * len(NUMBERS) + NUMBERS[kind]))
+                slowest = max(slowest, time.thread_time() - begin)
+                if slowest > SECONDS_MAX:
+                    raise Failed(f"it took {slowest:.1f} s")
+            except Exception as error:
+                raise Failed(f"{error!r}: python -m attacks.fuzz --only {kind} {number}") from error
     return slowest
 
 
@@ -299,6 +350,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     parser.add_argument(
         "--sockets", type=int, default=0, help="cases to send to a server in a process of its own"
     )
+    parser.add_argument("--items", type=int, default=0, help="cases to send to the fast and the general path")
     parser.add_argument("--first", type=int, default=0, help="the number of the first case")
     parser.add_argument("--jobs", type=int, default=2, help="processes")
     parser.add_argument("--only", nargs=2, metavar=("KIND", "NUMBER"), help="run one case, with its log")
@@ -322,12 +374,19 @@ def main(arguments: Sequence[str] | None = None) -> int:
             for place, kind in enumerate(kinds)
             for start in range(0, per_kind, BATCH)
         ]
+        on_both_paths = [
+            pool.submit(run_batch, "items", options.first + start, min(ITEMS_BATCH, options.items - start))
+            for start in range(0, options.items, ITEMS_BATCH)
+        ]
         if in_process:
             slowest, memory = map(max, zip(*(batch.result() for batch in in_process), strict=True))
             print(
                 f"{per_kind * len(kinds):,} cases passed; the slowest took {slowest * 1000:.0f} ms,"
                 f" and a process had {memory} MB"
             )
+        if on_both_paths:
+            slowest = max(batch.result()[0] for batch in on_both_paths)
+            print(f"{options.items:,} cases on both paths passed; the slowest took {slowest * 1000:.0f} ms")
         if over_sockets:
             memory = max(batch.result() for batch in over_sockets)
             print(f"{options.sockets:,} cases over sockets passed; a server had at most {memory} MB")

@@ -1,10 +1,43 @@
 """A small sample of the fuzzer's cases; `tools/test --all` runs 10 million."""
 
+from collections.abc import Callable
+from typing import Any
+
 import pytest
 
-from attacks.fuzz import run_batch
+from attacks.fuzz import Failed, run_batch
+from trinamo.gateway import fast_path
+from trinamo.gateway.http import HttpServer
+from trinamo.gateway.operations import get_item
+from world.sockets import needs_epoll
 
 
 @pytest.mark.parametrize("kind", ["http", "calls", "message"])
 def test_mutated_input_causes_no_unexpected_exception(kind: str) -> None:
     run_batch(kind, 0, 2_000)
+
+
+def _ignores_projections(patch: pytest.MonkeyPatch) -> None:
+    render = fast_path._render_get
+    whole = get_item.check(get_item.SHAPE.accept({"TableName": "tab", "Key": {"pk": {"S": "a"}}}))
+    patch.setattr(fast_path, "_render_get", lambda request, _, answer: render(request, whole, answer))
+
+
+def _repeats_a_write_if_more_bytes_arrive(patch: pytest.MonkeyPatch) -> None:
+    on_result = HttpServer._on_result
+
+    def forget(self: HttpServer, connection: Any, stream: Any, result: Any) -> None:
+        on_result(self, connection, stream, result if connection.finished is None else None)
+
+    patch.setattr(HttpServer, "_on_result", forget)
+
+
+@needs_epoll
+@pytest.mark.soak
+@pytest.mark.parametrize("plant", [_ignores_projections, _repeats_a_write_if_more_bytes_arrive])
+def test_a_bug_that_is_planted_in_the_fast_path_is_found(
+    plant: Callable[[pytest.MonkeyPatch], None], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    plant(monkeypatch)
+    with pytest.RaisesGroup(pytest.RaisesExc(Failed, match="differ"), flatten_subgroups=True):
+        run_batch("items", 0, 3_000)

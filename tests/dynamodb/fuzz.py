@@ -87,7 +87,7 @@ class Fuzz:
         elif kind < 0.10:
             body = _text(_json(rng, 0))
         else:
-            body = self._broken(rng, target)
+            body = mutated_body(rng, self.plausible(rng, target))
         headers = {**HEADERS, "X-Amz-Target": target, "Accept-Encoding": "identity"}
         body = body[:BODY_SIZE_MAX]
         match rng.randrange(60):
@@ -102,13 +102,6 @@ class Fuzz:
     def plausible(self, rng: random.Random, target: str) -> dict[str, Any]:
         """Return the parameters of a request that passes most checks."""
         return Plausible(rng).request(self.operations[target])
-
-    def _broken(self, rng: random.Random, target: str) -> bytes:
-        tree: Any = self.plausible(rng, target)
-        for _ in range(rng.choice((0, 0, 1, 1, 2, 3))):
-            tree = _mutated(rng, tree)
-        body = _text(tree)
-        return _spliced(rng, body) if rng.random() < 0.05 else body
 
     def complaints(self, request: FuzzRequest, answer: Answer) -> list[str]:
         """Return the reasons why the service could not have given this answer."""
@@ -208,6 +201,14 @@ def _nested(rng: random.Random) -> Any:
 
 
 # --- changes of the shape
+
+
+def mutated_body(rng: random.Random, tree: Any) -> bytes:
+    """Return the JSON of a request with up to three changed values, and rarely with changed bytes."""
+    for _ in range(rng.choice((0, 0, 1, 1, 2, 3))):
+        tree = _mutated(rng, tree)
+    body = _text(tree)
+    return _spliced(rng, body) if rng.random() < 0.05 else body
 
 
 def _mutated(rng: random.Random, tree: Any) -> Any:

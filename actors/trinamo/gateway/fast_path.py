@@ -7,7 +7,7 @@ That costs a dozen coroutines and two switches of tasks, although most requests 
 2. It tries once. Whatever fails without an effect is left to the general path, which repeats it and reports the error.
 3. If the outcome of a write is unknown, the answer is an internal server error, as on the general path.
 
-`tests/gateway/test_fast_path.py` holds both paths to the same answers, and the simulator uses both.
+`tests/gateway/test_fast_path.py` and the fuzzer hold both paths to the same answers, and the simulator uses both.
 """
 
 from collections.abc import Callable
