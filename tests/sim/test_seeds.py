@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 
 from sim.group import SimulatedGroup
+from sim.planted.moves import STALE_ASSIGNMENTS
 from trinamo.sim.chaos import JOINS_AND_LEAVES
 from trinamo.sim.cluster import SimulatedCluster
 from trinamo.sim.run import Build, Settings, run_seed
@@ -68,6 +69,14 @@ def test_replicas_move_while_nodes_join_leave_and_crash() -> None:
     assert not report.failures, "\n".join([str(report), *report.failures])
     assert report.faults["node joins"]
     assert report.faults["node leaves"]
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize("seed", range(20))
+def test_leaders_that_missed_a_move_do_not_undo_it(seed: int) -> None:
+    """This fault is not among the usual ones."""
+    report = STALE_ASSIGNMENTS(seed)
+    assert not report.failures, "\n".join([str(report), *report.failures])
 
 
 def test_a_seed_is_the_same_run_in_a_worker_process() -> None:

@@ -1,6 +1,7 @@
 """Starts and removes the replicas of a node, as the catalog assigns them."""
 
 from collections.abc import Iterator
+from typing import Final
 
 from trinamo.base import PartitionId
 from trinamo.cluster.control_context import ControlContext
@@ -18,6 +19,10 @@ from trinamo.lsm import Store
 from trinamo.model.tables.specs import TableStatus
 from trinamo.partition import Assignment, Host
 from trinamo.partition.local_indexes import encode_schema
+
+LATE_ASSIGNMENTS: Final = "assignments: followed late"
+"""A rare branch: the replicas of a node keep the assignments of an old copy of the catalog."""
+LATE_S: Final = 0.05
 
 
 def known_topology(store: Store) -> Topology | None:
@@ -68,7 +73,9 @@ class ReplicaAssignment(TableLoop):
         self._held: dict[str, set[PartitionId]] = {}  # the replicas on this node, by the id of their table
 
     async def reconcile(self) -> None:
-        store = self.context.host.store
+        store, clock = self.context.host.store, self.context.clock
+        while self.context.failpoints.buggify(LATE_ASSIGNMENTS):
+            await clock.sleep_until(clock.monotonic() + LATE_S)
         if self.context.view.version < 0:
             return  # before the catalog is known, no replica can be known to be superfluous
         if store.openings != self._opening:

@@ -30,14 +30,21 @@ class ReplicaMoves(ControlLoop):
     async def reconcile(self) -> None:
         context = self.context
         while led := list(self._led()):
-            done = [
-                route for route in led if context.host.has_members(route.partition, route.target_replicas)
-            ]
+            done = [route for route in led if self._is_complete(route)]
             if done:
                 await context.catalog.replace_partitions(
                     {route.partition: (route, complete_move(route)) for route in done}
                 )
             await context.clock.sleep_until(context.clock.monotonic() + CHECK_S)
+
+    def _is_complete(self, route: PartitionRecord) -> bool:
+        host, found = self.context.host, self.context.view.find_partition(route.partition)
+        if found is None or not host.has_members(route.partition, route.target_replicas):
+            return False
+        # After a cancellation the members may be those from before the move. Only their version shows that the group knows.
+        _, version = found
+        is_cancelled = route.move is not None and route.move.added is None
+        return not is_cancelled or host.replicas[route.partition].core.membership.version >= version
 
     def _led(self) -> Iterator[PartitionRecord]:
         """Iterate over the moves of partitions that this node leads."""

@@ -77,6 +77,13 @@ class CatalogView:
         """By how many seconds users have advanced the wall clock (docs/design/time.md, rule 5)."""
         return 0.0 if self.counters is None else self.counters.clock_offset_us / 1e6
 
+    def find_partition(self, partition: PartitionId) -> tuple[PartitionRecord, int] | None:
+        """Return the record of a partition, and the version of the table or topology that contains it."""
+        if partition == self.topology.system.partition:
+            return self.topology.system, self.topology.version
+        table = self.tables_of.get(partition)
+        return None if table is None else (self.partitions[partition], table.version)
+
     async def wait_change(self) -> None:
         """Return at the next change."""
         await self._changed.wait()

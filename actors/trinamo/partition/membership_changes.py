@@ -9,6 +9,8 @@
 2. A membership has the version of the catalog from which it follows. A leader with an older one changes nothing: it might
    remove a replica that has just been added.
 3. A leader that is to be removed first transfers its leadership.
+4. A cancelled move gives the membership its version even if no member changes. A later leader that has seen only the
+   beginning of the move would otherwise carry it out.
 """
 
 from collections.abc import Callable, Collection
@@ -81,4 +83,7 @@ def next_membership(
     for node in target:
         if node not in membership.members:
             return attrs.evolve(membership.with_learner(node), version=assignment.version)
+    is_cancelled = assignment.added is None and assignment.removed is not None
+    if is_cancelled and membership.version < assignment.version:
+        return attrs.evolve(membership, version=assignment.version)
     return None

@@ -137,6 +137,8 @@ def answer_rejoin(core: RaftCore, sender: NodeId, request: RejoinRequest) -> Rej
     if not core.committed_in_term or not core.membership_committed:
         return None
     membership = core.membership
+    if sender not in membership.members:
+        return None  # `next_membership` adds it, unless this leader has an old copy of the catalog
     if sender in membership.learners:
         core.restart_learner(sender)
         return RejoinAccepted(

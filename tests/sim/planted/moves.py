@@ -30,6 +30,7 @@ JOINS_AND_LEAVES: Final[Mapping[str, Any]] = {
 }
 MOVES = whole_cluster("append", **JOINS_AND_LEAVES)
 STREAM = whole_cluster("stream", **JOINS_AND_LEAVES)
+STALE_ASSIGNMENTS = whole_cluster("append", nodes=3, think_mean_s=0.2, faults=("stale assignments",))
 
 
 @plant("a move is complete before the new replica has the data", MOVES)
@@ -49,10 +50,10 @@ def _exchanges_voters(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(Membership, "follows", lambda _self, _former: True)
 
 
-@plant("a leader with an old copy of the catalog changes the members of its group", MOVES)
+@plant("a leader with an old copy of the catalog changes the members of its group", STALE_ASSIGNMENTS)
 def _ignores_versions(patch: pytest.MonkeyPatch) -> None:
     def decide(core: RaftCore, assignment: Assignment, is_leaving: Callable[[NodeId], bool]) -> Any:
-        present = attrs.evolve(assignment, version=core.membership.version)
+        present = attrs.evolve(assignment, version=max(assignment.version, core.membership.version))
         return next_membership(core, present, is_leaving)
 
     patch.setattr(host, "next_membership", decide)

@@ -15,6 +15,7 @@ import attrs
 import trio
 
 from trinamo.base import NodeId
+from trinamo.cluster.replica_assignment import LATE_ASSIGNMENTS
 from trinamo.sim.failpoints import FailpointPlan
 from trinamo.sim.network import NO_FAULTS, Hub, NetworkFaults
 from trinamo.sim.trace import Trace
@@ -34,6 +35,7 @@ ALONE_MEAN_S: Final = 1.2  # longer than an election
 CATCH_UP_MEAN_S: Final = 0.05
 FAILPOINT_WAIT_S: Final = 2.0  # how long a crash point is armed
 ANSWER_WAIT_S: Final = 0.5
+MOVE_S: Final = 1.5  # enough for a move without faults, or for an election and some changes of members
 DISK_ERROR_RATE: Final = 0.05  # of writes or of syncs
 DISTURBANCES: Final = (
     NetworkFaults(delay_mean=0.01, slow_rate=0.05),
@@ -128,6 +130,7 @@ class Chaos:
             "heal": self._heal,
             "node joins": self.cluster.add_node,
             "node leaves": self._remove_node,
+            "stale assignments": self._move_with_stale_assignments,
         }
         self.failpoints.disabled = False
         while trio.current_time() < until:
@@ -261,6 +264,24 @@ class Chaos:
     async def _remove_node(self) -> None:
         """A node leaves, often while others join or crash."""
         await self.cluster.remove_node(self._chosen(self.cluster.nodes))
+
+    async def _move_with_stale_assignments(self) -> None:
+        """A new node replaces another, and of the old nodes only the leader follows the catalog. Then it is isolated.
+
+        So the next leader of a group may have missed a whole move, and the replica that was removed still runs.
+        """
+        leader = self.cluster.leader()
+        stale = [node for node in self.cluster.nodes if node != leader]
+        if leader is None or not stale:
+            return
+        self.failpoints.forced[LATE_ASSIGNMENTS] = stale
+        await self.cluster.add_node()
+        await self.cluster.remove_node(self.rng.choice(stale))
+        await trio.sleep(MOVE_S)
+        self.hub.isolate(leader, list(self.cluster.nodes))
+        await trio.sleep(MOVE_S)
+        self.hub.heal()
+        del self.failpoints.forced[LATE_ASSIGNMENTS]
 
     # The network
 

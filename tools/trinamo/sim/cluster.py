@@ -256,7 +256,7 @@ class SimulatedCluster:
     def members(self) -> Iterator[Member]:
         for name, running_node in self._running.items():
             node = running_node.node
-            yield Member(name, node.host, node.store, node.world.clock, self._machines[name].disks)
+            yield Member(name, node.host, node.store, node.world.clock, self._machines[name].disks, node.view)
 
     def differences(self) -> list[str]:
         if self.live != self.nodes:

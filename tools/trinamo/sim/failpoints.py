@@ -1,18 +1,19 @@
 """Failpoints in a simulation: rare branches are taken often, and nodes crash at the worst moments.
 
 1. A quarter of the `buggify` branches are enabled in a seed, each with a rate of its own. Which ones follows from the
-   seed and the branch's name alone.
+   seed and the branch's name alone. A fault may also force some nodes to take a branch.
 2. A crash point is armed by name. The next node that reaches it crashes there, before it does what follows.
 3. Once the cluster is repaired, no rare branch is taken: it is judged by how it usually behaves.
 """
 
 import random
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from typing import Final
 
 import attrs
 import trio
 
+from trinamo.base import NodeId
 from trinamo.world import Crashed
 
 ENABLED_RATE: Final = 0.25
@@ -27,6 +28,8 @@ class FailpointPlan:
     disabled: bool = True
     rates: dict[str, float] = attrs.Factory(dict)
     """How often each rare branch is taken; 0 for those that are not enabled."""
+    forced: dict[str, Collection[NodeId]] = attrs.Factory(dict)
+    """The nodes that now take a rare branch every time."""
     buggified: dict[str, int] = attrs.Factory(dict)
     """How many times each rare branch was taken."""
     reached: dict[str, int] = attrs.Factory(dict)
@@ -54,8 +57,11 @@ class FailpointPlan:
 class SimulatedFailpoints:
     """The failpoints of one node, from its start to its crash."""
 
-    def __init__(self, plan: FailpointPlan, rng: random.Random, crash: Callable[[], None]) -> None:
+    def __init__(
+        self, plan: FailpointPlan, node: NodeId, rng: random.Random, crash: Callable[[], None]
+    ) -> None:
         self._plan = plan
+        self._node = node
         self._rng = rng
         self._crash = crash
 
@@ -64,6 +70,8 @@ class SimulatedFailpoints:
 
     def buggify(self, branch: str) -> bool:
         plan = self._plan
+        if self._node in plan.forced.get(branch, ()):
+            return True
         rate = plan.rate(branch)
         if not rate or plan.disabled or self._rng.random() >= rate:
             return False

@@ -13,6 +13,8 @@ request and draws no random number, so a run is the same with and without it.
 8. Only a leader has writes in flight.
 9. Entries that a new leader replaced are gone from the disk too.
 10. At the end, the state of each replica is the result of applying the committed log to an empty state.
+11. When a move is complete, a group keeps the replicas that the catalog names, and gives no other one a vote. Nodes delete
+    the others, so the group would survive fewer failures than it should (docs/design/membership.md, rule 8).
 """
 
 import zlib
@@ -23,6 +25,7 @@ import attrs
 import trio
 
 from trinamo.base import NodeId, PartitionId, StorageError
+from trinamo.cluster import CatalogView
 from trinamo.lsm import Kind
 from trinamo.lsm.store import Store
 from trinamo.partition import Replica
@@ -38,7 +41,7 @@ from trinamo.partition.item_commands import (
 from trinamo.partition.key_range import PurgeItem
 from trinamo.partition.registry import decode_payload
 from trinamo.partition.stored import encode_value
-from trinamo.raft import Entry, EntryKind
+from trinamo.raft import Entry, EntryKind, Membership
 from trinamo.raft.messages import AppendAck, RaftMessage, Vote, VoteReply
 from trinamo.raft.storage import read_entries
 from trinamo.world import Clock
@@ -56,6 +59,7 @@ class Member(NamedTuple):
     clock: Clock
     disk: int = 1
     """The number of its disk, which grows when the disk is replaced."""
+    view: CatalogView | None = None
 
 
 class ObservedCluster(Protocol):
@@ -293,10 +297,26 @@ class InvariantChecker(trio.abc.Instrument):
         checksum = zlib.crc32(entry.payload, entry.kind)
         if entry.index not in group.committed:
             self._count(node, replica, group, entry)
+            if entry.kind is EntryKind.CONFIG:
+                self._check_members(node, group.partition, replica.core.membership_at(replica.core.commit))
         known = group.committed.setdefault(entry.index, Committed(entry.term, checksum, entry))
         if (known.term, known.checksum) != (entry.term, checksum):
             self._wrong(
                 f"{node} commits {entry.index} of p{group.partition} in term {entry.term}, which was another in {known.term}"
+            )
+
+    def _check_members(self, node: NodeId, partition: PartitionId, membership: Membership) -> None:
+        """Compare a membership that was just committed with the newest copy of the catalog."""
+        views = [member.view for member in self._cluster.members() if member.view is not None]
+        known = [found for view in views if (found := view.find_partition(partition)) is not None]
+        if not known:
+            return
+        route, version = max(known, key=lambda found: found[1])
+        if route.move is not None or version < membership.version:  # the nodes that know more may be down
+            return
+        if not set(membership.voters) <= set(route.replicas) <= set(membership.members):
+            self._wrong(
+                f"{node} commits {membership} for p{partition}, and the catalog names {route.replicas}"
             )
 
     def _count(self, node: NodeId, replica: Replica, group: Group, entry: Entry) -> None:

@@ -113,7 +113,7 @@ class Machine:
         self._clock = SimulatedClock(self._rate, self._wall_offset)
         start = f"{self.seed}/{self.node}/start {self.starts}"
         failpoints = SimulatedFailpoints(
-            self._failpoints, random.Random(f"{start}/failpoints"), self._crash_at_failpoint
+            self._failpoints, self.node, random.Random(f"{start}/failpoints"), self._crash_at_failpoint
         )
         rng = random.Random(start)
         return World(self.node, self._clock, self._network, self._storage, rng, failpoints=failpoints)
