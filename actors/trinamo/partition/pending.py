@@ -36,6 +36,15 @@ class PendingView:
         stored = self._read(kind, key)
         return None if stored is None else Value(size_of(stored), item_of(stored))
 
+    def size(self, kind: Kind, key: bytes) -> int:
+        """Return the size of the value that a key will have, 0 if it will have none."""
+        at = (kind, key)
+        if at in self._added or at in self._proposed:
+            value = self.get(kind, key)
+            return 0 if value is None else value.size
+        stored = self._read(kind, key)
+        return 0 if stored is None else size_of(stored)
+
     def range_end(self) -> bytes:
         """Return the end that the key range will have, b"" if no proposed command changes it."""
         found = self._proposed.get((RANGE, b""))

@@ -67,8 +67,8 @@ def write(request: Write, evaluation: Evaluation) -> Message:
             results.append(refused_by_lock())
         elif each.kind is PUT and each.condition is None and indexes is None and not each.return_old:
             # The usual write has nothing to evaluate.
-            old = evaluation.get(ITEM, each.key)
-            old_size = 0 if old is None else old.size
+            old_size = evaluation.pending.size(ITEM, each.key)
+            evaluation.work += old_size // 4
             results.append(WriteResult(True, old_size, each.size))
             evaluation.add(PutItem(each.key, each.size, each.item, old_size))
         else:

@@ -265,7 +265,7 @@ class Structure:
 
     def _compiled(self) -> Accept:
         accepts = {member.name: member.shape.accept for member in self.members}
-        required = frozenset(member.name for member in self.members if member.required)
+        required = tuple(member.name for member in self.members if member.required)
 
         def accept(raw: Any) -> Request:
             if type(raw) is not dict:
@@ -275,8 +275,9 @@ class Structure:
                 accept_member = accepts.get(name)
                 if accept_member is not None and value is not None:
                     request[name] = accept_member(value)
-            if not request.keys() >= required:
-                raise FastPathMiss
+            for name in required:
+                if name not in request:
+                    raise FastPathMiss
             return request
 
         return accept

@@ -43,7 +43,7 @@ _EMPTY_BINARY: Final = b'{"B":""}'
 
 def encode_item(item: Item) -> bytes:
     """Return the encoding of a canonical item."""
-    return orjson.dumps(item)
+    return b"%b" % orjson.dumps(item)  # a copy, because each result of orjson occupies at least 4 KB
 
 
 def decode_item(encoded: bytes) -> Item:

@@ -182,21 +182,25 @@ def _measure_values(values: Iterable[Any], texts: list[Any], level: int) -> int:
             raise FastPathMiss
         if "S" in value:
             texts.append(value["S"])
-            continue
-        [code] = value
-        content = value[code]
-        if code in _MEASURES:
-            size += _MEASURES[code](value, content)
-        elif level >= NESTING_LEVELS_MAX and content:
-            raise FastPathMiss
-        elif code == "M" and type(content) is dict and "" not in content:
+        elif "N" in value:
+            size += _measure_number(value, value["N"])
+        elif "M" in value:
+            content = value["M"]
+            if type(content) is not dict or "" in content or (level >= NESTING_LEVELS_MAX and content):
+                raise FastPathMiss
             texts += content
             size += 3 + len(content) + _measure_values(content.values(), texts, level + 1)
-        elif code == "L" and type(content) is list:
+        elif "L" in value:
+            content = value["L"]
+            if type(content) is not list or (level >= NESTING_LEVELS_MAX and content):
+                raise FastPathMiss
             _check_count(content)
             size += 3 + len(content) + _measure_values(content, texts, level + 1)
         else:
-            raise FastPathMiss
+            [code] = value
+            if code not in _MEASURES:
+                raise FastPathMiss
+            size += _MEASURES[code](value, value[code])
     return size
 
 
@@ -287,7 +291,6 @@ def _distinct(content: Any) -> list[Any]:
 
 
 _MEASURES: Final[dict[str, Callable[[AttributeValue, Any], int]]] = {
-    "N": _measure_number,
     "B": _measure_binary,
     "BOOL": _measure_boolean,
     "NULL": _measure_null,
