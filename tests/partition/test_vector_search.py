@@ -62,7 +62,7 @@ class Entries:
         index = Index(self.state.applied.index + 1)
         update = self.state.apply([CommittedEntry(index, Term(1), index, [command])])
         update.commit()
-        self.search.discard(update.events.items)
+        self.search.discard(update.events.new_items.items())
         if vector is None:
             self.vectors.pop(key, None)
         else:

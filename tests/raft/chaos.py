@@ -50,6 +50,7 @@ class Chaos:
                 election_timeout_min=ELECTION_TIMEOUT_MIN,
                 append_bytes_max=append_bytes_max,
                 inflight_max=inflight_max,
+                deferred_bytes_max=append_bytes_max,
             )
             host = Host(config, Disk(Membership(tuple(nodes))), rng, self._send, watcher)
             self.hosts.append(host)

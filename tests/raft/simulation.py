@@ -164,6 +164,7 @@ class Simulation:
                 drift_max=DRIFT_MAX,
                 append_bytes_max=append_bytes_max,
                 inflight_max=inflight_max,
+                deferred_bytes_max=append_bytes_max,
                 uncommitted_bytes_max=rng.choice([200, 100_000]),
                 hibernate_ticks=ELECTION_TICKS if self.hibernates else 0,
             )

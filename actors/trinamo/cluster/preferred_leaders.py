@@ -55,7 +55,7 @@ class PreferredLeaders(TableLoop):
         status = replica.core.status()
         possible = replica.core.committed_in_term and not context.host.is_leaving(preferred)
         for peer in status.peers if possible else ():
-            if peer.node == preferred and peer.active and peer.match >= status.commit:
+            if peer.node == preferred and peer.active and not peer.behind:
                 replica.transfer(preferred)
                 self._begun.append(context.clock.monotonic())
         return False

@@ -89,6 +89,7 @@ class Host:
             hibernate_ticks=bounds.hibernate_ticks,
             append_bytes_max=bounds.append_bytes_max,
             apply_bytes_min=bounds.apply_bytes_min,
+            deferred_bytes_max=bounds.deferred_bytes_max,
             inflight_max=bounds.appends_in_flight_max,
         )
         self.bounds = bounds

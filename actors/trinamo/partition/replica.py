@@ -405,12 +405,17 @@ class Replica(Actor):
         if self._snapshot_receiver.installing:
             self._snapshot_receiver.tick(now)
             return
-        failpoints = self.host.failpoints
         if self.core.leads:
-            if failpoints.buggify("leader: steps aside"):
-                self._step_aside()
-        elif failpoints.buggify("follower: campaigns"):
+            self._tick_leader(now)
+            return
+        if self.host.failpoints.buggify("follower: campaigns"):
             self.campaign()
+        if self.core.tick(now):
+            self.drain_ready()
+
+    def _tick_leader(self, now: float) -> None:
+        if self.host.failpoints.buggify("leader: steps aside"):
+            self._step_aside()
         if self._used or self.feed_progress.has_waiting or self._snapshot_sender.active or self.state.locks:
             self._used = False
             self.core.stay_awake()
@@ -503,9 +508,9 @@ class Replica(Actor):
         events = update.events
         self.reads.record_replaced(events, host.history_s)
         if self.reads.vector_search is not None:
-            self.reads.vector_search.discard(events.items)
+            self.reads.vector_search.discard(events.new_items.items())
         if self.expiries is not None:
-            self.expiries.update_all(events.items, self._wall_us())
+            self.expiries.update_all(events.new_items.items(), self._wall_us())
         self.feed_progress.on_applied(events, bool(state.settings.required), host.clock.monotonic())
         self.core.applied_to(entries[-1].index)
         self.proposer.applied(entries)

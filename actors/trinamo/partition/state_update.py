@@ -29,8 +29,8 @@ if TYPE_CHECKING:
 class Events:
     """The effects of applied entries, for other parts of this node that depend on them."""
 
-    items: list[tuple[bytes, bytes | None]] = attrs.Factory(list)
-    """The keys of changed items, with the new item bytes, None for a deleted item."""
+    new_items: dict[bytes, bytes | None] = attrs.Factory(dict)
+    """The new item bytes of changed items by their keys, None for a deleted item."""
     replaced: list[tuple[Kind, bytes, bytes | None, int]] = attrs.Factory(list)
     """Stored values that were replaced, each with the log entry that did so; collected only if
     `StateMachine.reports_replaced`."""
@@ -59,7 +59,7 @@ class StateUpdate:
         self._counts = list(state.applied.counts)
         self._deleted = state.applied.deleted
         self._feed_size = state.feed.size
-        self._items: dict[bytes, bytes | None] = {}
+        self._items = self.events.new_items
         self._number = 0  # of the next record of this entry
         self._recorded = 0  # bytes of records of this entry
         self._records: dict[tuple[int, int], bytes] = {}  # the records in this batch
@@ -129,7 +129,6 @@ class StateUpdate:
             self.record(key, self.item(key) if old_size else None, item, reason, old_size, size)
         count_change(self._counts, ITEM, size, old_size)
         self._items[key] = item
-        self.events.items.append((key, item))
         if self._reports_replaced:
             self.events.replaced.append((ITEM, key, self.get(ITEM, key), self.index))
             self._written[ITEM, key] = (

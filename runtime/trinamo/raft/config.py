@@ -40,6 +40,8 @@ class RaftConfig:
     apply_bytes_min: int = 0
     """Bytes of entries that a follower receives before it adopts the commit index of an append, so that it applies several
     entries together. The commit index of a heartbeat is always adopted, which bounds the delay."""
+    deferred_bytes_max: int = 0
+    """Bytes of entries that a leader collects for voters that it does not need for a quorum (replicator.py, 4); 0 for none."""
     uncommitted_bytes_max: int = 64 * 1024 * 1024
     """Bytes proposed and not yet committed; beyond it proposals are refused. One proposal always fits."""
 

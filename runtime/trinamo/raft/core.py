@@ -39,7 +39,7 @@ from trinamo.raft.log import RaftLog
 from trinamo.raft.member import Member, Role
 from trinamo.raft.membership import Membership, Memberships
 from trinamo.raft.messages import HeartbeatAck, Hibernate, RaftMessage
-from trinamo.raft.ready import Leadership, PeerStatus, RaftStatus, Ready
+from trinamo.raft.ready import Leadership, RaftStatus, Ready
 from trinamo.raft.roles import Follower
 
 
@@ -154,7 +154,6 @@ class RaftCore:
     def status(self) -> RaftStatus:
         """Return a copy of the present state. Not for hot paths."""
         member, role, log = self._member, self._member.role, self.log
-        peers = role.peers if isinstance(role, Leader) else {}
         return RaftStatus(
             node=member.config.node,
             role=member.role_name,
@@ -168,10 +167,7 @@ class RaftCore:
             last_term=log.last_term,
             voters=self.membership.voters,
             learners=self.membership.learners,
-            peers=tuple(
-                PeerStatus(node, peer.match, peer.next, peer.state.value, peer.active or peer.present)
-                for node, peer in peers.items()
-            ),
+            peers=role.peer_statuses() if isinstance(role, Leader) else (),
         )
 
     # -- requests ---------------------------------------------------------------------------------------------
@@ -241,7 +237,7 @@ class RaftCore:
             member.become_follower(member.term, None)
             self._elections.campaign(now, transfer=True)
             return True
-        return role.rounds.unsent
+        return role.has_messages or bool(member.pending.messages)
 
     def step(self, sender: NodeId, message: RaftMessage, now: float) -> None:
         """Process a message. It may be old, duplicated, or from any node."""
@@ -318,6 +314,12 @@ class RaftCore:
         Ready: until then old entries that they overwrite may still be at and above `index`.
         """
         if index > self.log.truncated_index:
+            role = self._member.role
+            if isinstance(
+                role, Leader
+            ):  # a voter must not need a snapshot only because its appends were deferred
+                role.replicator.stop_deferring()
+                role.send()
             self.log.truncate(index)
             self._member.memberships.truncate(index)
 

@@ -16,6 +16,8 @@
    later term it has to ask like any other member, and votes are withheld from it while the lease lasts.
 """
 
+from operator import attrgetter
+
 import attrs
 
 from trinamo.base import Index, NodeId, ProposalDropped, Term
@@ -26,8 +28,11 @@ from trinamo.raft.log import ENTRY_OVERHEAD, RaftLog, entries_size
 from trinamo.raft.membership import Membership, Memberships
 from trinamo.raft.messages import AppendAck, AppendReject, Heartbeat, HeartbeatAck, TimeoutNow
 from trinamo.raft.progress import Progress
-from trinamo.raft.ready import Outgoing, PendingReady
+from trinamo.raft.ready import Outgoing, PeerStatus, PendingReady
 from trinamo.raft.replicator import Replicator
+
+_MATCH = attrgetter("match")
+_ROUND = attrgetter("round")
 
 
 @attrs.define(eq=False, repr=False)
@@ -83,6 +88,19 @@ class Leader:
         """The progress of all other members."""
         return self.replicator.peers
 
+    def peer_statuses(self) -> tuple[PeerStatus, ...]:
+        return tuple(
+            PeerStatus(
+                node,
+                peer.match,
+                peer.next,
+                peer.state.value,
+                peer.active or peer.present,
+                self._is_behind(peer),
+            )
+            for node, peer in self.peers.items()
+        )
+
     # -- proposals --------------------------------------------------------------------------------------------
 
     def begin(self, now: float) -> None:
@@ -118,7 +136,7 @@ class Leader:
         entry = Entry(Index(self._log.last_index + 1), self.term, kind, payload)
         self._log.append(entry)
         self._uncommitted += cost
-        self.replicator.due = True
+        self.replicator.on_entry(cost)
         return entry
 
     def _use_membership(self, next: int, *, active: bool) -> None:
@@ -134,6 +152,7 @@ class Leader:
                 progress = Progress(next, active=active)
             peers[node] = progress
         self.replicator.peers = peers
+        self.replicator.stop_deferring()
         self._voters = [self._own if node == own else peers[node] for node in membership.voters]
         self._quorum = membership.quorum
         self._is_voter = own in membership.voters
@@ -176,18 +195,19 @@ class Leader:
 
     def _advance_commit(self) -> None:
         """Commit the entries that are durable on a quorum of voters (invariant 1)."""
-        matches = sorted([progress.match for progress in self._voters])
-        index = matches[-self._quorum]
+        index = sorted(map(_MATCH, self._voters))[-self._quorum]
         log = self._log
         if index > log.commit and log.term(index) == self.term:
             self._uncommitted -= entries_size(log.slice(log.commit + 1, index + 1))
             log.commit = index
             self.removed = not self._is_voter and self._memberships.current_index <= index
+            self.replicator.on_commit(self._voters)
 
     # -- heartbeats, reads, lease -----------------------------------------------------------------------------
 
     def tick(self, now: float) -> bool:
         """Count a tick. Returns False if the leader must step down (invariant 3)."""
+        self.replicator.stop_deferring()
         self._heartbeat_ticks += 1
         if self._heartbeat_ticks >= self._config.heartbeat_ticks:
             self._heartbeat_ticks = 0
@@ -269,9 +289,14 @@ class Leader:
             if progress.match >= commit:
                 outgoing.append((peer, common))
             else:
-                behind = progress.match < self._commit_at_heartbeat
-                outgoing.append((peer, Heartbeat(self.term, progress.match, round, behind)))
+                outgoing.append(
+                    (peer, Heartbeat(self.term, progress.match, round, self._is_behind(progress)))
+                )
         self._commit_at_heartbeat = commit
+
+    def _is_behind(self, progress: Progress) -> bool:
+        """Whether a member lacks entries that were committed before the last heartbeat."""
+        return progress.match < self._commit_at_heartbeat
 
     def heartbeat_acked(self, sender: NodeId, message: HeartbeatAck) -> None:
         progress = self.peers.get(sender)
@@ -281,13 +306,13 @@ class Leader:
         self.replicator.on_heartbeat_ack(sender, progress, message.round)
         if message.round > progress.round:
             progress.round = message.round
-            self._confirm_rounds()
+            if message.round > self.rounds.confirmed:
+                self._confirm_rounds()
 
     def _confirm_rounds(self) -> None:
         """Find the latest round that a quorum has answered. The leader counts as having answered the current one."""
         self._own.round = self.rounds.round
-        rounds = sorted([progress.round for progress in self._voters])
-        confirmed = rounds[-self._quorum]
+        confirmed = sorted(map(_ROUND, self._voters))[-self._quorum]
         if confirmed > self.rounds.confirmed:
             self._pending.reads.extend(self.rounds.confirm(confirmed))
 
@@ -322,6 +347,7 @@ class Leader:
             return
         self.transferee = target
         self._transfer_ticks = 0
+        self.replicator.stop_deferring()
         self._send_timeout_now()
 
     def _send_timeout_now(self) -> None:

@@ -46,13 +46,15 @@ class Progress:
     """The latest heartbeat round acknowledged."""
     inflight: deque[int] = attrs.Factory(deque)
     """REPLICATE: the last index of each append that is under way."""
+    deferred: bool = False
+    """REPLICATE: new entries are collected and sent later, because other voters form a quorum (replicator.py, 4)."""
     match_at_heartbeat: int = -1
     """`match` when the last heartbeat was answered. If it has not grown since, with appends under way, some may be lost."""
 
     def may_send(self, last: int, inflight_max: int) -> bool:
         """Whether an append is due, the log ending at `last`: with entries, or to learn whether the logs agree."""
         if self.state is _REPLICATE:
-            return self.next <= last and len(self.inflight) < inflight_max
+            return not self.deferred and self.next <= last and len(self.inflight) < inflight_max
         probes = self.state is ProgressState.PROBE and not self.paused
         return probes and (self.next <= last or self.match + 1 < self.next)
 

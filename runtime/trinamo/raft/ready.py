@@ -79,6 +79,8 @@ class PeerStatus:
     state: str
     active: bool
     """Whether the leader has received a message from it since the check before the last one."""
+    behind: bool
+    """Whether it lacks entries that were committed before the last heartbeat. A healthy member may lack later ones."""
 
 
 @immutable

@@ -4,6 +4,9 @@
    sent together, and members that need the same entries share one message object.
 2. A commit index is sent with the next append or heartbeat, never in a message of its own.
 3. A member that does not answer gets no snapshot, or one would be sent again and again for nothing.
+4. Replication is thrifty: new entries go at once only to the voters that formed the last quorum. The appends to the others
+   are deferred until the next tick, or until `deferred_bytes_max` are collected. Then all voters get all entries, and the
+   fastest form the next quorum. To Raft this is a delay of messages, so no safety rule depends on it.
 """
 
 import attrs
@@ -28,6 +31,33 @@ class Replicator:
     """All other members."""
     due: bool = False
     """Whether some member may be due an append."""
+    _deferred_bytes: int = 0
+    """Bytes of the entries that were appended since the last `stop_deferring`."""
+
+    def on_entry(self, size: int) -> None:
+        """Note that the leader has appended an entry of `size` bytes."""
+        self.due = True
+        self._deferred_bytes += size
+        if self._deferred_bytes > self._config.deferred_bytes_max:
+            self.stop_deferring()
+
+    def on_commit(self, voters: list[Progress]) -> None:
+        """Defer the next appends to the voters that this commit did not need, unless they are catching up."""
+        log = self._log
+        for progress in voters:
+            if progress.match >= log.commit:
+                self.due |= progress.deferred
+                progress.deferred = False
+            elif progress.next > log.last_index:
+                progress.deferred = True
+
+    def stop_deferring(self) -> None:
+        """Let `send` include all members again, until the next commit."""
+        self._deferred_bytes = 0
+        for progress in self.peers.values():
+            if progress.deferred:
+                progress.deferred = False
+                self.due |= progress.next <= self._log.last_index
 
     def send(self, outgoing: list[Outgoing], round: int) -> None:
         """Send every member the appends that it is due, after the heartbeats of `round`."""

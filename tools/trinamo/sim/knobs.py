@@ -45,6 +45,7 @@ class Knobs:
             append_bytes_max=rng.choice((1, 200, 1 << 20)),
             appends_in_flight_max=rng.choice((1, 2, 128)),
             apply_bytes_min=rng.choice((0, 0, 300)),
+            deferred_bytes_max=rng.choice((0, 300, 16 << 10)),
             data_unflushed_max=rng.choice((1000, 8 << 20)),
             snapshot_chunk_size=rng.choice((100, 256 << 10)),
             hibernate_ticks=hibernate_ticks,
