@@ -113,3 +113,28 @@ def test_a_voter_is_behind_only_if_it_lacks_entries_from_before_the_last_heartbe
     member.tick(0.0)
     persist(member)
     assert [peer.behind for peer in member.status().peers] == [False, True]
+
+
+def test_a_deferred_voter_that_completes_a_quorum_gets_the_next_entries_at_once() -> None:
+    member = leader_that_needs_only_a()
+    member.tick(0.0)
+    for index in (3, 4):
+        assert write(member) == {A: [index], B: [index]}
+    member.step(A, AppendAck(Term(1), Index(3)), 0.0)
+    assert write(member) == {A: [5]}
+    member.step(B, AppendAck(Term(1), Index(4)), 0.0)
+    assert appends(member) == {B: [5]}
+
+
+def test_a_deferred_voter_is_resumed_also_if_the_disk_of_the_leader_completes_the_quorum() -> None:
+    member = leader_that_needs_only_a()
+    member.tick(0.0)
+    write(member)
+    member.propose(b"4")
+    member.ready()
+    member.step(A, AppendAck(Term(1), Index(3)), 0.0)
+    acknowledge(member, B)
+    member.propose(b"5")
+    member.ready()
+    member.persisted(Index(4), Term(1))
+    assert appends(member) == {B: [5]}
