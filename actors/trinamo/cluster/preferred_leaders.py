@@ -21,7 +21,7 @@ LEADS_MIN_S: Final = 0.1
 
 
 class PreferredLeaders(TableLoop):
-    """Transfers leadership from this node to the preferred leader of a partition, once the latter has all committed entries."""
+    """Transfers leadership from this node to the preferred leader of a partition, once the latter has caught up."""
 
     interval_s = 0.5
 

@@ -315,9 +315,8 @@ class RaftCore:
         """
         if index > self.log.truncated_index:
             role = self._member.role
-            if isinstance(
-                role, Leader
-            ):  # a voter must not need a snapshot only because its appends were deferred
+            if isinstance(role, Leader):
+                # a voter must not need a snapshot only because its appends were deferred
                 role.replicator.stop_deferring()
                 role.send()
             self.log.truncate(index)
