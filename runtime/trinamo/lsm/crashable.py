@@ -281,6 +281,12 @@ class CrashableEngine:
         self.check_read()
         return _Scan(_View(self._tables[family]), start, end, reverse)
 
+    def get_durable(self, family: Family, key: bytes) -> bytes | None:
+        """Return the value that a key has after the worst crash."""
+        table = self._tables[family]
+        replaced = (old for undo in table.journal for written, old in undo if written == key)
+        return next(replaced, table.values.get(key))
+
     def damage(self) -> None:
         """Make a random value of `data` unreadable, on the disk and not only for one read."""
         table = self._tables[Family.DATA]

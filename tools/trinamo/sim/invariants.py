@@ -15,6 +15,7 @@ request and draws no random number, so a run is the same with and without it.
 10. At the end, the state of each replica is the result of applying the committed log to an empty state.
 11. When a move is complete, a group keeps the replicas that the catalog names, and gives no other one a vote. Nodes delete
     the others, so the group would survive fewer failures than it should (docs/design/membership.md, rule 8).
+12. A log is truncated only up to an entry whose effects survive every crash.
 """
 
 import zlib
@@ -26,7 +27,8 @@ import trio
 
 from trinamo.base import NodeId, PartitionId, StorageError
 from trinamo.cluster import CatalogView
-from trinamo.lsm import Kind
+from trinamo.lsm import AppliedState, Kind
+from trinamo.lsm.crashable import CrashableEngine
 from trinamo.lsm.store import Store
 from trinamo.partition import Replica
 from trinamo.partition.host import Host
@@ -44,7 +46,7 @@ from trinamo.partition.stored import encode_value
 from trinamo.raft import Entry, EntryKind, Membership
 from trinamo.raft.messages import AppendAck, RaftMessage, Vote, VoteReply
 from trinamo.raft.storage import read_entries
-from trinamo.world import Clock
+from trinamo.world import Clock, Family
 
 CHECK_INTERVAL_S: Final = 0.01  # virtual
 _REPLAYED: Final = (*(Kind(number) for number in range(Kind.ITEM, Kind.LSI_5 + 1)), Kind.COLLECTION)
@@ -104,6 +106,7 @@ class _Seen:
 
     commit: int
     last: int = 0
+    truncated: int = 0
     shrunk: bool = False
     """True if the log was truncated at its end, and the copy on disk was not compared since."""
     led: tuple[int, int] | None = None
@@ -221,6 +224,8 @@ class InvariantChecker(trio.abc.Instrument):
                 seen[id(replica)] = known
                 self._check_replica(member.node, replica, known[1])
                 self._check_disk(member, replica, known[1])
+                if replica.core.log.truncated_index > known[1].truncated:
+                    self._check_truncation(member, replica, known[1])
                 if replica.core.leads:
                     leading.setdefault(partition, []).append((replica, member))
         self._seen = seen
@@ -292,6 +297,16 @@ class InvariantChecker(trio.abc.Instrument):
                 self._wrong(
                     f"{member.node} has {held} of p{replica.partition} on disk, and believes to have {known}"
                 )
+
+    def _check_truncation(self, member: Member, replica: Replica, seen: _Seen) -> None:
+        engine, seen.truncated = member.store.engine, replica.core.log.truncated_index
+        assert isinstance(engine, CrashableEngine)
+        stored = engine.get_durable(Family.DATA, replica.state.keyspace.prefix(Kind.APPLIED))
+        durable = AppliedState.decode(stored).index
+        if durable < seen.truncated:
+            self._wrong(
+                f"{member.node} truncated the log of p{replica.partition} up to {seen.truncated}, and flushed up to {durable}"
+            )
 
     def _committed(self, node: NodeId, replica: Replica, group: Group, entry: Entry) -> None:
         checksum = zlib.crc32(entry.payload, entry.kind)
