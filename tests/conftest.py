@@ -1,5 +1,6 @@
-"""The summary of a whole run. It is here because the main process of pytest-xdist loads only this file."""
+"""The garbage collector and the summary of a whole run. They are here because the main process of pytest-xdist loads only this file."""
 
+import gc
 from pathlib import Path
 from typing import Any
 
@@ -7,6 +8,7 @@ import pytest
 
 from dynamodb.compatibility import page
 from dynamodb.facts import facts
+from trinamo.node.process import COLLECTION_SIZE
 
 _passed: set[str] = set()
 _held: set[str] = set()
@@ -19,6 +21,11 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         metavar="FILE",
         help="Write docs/compatibility.md: the supported operations, and how many facts about each were verified.",
     )
+
+
+def pytest_configure() -> None:
+    """Collect garbage as rarely as `trinamo dev` does. With thousands of tests in memory, a full collection takes a second."""
+    gc.set_threshold(COLLECTION_SIZE)
 
 
 def pytest_runtest_logreport(report: pytest.TestReport) -> None:

@@ -18,7 +18,7 @@ def peak_mb(server: Server) -> int:
     return next((int(line.split()[1]) // 1024 for line in lines if line.startswith("VmHWM:")), 0)
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def attacked() -> Iterator[Server]:
     with serving("--tcp-port", "0", "--transport", "tcp") as server:
         yield server

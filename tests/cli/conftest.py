@@ -8,7 +8,7 @@ import pytest
 from dynamodb.server import Server, serving
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def shared_server() -> Iterator[Server]:
     with serving() as running:
         yield running

@@ -10,7 +10,7 @@ from client.stage import PLACES, Place
 from trinamo.testing import ThreadCluster
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def thread_cluster() -> Iterator[ThreadCluster]:
     with trinamo.testing.cluster_in_thread(nodes=1) as cluster:
         yield cluster

@@ -19,7 +19,7 @@ _numbers = itertools.count(1)
 SECRET = "wJalrXUtnFEMI/K7MDENG+clients"
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
     credentials = tmp_path_factory.mktemp("clients") / "credentials"
     credentials.write_text(f"[default]\naws_access_key_id = any\naws_secret_access_key = {SECRET}\n")

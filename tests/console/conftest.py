@@ -9,7 +9,7 @@ from console.browser import Browser, NotStarted, browsing, missing_program
 from dynamodb.server import Server, serving
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def browser() -> Iterator[Browser]:
     if (missing := missing_program()) is not None:
         pytest.skip(f"{missing} is not installed")

@@ -34,14 +34,14 @@ def _facts_are_noted(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyP
     properties += [("operation", name) for name in sorted(asked)]
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def kinesis_stream() -> Iterator[tuple[str, str]]:
     """The endpoint and the ARN of a Kinesis data stream for destinations."""
     with serving_kinesis("common-stream") as kinesis:
         yield kinesis.url, f"{ARN}common-stream"
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def cluster(kinesis_stream: tuple[str, str]) -> Iterator[server.Server]:
     with server.serving("--kinesis-endpoint", kinesis_stream[0]) as running:
         yield running
@@ -49,32 +49,32 @@ def cluster(kinesis_stream: tuple[str, str]) -> Iterator[server.Server]:
         assert code == 0, f"exit code {code}\n{running.complaints()}"
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def url(cluster: server.Server) -> str:
     return cluster.url
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def client(url: str) -> Any:
     with warnings.catch_warnings():
         warnings.simplefilter("ignore", DeprecationWarning)  # from botocore, while it loads its modules
         return clients.connect(url)
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def older(client: Any) -> Iterator[Any]:
     """A client of a server with the error texts from before mid-2026. It needs `client`, which has loaded the modules that warn."""
     with server.serving("--nodes", "1", "--wording", "older") as running:
         yield clients.connect(running.url)
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def streams(url: str, client: Any) -> Any:
     """A client of DynamoDB Streams. It needs `client`, which has loaded the modules that warn."""
     return clients.connect(url, service="dynamodbstreams")
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def audit(client: Any, streams: Any) -> Audit:
     return Audit(client, streams)
 
