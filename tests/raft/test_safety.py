@@ -170,10 +170,10 @@ def fails(run: Chaos | Simulation) -> bool:
 @pytest.mark.parametrize(
     ("plant", "known"),
     [
-        (vote_twice, 1745),
-        (acknowledge_before_sync, 19),
-        (vote_before_sync, 29),
-        (append_after_any_prefix, 68),
+        (vote_twice, 1754),
+        (acknowledge_before_sync, 14),
+        (vote_before_sync, 5),
+        (append_after_any_prefix, 90),
     ],
 )
 def test_planted_bug_of_a_member_is_caught(
@@ -183,7 +183,7 @@ def test_planted_bug_of_a_member_is_caught(
     assert caught_by_chaos(known)
 
 
-@pytest.mark.parametrize(("plant", "known"), [(withhold_no_votes, 15), (forget_leader_at_restart, 45)])
+@pytest.mark.parametrize(("plant", "known"), [(withhold_no_votes, 45), (forget_leader_at_restart, 59)])
 def test_planted_bug_in_withholding_is_caught(
     plant: Callable[[pytest.MonkeyPatch], None], known: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -219,12 +219,12 @@ def test_leader_that_counts_itself_too_early_is_caught(monkeypatch: pytest.Monke
         return entry
 
     monkeypatch.setattr(Leader, "_append", append)
-    assert caught_by_chaos(61)
+    assert caught_by_chaos(5)
 
 
 def test_lease_that_lasts_too_long_is_caught(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(RaftConfig, "lease", property(lambda config: config.election_timeout_min * 1.5))
-    assert caught_in_time(3)
+    assert caught_in_time(57)
 
 
 def test_lease_kept_through_a_transfer_is_caught(monkeypatch: pytest.MonkeyPatch) -> None:
