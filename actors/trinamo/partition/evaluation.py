@@ -25,8 +25,8 @@ ENTRY_BYTES_MAX: Final = 1 << 20
 
 WORK_MAX: Final = 256 * 1024
 """A batch ends after the request that brings its work to this, so that other requests are served before the next batch. The
-work is the bytes that were read, since updates decode them, and a quarter of those that are written. The evaluation of an
-update takes up to 50 ms for an item of 400 KB."""
+work is the bytes that were read, since updates decode them, and a quarter of those that are written or only replaced. The
+evaluation of an update takes up to 50 ms for an item of 400 KB."""
 
 
 class Evaluation:

@@ -282,7 +282,7 @@ class CrashableEngine:
         return _Scan(_View(self._tables[family]), start, end, reverse)
 
     def get_durable(self, family: Family, key: bytes) -> bytes | None:
-        """Return the value that a key has after the worst crash."""
+        """Return the value that a key has after a crash that loses all unsynced writes."""
         table = self._tables[family]
         replaced = (old for undo in table.journal for written, old in undo if written == key)
         return next(replaced, table.values.get(key))

@@ -316,7 +316,7 @@ class RaftCore:
         if index > self.log.truncated_index:
             role = self._member.role
             if isinstance(role, Leader):
-                # a voter must not need a snapshot only because its appends were deferred
+                # Send deferred entries first. Otherwise their receiver would need a snapshot.
                 role.replicator.stop_deferring()
                 role.send()
             self.log.truncate(index)
