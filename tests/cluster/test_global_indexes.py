@@ -9,11 +9,11 @@ import trio
 import trio.testing
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from trio.testing import MockClock
+from trio.testing import MockClock, wait_all_tasks_blocked
 
 from cluster.clusters import HERE, KEYS, LIMIT_S, LOOK_S, node, running, spec, until
 from trinamo.cluster import IndexRecord, TableRecord
-from trinamo.cluster.indexer import CURSOR_LAG_MAX_S
+from trinamo.cluster.indexer import COLLECTING_S, CURSOR_LAG_MAX_S
 from trinamo.cluster.transitions import complete_index
 from trinamo.gateway.clustered import ClusterDatabase, ClusterItems
 from trinamo.gateway.database import Delete, IndexState, KeyRange, Put, RangeRead, Slice, Table
@@ -27,6 +27,7 @@ from trinamo.model.tables.update_table import TableUpdate
 from trinamo.model.values.items import Item, decode_item, encode_item
 from trinamo.model.values.sizes import item_size
 from trinamo.node.cluster import Cluster
+from trinamo.partition import Replica
 from trinamo.partition import feed_progress as consumers
 from trinamo.partition.evaluation import ENTRY_BYTES_MAX
 from trinamo.partition.messages import ReadCursors, ReadFeed
@@ -369,6 +370,57 @@ async def test_a_settled_read_waits_for_the_index_for_two_seconds_at_most(
         assert items.index_wait_timeouts == 1
         cluster.faults.remove(fault.id)
         assert len(await rows(cluster, table, "by-g")) == 21
+
+
+async def index_replica(cluster: Cluster) -> Replica:
+    """Return the leader of the index `by-g`, when it has caught up and its worker is idle."""
+    [route] = (await index_of(cluster, "by-g")).partitions
+    await trio.sleep(1)
+    return cluster.nodes[0].host.replicas[route.partition]
+
+
+async def test_an_index_gets_the_first_change_at_once_and_the_next_ones_together(
+    autojump_clock: MockClock,
+) -> None:
+    async with running() as cluster:
+        table = await create_table(cluster, BY_G)
+        index = await index_replica(cluster)
+        entries = index.core.last_index
+        for number in range(10):
+            await put(cluster, table, f"k{number}", g={"S": "1"})
+            await wait_all_tasks_blocked()
+            assert index.state.applied.counts[0] == 1
+        await trio.sleep(1.1 * COLLECTING_S)
+        assert index.state.applied.counts[0] == 10
+        assert index.core.last_index == entries + 2
+
+
+@pytest.mark.parametrize("worker_waits", [False, True])
+async def test_a_read_of_an_index_does_not_wait_while_changes_are_collected(
+    autojump_clock: MockClock, worker_waits: bool
+) -> None:
+    async with running() as cluster:
+        table = await create_table(cluster, BY_G)
+        await index_replica(cluster)
+        begin = trio.current_time()
+        for number in range(10):
+            await put(cluster, table, f"k{number}", g={"S": "1"})
+            if worker_waits:
+                await wait_all_tasks_blocked()
+            assert len(await rows(cluster, table, "by-g")) == number + 1
+        assert trio.current_time() == begin
+
+
+async def test_an_index_keeps_up_although_time_stands_still(autojump_clock: MockClock) -> None:
+    async with running() as cluster:
+        table = await create_table(cluster, BY_G)
+        index = await index_replica(cluster)
+        for number in range(100):
+            await put(
+                cluster, table, f"k{number}", g={"S": "1"}, x={"S": "x" * (consumers.URGENT_BYTES // 10)}
+            )
+            await wait_all_tasks_blocked()
+            assert index.state.applied.counts[0] > number - 10
 
 
 async def test_a_realistic_read_does_not_wait(autojump_clock: MockClock) -> None:

@@ -8,6 +8,8 @@ gets the same range of the log, with only the changes of its own entries.
 2. Two nodes that both believe they lead derive the same changes from the same log. An index partition applies each range once.
 3. A range contains whole log entries, so an index never has only a part of a write that was committed as one.
 4. The index's cursor in the partition of the table only allows trimming. So it is updated late, and in large steps.
+5. A worker that has just caught up collects the next changes for `COLLECTING_S`, unless a read waits for them or they are
+   many. Each range costs a log entry of the index, so a range for each write would triple the cost of writes.
 """
 
 from collections.abc import Iterable
@@ -27,9 +29,11 @@ from trinamo.partition.feed_progress import FeedProgress
 from trinamo.partition.global_indexes import EntryChange, GlobalIndex
 from trinamo.partition.messages import AdvanceCursors, ApplyIndexChanges, ReadCursors
 from trinamo.partition.settings import FeedConsumer
+from trinamo.world import move_on_at
 
 CHANGES_AT_ONCE: Final = 400
 """For one request to the index. It takes about eight passes of the event loop, and in each a node accepts up to 32 writes."""
+COLLECTING_S: Final = 0.01
 CURSOR_UPDATE_ENTRIES: Final = 256
 CURSOR_LAG_MAX_S: Final = 0.5
 BUSY_S: Final = 0.05
@@ -59,6 +63,7 @@ class IndexWorker(FeedWorker):
         self._positions: dict[PartitionId, int] = {}  # the last entry applied, by partition of the index
         self._cursor = 0  # the position of the index's cursor in this partition
         self._cursor_due: float | None = None
+        self._collecting_until = 0.0
 
     async def deliver_changes(self, led: LedPartition, progress: FeedProgress) -> float | None:
         try:
@@ -83,14 +88,21 @@ class IndexWorker(FeedWorker):
             return 0
         if position >= progress.last:
             return cursor_due_s
+        clock, until = self.context.clock, self._collecting_until
+        self._collecting_until = 0.0
+        if clock.monotonic() < until and not progress.is_urgent:
+            await move_on_at(clock, until, progress.wait_until_urgent)
+            return 0
         changes = self._read(led, position)
         lag_s = self.context.index_lag_s(led.table.address, index.name)
         if lag_s and changes.changes:
-            applied_at, now = progress.applied_at, self.context.clock.monotonic()
+            applied_at, now = progress.applied_at, clock.monotonic()
             due = [entry for entry, _, _ in changes.changes if applied_at(entry) + lag_s <= now]
             if not due:
                 return applied_at(changes.changes[0][0]) + lag_s - now
             changes = changes.truncated(due[-1])
+        if changes.up_to >= progress.last:
+            self._collecting_until = clock.monotonic() + COLLECTING_S
         before = dict(self._positions)
         await self._send(led, index, spec, changes)
         return 0 if self._positions != before else BUSY_S

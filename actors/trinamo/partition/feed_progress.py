@@ -16,6 +16,7 @@ from collections.abc import Callable, Iterable
 from typing import Any, Final, NamedTuple
 
 import attrs
+import trio
 
 from trinamo.actor import Reply
 from trinamo.base import OperatingError
@@ -26,6 +27,9 @@ from trinamo.partition.state_update import Events
 INDEX_WAIT_MAX_S: Final = 2.0  # docs/design/routing.md, rule 10: how long a read waits for a global index
 BACKLOG_ENTRIES_MAX: Final = 20_000  # an index applies that many in a few seconds
 BACKLOG_BYTES_MAX: Final = 32 << 20
+URGENT_BYTES: Final = (
+    32 << 10
+)  # of records: some thirty changes of small items, whose delivery takes about 2 ms
 
 
 @attrs.frozen(eq=False)
@@ -58,6 +62,7 @@ class FeedProgress:
         self._entries: deque[_Recorded] = deque()  # entries that some index may not have applied
         self._bytes = 0
         self._bytes_applied = 0
+        self._collecting = trio.lowlevel.ParkingLot()  # the workers in `wait_until_urgent`
 
     def __repr__(self) -> str:
         return f"<FeedProgress last={self.last} applied={self._applied}>"
@@ -79,6 +84,8 @@ class FeedProgress:
             self._applied.clear()
         if events.recorded or events.settings_changed:
             self._notify()
+        if self._collecting and self.is_urgent:
+            self._collecting.unpark_all()
 
     def trimmed(self, below: int) -> None:
         """Discard the entries before this one, because every index has applied them."""
@@ -127,6 +134,15 @@ class FeedProgress:
         """Stop calling `listener`."""
         self._listeners.remove(listener)
 
+    @property
+    def is_urgent(self) -> bool:
+        """Whether a read waits for an index, or an index lacks so many changes that to collect more would gain nothing."""
+        return bool(self._waiting) or self._bytes - self._bytes_applied >= URGENT_BYTES
+
+    async def wait_until_urgent(self) -> None:
+        """Return when `is_urgent` becomes true."""
+        await self._collecting.park()
+
     def index_applied(self, index: str, position: int) -> None:
         """Record that all partitions of an index have applied the entries up to `position`."""
         if position <= self._applied.get(index, 0):
@@ -161,6 +177,7 @@ class FeedProgress:
             reply.resolve(IndexCaughtUp(True))
         else:
             self._waiting.append(_Waiting(index, self.last, reply, now + INDEX_WAIT_MAX_S))
+            self._collecting.unpark_all()
 
     def find_overloaded_index(self, indexes: Iterable[str], share: float = 1.0) -> str | None:
         """Return the slowest index if its backlog exceeds the bounds, else None. `share` scales the bounds."""
