@@ -116,6 +116,8 @@ def compare(left: str, right: str) -> int:
 
 def add(left: str, right: str) -> str:
     """Return the exact sum of two canonical numbers. Raises `NumberError`; sums are never rounded."""
+    if left.isdigit() and right.isdigit() and max(len(left), len(right)) < NUMBER_DIGITS_MAX:
+        return str(int(left) + int(right))  # a counter
     return _checked(_EXACT.add(Decimal(left), Decimal(right)))
 
 

@@ -196,6 +196,8 @@ def _measure_values(values: Iterable[Any], texts: list[Any], level: int) -> int:
                 raise FastPathMiss
             _check_count(content)
             size += 3 + len(content) + _measure_values(content, texts, level + 1)
+        elif type(value.get("BOOL")) is bool:
+            size += 1
         else:
             [code] = value
             if code not in _MEASURES:
@@ -237,12 +239,6 @@ def _measure_binary(_value: AttributeValue, content: Any) -> int:
     if type(content) is not str or not is_binary(content):
         raise FastPathMiss
     return binary_size(content)
-
-
-def _measure_boolean(_value: AttributeValue, content: Any) -> int:
-    if type(content) is not bool:
-        raise FastPathMiss
-    return 1
 
 
 def _measure_null(_value: AttributeValue, content: Any) -> int:
@@ -292,7 +288,6 @@ def _distinct(content: Any) -> list[Any]:
 
 _MEASURES: Final[dict[str, Callable[[AttributeValue, Any], int]]] = {
     "B": _measure_binary,
-    "BOOL": _measure_boolean,
     "NULL": _measure_null,
     "SS": _measure_string_set,
     "NS": _measure_number_set,
