@@ -176,7 +176,7 @@ async def test_a_request_or_answer_too_large_for_any_frame_fails_at_once(autojum
 async def test_an_exception_while_a_message_is_delivered_ends_only_its_link(
     autojump_clock: MockClock,
 ) -> None:
-    def fail(_: NodeId, __: Word) -> None:
+    def fail(_name: str, _sender: NodeId, _word: Word) -> None:
         raise ZeroDivisionError
 
     async with pair() as both:

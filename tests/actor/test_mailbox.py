@@ -103,7 +103,7 @@ async def test_a_stopped_system_refuses_requests_and_gives_pending_ones_an_unkno
 async def test_inline_messages_are_handled_at_once_and_requests_never() -> None:
     n1, actor, heard = alone(), Listener(), []
     n1.register(actor)
-    n1.inline(Ping, lambda sender, message: heard.append((sender, message)))
+    n1.inline(Ping, lambda _name, sender, message: heard.append((sender, message)))
     n1.tell(N1, "listener", Ping(1))
     assert heard == [(N1, Ping(1))]
     n1.ask(N1, "listener", Ping(2), 5.0)

@@ -1,6 +1,6 @@
-"""The outbox: between nodes of one process, messages are delivered at the end of a block, without a task."""
+"""The outbox: within one process, messages are delivered at the end of a block, without a task."""
 
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Callable
 from contextlib import suppress
 
 import pytest
@@ -8,9 +8,9 @@ import structlog.testing
 import trio
 from trio.testing import MockClock, wait_all_tasks_blocked
 
-from actor.systems import N1, N2, Pair, Ping, Pong, Word, linked, pair
+from actor.systems import N1, N2, Listener, Pair, Ping, Pong, Word, linked, pair
 from cluster.clusters import running
-from trinamo.actor import ActorSystem, CallbackReply
+from trinamo.actor import BATCH_SIZE_MAX, ActorSystem, CallbackReply, Envelope
 from trinamo.actor.link import FLUSHED_SIZE_MAX
 from trinamo.base import NodeId, OutcomeUnknown
 
@@ -24,7 +24,7 @@ async def both() -> AsyncIterator[Pair]:
 def record(system: ActorSystem) -> list[str]:
     """Return a list that gets the text of each `Word` when the system processes it."""
     texts: list[str] = []
-    system.inline(Word, lambda _, word: texts.append(word.text))
+    system.inline(Word, lambda _name, _sender, word: texts.append(word.text))
     return texts
 
 
@@ -42,12 +42,65 @@ async def test_messages_are_processed_when_the_outermost_block_ends(
         assert received == ["one", "two"]
 
 
+async def direct_listener(both: Pair, answer: Callable[[Envelope], None] = lambda _: None) -> Listener:
+    """Return an idle actor of n1 whose mailbox is direct."""
+    listener = Listener(answer, mailbox_limit=1_000)
+    listener.mailbox.handle_directly(both.n1.outbox, listener.receive)
+    both.host(both.n1, listener)
+    await wait_all_tasks_blocked()
+    return listener
+
+
+async def test_an_idle_actor_handles_its_messages_when_the_block_ends_and_its_own_follow(
+    autojump_clock: MockClock, both: Pair
+) -> None:
+    received = record(both.n2)
+    listener = await direct_listener(both, lambda _: both.n1.tell(N2, "any", Word("handled")))
+    with both.n1.outbox:
+        for number in range(2):
+            both.n1.tell(N1, "listener", Pong(number))
+        assert listener.heard == []
+    assert [envelope.message for envelope in listener.heard] == [Pong(0), Pong(1)]
+    assert received == ["handled"] * 2
+    assert listener.mailbox.pop_unhandled() == []
+
+
+async def test_a_message_of_an_actor_to_itself_is_left_to_its_task(
+    autojump_clock: MockClock, both: Pair
+) -> None:
+    def repeat(envelope: Envelope) -> None:
+        if envelope.message == Pong(0):
+            both.n1.tell(N1, "listener", Pong(1))
+
+    listener = await direct_listener(both, repeat)
+    with both.n1.outbox:
+        both.n1.tell(N1, "listener", Pong(0))
+    assert len(listener.heard) == 1
+    await wait_all_tasks_blocked()
+    assert len(listener.heard) == 2
+
+
+@pytest.mark.parametrize(("before", "within"), [(1, 1), (0, BATCH_SIZE_MAX + 1)])
+async def test_messages_are_left_to_an_actor_that_is_not_idle_or_gets_many(
+    autojump_clock: MockClock, both: Pair, before: int, within: int
+) -> None:
+    listener = await direct_listener(both)
+    for number in range(before):
+        both.n1.tell(N1, "listener", Pong(number))
+    with both.n1.outbox:
+        for number in range(before, before + within):
+            both.n1.tell(N1, "listener", Pong(number))
+    assert listener.heard == []
+    await wait_all_tasks_blocked()
+    assert [envelope.message for envelope in listener.heard] == [*map(Pong, range(before + within))]
+
+
 async def test_an_answer_arrives_at_once_and_what_results_from_it_is_left_to_the_tasks(
     autojump_clock: MockClock, both: Pair
 ) -> None:
     numbers: list[int] = []
 
-    def answer(sender: NodeId, message: Pong) -> None:
+    def answer(_name: str, sender: NodeId, message: Pong) -> None:
         numbers.append(message.number)
         if message.number < 9:
             (both.n2 if sender == N1 else both.n1).tell(sender, "any", Pong(message.number + 1))
@@ -94,7 +147,7 @@ async def test_a_large_frame_is_left_to_the_tasks_and_is_not_overtaken(
 async def test_an_exception_of_the_receiver_ends_the_link_and_does_not_reach_the_sender(
     autojump_clock: MockClock, both: Pair
 ) -> None:
-    def fail(_sender: NodeId, _word: Word) -> None:
+    def fail(_name: str, _sender: NodeId, _word: Word) -> None:
         raise ValueError("planted")
 
     both.n2.inline(Word, fail)

@@ -66,14 +66,14 @@ class Site:
             await self._cluster.ask("DeleteItem", {"TableName": HERE.name, "Key": {"pk": item["pk"]}})
         return items
 
-    def _start_fast(self, request: ApiRequest, done: Done) -> None:
-        def deliver(result: bytes | ApiError | None) -> None:
+    def _start_fast(self, requests: Sequence[tuple[ApiRequest, Done]]) -> None:
+        def deliver(done: Done, result: bytes | ApiError | None) -> None:
             if self._is_late:
                 self._delayed.append(partial(done, result))
             else:
                 done(result)
 
-        self._cluster.start_fast(request, deliver)
+        self._cluster.start_fast([(request, partial(deliver, done)) for request, done in requests])
 
     async def _send(self, stream: trio.SocketStream, pieces: Sequence[tuple[bytes, bool]]) -> None:
         for piece, is_late in (*pieces, (b"", False)):

@@ -14,12 +14,14 @@ from trio.testing import MockClock
 
 from cluster.clusters import HERE, replica, running, until
 from trinamo.gateway.clustered.tables import UNCONFIRMED_MAX_S
-from trinamo.gateway.http.protocol import DYNAMODB, FAST_OPERATIONS, ApiRequest, StartFast
+from trinamo.gateway.http.protocol import DYNAMODB, FAST_OPERATIONS, ApiRequest, Done, StartFast
 from trinamo.gateway.memory_budget import SMALL_SIZE
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.specs import TableStatus
 from trinamo.node.cluster import Cluster
 from trinamo.node.config import Config
+from trinamo.partition.messages import Write
+from trinamo.partition.registry import EVALUATORS
 from trinamo.world.stream import READY_MAX
 
 Json = dict[str, Any]
@@ -43,7 +45,7 @@ def increment(key: Json = KEY) -> ApiRequest:
 
 def begin(start: StartFast, given: ApiRequest) -> trio.MemoryReceiveChannel[Result]:
     sender, receiver = trio.open_memory_channel[Result](1)
-    start(given, sender.send_nowait)
+    start([(given, sender.send_nowait)])
     return receiver
 
 
@@ -334,6 +336,34 @@ async def test_a_node_without_a_replica_forgets_a_leader_that_is_silent(autojump
         assert gateway.router.leader(route.partition) is None
 
 
+async def test_writes_to_several_partitions_are_committed_without_a_task(autojump_clock: MockClock) -> None:
+    async with running(partitions=4) as cluster:
+        await create(cluster)
+        await trio.sleep(0.5)
+        results: list[Result] = []
+        keys = [{**KEY, "pk": {"S": str(number)}} for number in range(READY_MAX)]
+        cluster.start_fast([(increment(key), results.append) for key in keys])
+        assert results == [b"{}"] * READY_MAX
+        assert cluster.barrier.is_idle
+        assert len(await scan(cluster)) == READY_MAX
+
+
+async def test_a_write_whose_replica_fails_in_its_evaluation_has_an_unknown_outcome(
+    autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The replica runs in the task of the caller, which must not get its exception."""
+    async with running() as cluster:
+        await create(cluster)
+        await trio.sleep(0.5)
+        begin_time = trio.current_time()
+        with monkeypatch.context() as patch, structlog.testing.capture_logs() as logs:
+            patch.setitem(EVALUATORS, Write, lambda _request, _evaluation: 1 / 0)
+            assert response(await fast(cluster, increment()))[0] == 500
+        assert trio.current_time() == begin_time
+        assert [line["event"] for line in logs] == ["replica failed"]
+        assert await cluster.handle(increment()) == b"{}"
+
+
 async def test_an_index_keeps_up_with_all_writes_that_a_node_accepts(autojump_clock: MockClock) -> None:
     """Otherwise many connections would be throttled after some seconds."""
     async with running() as cluster:
@@ -341,10 +371,13 @@ async def test_an_index_keeps_up_with_all_writes_that_a_node_accepts(autojump_cl
         table = cluster.nodes[0].view.tables[HERE]
         index = replica(cluster, "n1", table.indexes[0].partitions[0].partition)
         results: list[Result] = []
+        ready: list[tuple[ApiRequest, Done]] = []
         for number in range(100 * READY_MAX):
             item = {**KEY, "sk": {"N": str(number)}, "text": {"S": "a"}, "note": {"S": "x" * 800}}
-            cluster.start_fast(request("PutItem", {"Item": item}), results.append)
-            if number % READY_MAX == 0:
+            ready.append((request("PutItem", {"Item": item}), results.append))
+            if len(ready) == READY_MAX:
+                cluster.start_fast(ready)
+                ready = []
                 await trio.lowlevel.checkpoint()
         assert set(results) == {b"{}"}
         assert len(results) - index.state.applied.counts[0] < 1_000

@@ -481,13 +481,32 @@ async def test_a_replica_that_failed_handles_no_more_messages(autojump_clock: Mo
             raise StorageError("the disk is full")
 
         leader.state.apply = fail  # type: ignore[assignment, method-assign]  # as if its batch could not be written
-        await refused(one.ask_write("n1", put(b"first")))
+        await one.ask_write("n1", put(b"first")).wait()  # it is committed before it is applied
         (last, reply), *_ = waiting
         await refused(reply)
         assert leader.core.last_index == last
         await until(one.cluster, lambda: leads(one.cluster, "n1", one.id))
         await one.write(put(b"later"))
         await one.until_equal()
+        assert one.rows("n1").keys() == {b"first", b"later"}
+
+
+async def test_a_write_waits_for_no_tick_after_the_follower_in_its_quorum_has_crashed(
+    autojump_clock: MockClock,
+) -> None:
+    async with group() as one:
+        await one.until_equal()
+        for key in b"a", b"b":
+            await one.write(put(key))
+        [chosen] = [
+            name
+            for name in ("n2", "n3")
+            if one.replica(name).core.last_index == one.replica("n1").core.commit
+        ]
+        begin = trio.current_time()
+        node(one.cluster, chosen).crash()
+        await one.write(put(b"c"))
+        assert trio.current_time() == begin
 
 
 async def test_a_deposed_leader_sends_no_more_of_a_snapshot(autojump_clock: MockClock) -> None:

@@ -25,7 +25,7 @@ async def put(cluster: Cluster, key: str) -> bool:
         return ApiRequest("PutItem", DYNAMODB, parameters, HERE.account, HERE.region)
 
     sender, receiver = trio.open_memory_channel[bytes | ApiError | None](1)
-    cluster.start_fast(request(), sender.send_nowait)
+    cluster.start_fast([(request(), sender.send_nowait)])
     return isinstance(await receiver.receive() or await cluster.handle(request()), bytes)
 
 

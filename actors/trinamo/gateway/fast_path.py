@@ -10,12 +10,13 @@ That costs a dozen coroutines and two switches of tasks, although most requests 
 `tests/gateway/test_fast_path.py` and the fuzzer hold both paths to the same answers, and the simulator uses both.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Any, Final
 
 import structlog
 
+from trinamo.actor import Outbox
 from trinamo.base import OperatingError
 from trinamo.cluster import CatalogView, PartitionRecord, Router
 from trinamo.expressions import Expressions
@@ -51,31 +52,39 @@ _log = structlog.get_logger("trinamo.gateway")
 class FastPath:
     """Performs the `FAST_OPERATIONS` on one node."""
 
-    def __init__(self, tables: ClusterTables, view: CatalogView, router: Router) -> None:
+    def __init__(self, tables: ClusterTables, view: CatalogView, router: Router, outbox: Outbox) -> None:
         self.in_flight = 0
         """The number of requests that wait for a partition."""
         self._tables = tables
         self._view = view
         self._router = router
+        self._outbox = outbox
 
     def __repr__(self) -> str:
         return f"<FastPath {self.in_flight} in flight>"
 
-    def start(self, request: ApiRequest, done: Done) -> None:
-        """Begin an operation. Calls `done` once, perhaps before it returns: with the result, or None for the general path."""
+    def start(self, requests: Sequence[tuple[ApiRequest, Done]]) -> None:
+        """Begin operations. Calls the `Done` of each once, perhaps before it returns: with the result, or None for the
+        general path."""
+        steps = [(self._prepare(request), done) for request, done in requests]
+        with self._outbox:
+            for step, done in steps:
+                if isinstance(step, tuple):
+                    route, message, render = step
+                    self.in_flight += 1
+                    self._router.call_once(route, message, partial(self._finish, route, render, done))
+                else:
+                    done(step)
+
+    def _prepare(self, request: ApiRequest) -> _Call | bytes | None:
+        """Return the call that a request needs, its result if it needs none, or None for the general path."""
         try:
-            step = self._get(request) if request.operation == "GetItem" else self._write(request)
+            return self._get(request) if request.operation == "GetItem" else self._write(request)
         except (ApiError, FastPathMiss):
-            step = None
+            return None
         except Exception:  # noqa: BLE001 - a bug must not harm other requests
             _log.exception("fast path failed", operation=request.operation)
-            step = None
-        if isinstance(step, tuple):
-            route, message, render = step
-            self.in_flight += 1
-            self._router.call_once(route, message, partial(self._finish, route, render, done))
-        else:
-            done(step)
+            return None
 
     def _finish(self, route: PartitionRecord, render: _Render, done: Done, answer: object) -> None:
         self.in_flight -= 1
@@ -118,8 +127,6 @@ class FastPath:
         write = make_write(request, expressions, table)
         if write.return_old:
             return None  # the old item may take long to decode
-        if "ReturnItemCollectionMetrics" not in request:
-            request.pop("Item", None)  # the next request reuses its memory, which is in the processor's cache
         route = self._view.routes[table.table_id].of(write.key)
         return route, Write(route.epoch, (to_message(write),)), partial(self._render_write, request, table)
 

@@ -381,8 +381,8 @@ class Cluster:
             return self.answer(request)
         return answer_in_first_process(self, self.processes, request)
 
-    def start_fast(self, request: ApiRequest, done: Done) -> None:
-        """Begin a request on the fast path of a node. This is a `StartFast`.
+    def start_fast(self, requests: Sequence[tuple[ApiRequest, Done]]) -> None:
+        """Begin requests on the fast path of a node. This is a `StartFast`.
 
         Only the general path injects faults, isolates accounts, and waits for a quorum or at the barrier.
         """
@@ -391,18 +391,18 @@ class Cluster:
             node is None
             or self._injector.affects_requests
             or node.config.isolated
-            or not self.barrier.enter_nowait()
+            or not self.barrier.enter_nowait(len(requests))
         ):
-            done(None)
+            for _, done in requests:
+                done(None)
             return
+        node.fast_path.start(
+            [(request, partial(self._end_fast, request.operation, done)) for request, done in requests]
+        )
 
-        operation = request.operation
-
-        def leave(result: bytes | ApiError | None) -> None:
-            self.barrier.leave()
-            done(self._worded(result, operation) if isinstance(result, ApiError) else result)
-
-        node.fast_path.start(request, leave)
+    def _end_fast(self, operation: str, done: Done, result: bytes | ApiError | None) -> None:
+        self.barrier.leave()
+        done(self._worded(result, operation) if isinstance(result, ApiError) else result)
 
     def _worded(self, error: ApiError, operation: str) -> ApiError:
         return error if self.config.wording == "older" else error.in_newer_wording(operation)

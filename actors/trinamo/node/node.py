@@ -128,7 +128,7 @@ class Node:
             isolated=config.isolated,
             is_delayed=lag_faults.delays_index,
         )
-        self.fast_path = FastPath(self.database.tables, self.view, self.router)
+        self.fast_path = FastPath(self.database.tables, self.view, self.router, self.system.outbox)
         self.host.keep_history(lag_faults.history_s)
         self.host.subscribe(self._leadership_changed)
         self.alive = False

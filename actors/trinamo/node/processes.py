@@ -73,7 +73,7 @@ class Processes:
         self.functions = dict(functions)
         self._world = world
         self._system = ActorSystem(world, (), _LINKS)
-        self._system.inline(Heartbeat, lambda _sender, _message: None)
+        self._system.inline(Heartbeat, lambda _name, _sender, _message: None)
         self._nodes: tuple[NodeId, ...] = (world.node,)
 
     def __repr__(self) -> str:

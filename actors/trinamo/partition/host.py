@@ -40,7 +40,7 @@ from trinamo.partition.rejoining import (
     answer_rejoin,
     draw_number,
 )
-from trinamo.partition.replica import Replica
+from trinamo.partition.replica import Replica, Send
 from trinamo.partition.replica_runner import ReplicaRunner
 from trinamo.partition.store_rebuild import (
     LEAVING_S,
@@ -52,7 +52,7 @@ from trinamo.partition.store_rebuild import (
 )
 from trinamo.partition.ticker import Ticker
 from trinamo.partition.vector_search import BlockMemory
-from trinamo.raft import HeartbeatAck, RaftConfig, RaftCore, RaftMessage
+from trinamo.raft import HeartbeatAck, RaftConfig, RaftCore
 from trinamo.wire import Message
 from trinamo.world import World
 
@@ -109,12 +109,14 @@ class Host:
         self._transport = RaftTransport(
             system, world.clock, self.replicas, self._runners, self._ticker.on_heartbeat, HEARTBEAT_TICKS
         )
+        self.send: Send = self._transport.send
         self._incarnation = 0
         self._store_failure: str | None = None
         """The error of the log writer or the store. None while the store is open."""
         self._rebuild: StoreRebuild | None = None
         self._leaving: dict[NodeId, float] = {}
         """The time of the last `LeaveRequest` of each node."""
+        system.watch_links(self._on_link_down)
         system.inline(RejoinRequest, self._on_rejoin_request)
         system.inline(RejoinAccepted, self._on_rejoin_accepted)
         system.inline(LeaveRequest, self._on_leave_request)
@@ -145,9 +147,6 @@ class Host:
         self.history_s = seconds
 
     # -- for replicas -----------------------------------------------------------------------------------------
-
-    def send(self, peer: NodeId, partition: PartitionId, message: RaftMessage) -> None:
-        self._transport.send(peer, partition, message)
 
     def tell(self, peer: NodeId, partition: PartitionId, message: Message) -> None:
         self._system.tell(peer, partition, message)
@@ -200,6 +199,11 @@ class Host:
         """Run code of a replica in another task. An exception stops the replica, not the task."""
         self._runners[replica.partition].guard(work, *arguments)
 
+    def _on_link_down(self, peer: NodeId) -> None:
+        for replica in self.awake:
+            if replica.core.leads and not replica.core.hibernating:
+                self.guard(replica, replica.report_unreachable, peer)
+
     # -- rejoining --------------------------------------------------------------------------------------------
 
     def _answer_member(
@@ -218,12 +222,12 @@ class Host:
 
         self.guard(replica, answer)
 
-    def _on_rejoin_request(self, sender: NodeId, message: RejoinRequest) -> None:
+    def _on_rejoin_request(self, _name: object, sender: NodeId, message: RejoinRequest) -> None:
         assignment = self._assignments.get(message.partition)
         if assignment is not None and sender in assignment.target:
             self._answer_member(sender, message, answer_rejoin)
 
-    def _on_rejoin_accepted(self, _: NodeId, message: RejoinAccepted) -> None:
+    def _on_rejoin_accepted(self, _name: object, _sender: NodeId, message: RejoinAccepted) -> None:
         runner = self._runners.get(message.partition)
         if runner is not None:
             runner.rejoin.on_accepted(message)
@@ -251,7 +255,7 @@ class Host:
         asked_at = self._leaving.get(node)
         return asked_at is not None and self.clock.monotonic() < asked_at + LEAVING_S
 
-    def _on_leave_request(self, sender: NodeId, message: LeaveRequest) -> None:
+    def _on_leave_request(self, _name: object, sender: NodeId, message: LeaveRequest) -> None:
         now = self._leaving[sender] = self.clock.monotonic()
         if self._rebuild is not None and sender < self.node:
             for partition in self._rebuild.postpone(now):
@@ -259,7 +263,7 @@ class Host:
                     self._nursery.start_soon(self._start_again, self._runners[partition])
         self._answer_member(sender, message, answer_leave)
 
-    def _on_leave_accepted(self, _: NodeId, message: LeaveAccepted) -> None:
+    def _on_leave_accepted(self, _name: object, _sender: NodeId, message: LeaveAccepted) -> None:
         runner = self._runners.get(message.partition)
         if self._rebuild is not None:
             self._rebuild.on_accepted(message.partition)

@@ -5,15 +5,6 @@ from trinamo.wire import Message
 
 
 @immutable
-class Raft(Message):
-    """A Raft message of one group."""
-
-    WIRE = "partition.raft"
-    partition: PartitionId
-    message: Message
-
-
-@immutable
 class Heartbeats(Message):
     """The heartbeat of a node. `beats` are those of its groups: (partition, term, commit, round) each.
 

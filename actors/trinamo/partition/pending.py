@@ -1,6 +1,7 @@
 """The pending view: the state of a partition with all proposed commands applied."""
 
-from collections.abc import Callable
+from collections import deque
+from collections.abc import Callable, Iterable
 
 from trinamo.lsm.layout import LOCK, RANGE, Kind
 from trinamo.partition.command import Command
@@ -19,7 +20,7 @@ class PendingView:
         self._read = read
         self._added: dict[Key, Value | None] = {}
         self._proposed: dict[Key, tuple[int, Value | None]] = {}
-        self._keys: dict[int, list[Key]] = {}  # by the index of their entry
+        self._keys: deque[tuple[int, Iterable[Key]]] = deque()  # the index of each entry, and its keys
 
     def __len__(self) -> int:
         """Return the number of keys with a proposed value."""
@@ -66,7 +67,7 @@ class PendingView:
     def propose(self, index: int) -> None:
         """Assign the commands added since the last call to the entry `index`."""
         added, self._added = self._added, {}
-        self._keys[index] = [*added]
+        self._keys.append((index, added))
         for at, value in added.items():
             self._proposed[at] = index, value
 
@@ -74,12 +75,14 @@ class PendingView:
         """Remove the commands added since the last `propose`, because they will not be proposed."""
         self._added = {}
 
-    def applied(self, index: int) -> None:
-        """Remove the values of the entry `index`, because it is applied: they are in the store."""
-        for at in self._keys.pop(index, ()):
-            found = self._proposed.get(at)
-            if found is not None and found[0] == index:
-                del self._proposed[at]
+    def applied(self, last: int) -> None:
+        """Remove the values of the entries up to `last`, because they are applied: they are in the store."""
+        keys, proposed = self._keys, self._proposed
+        while keys and keys[0][0] <= last:
+            index, changed = keys.popleft()
+            for at in changed:
+                if proposed[at][0] == index:
+                    del proposed[at]
 
     def clear(self) -> None:
         """Remove all values, because leadership was lost or another term has begun."""

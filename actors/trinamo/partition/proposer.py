@@ -165,11 +165,10 @@ class Proposer:
         timestamp, commands = decode_payload(entry.payload)
         return CommittedEntry(entry.index, entry.term, timestamp, commands)
 
-    def applied(self, entries: Sequence[Entry]) -> None:
-        """Answer the requests whose entries are applied."""
+    def answer(self, entries: Sequence[Entry]) -> None:
+        """Answer the requests whose entries are committed. The caller applies these before anything reads the state."""
         waiting = self._waiting
         for entry in entries:
-            self.pending.applied(entry.index)
             while waiting and waiting[0].index <= entry.index:
                 first = waiting.popleft()
                 if first.term == entry.term:

@@ -15,10 +15,10 @@ from typing import Final, NamedTuple
 
 from trinamo.actor import ActorSystem
 from trinamo.base import Index, NodeId, PartitionId, Term
-from trinamo.partition.peer_messages import HeartbeatAcks, Heartbeats, Raft
+from trinamo.partition.peer_messages import HeartbeatAcks, Heartbeats
 from trinamo.partition.replica import Replica
 from trinamo.partition.replica_runner import ReplicaRunner
-from trinamo.raft import Heartbeat, HeartbeatAck, Hibernate, RaftMessage
+from trinamo.raft import RAFT_MESSAGES, Heartbeat, HeartbeatAck, Hibernate, RaftMessage
 from trinamo.world import Clock
 
 HOST: Final = "host"
@@ -61,7 +61,8 @@ class RaftTransport:
         self._acks: list[tuple[int, int, int]] = []  # ... with these
         self._early: dict[PartitionId, list[tuple[NodeId, RaftMessage]]] = {}
         self._early_before: frozenset[PartitionId] = frozenset()  # as of the last call of `drop_early`
-        system.inline(Raft, self._on_raft)
+        for kind in RAFT_MESSAGES:
+            system.inline(kind, self._on_raft)
         system.inline(Heartbeats, self._on_heartbeats)
         system.inline(HeartbeatAcks, self._on_heartbeat_acks)
 
@@ -69,7 +70,7 @@ class RaftTransport:
 
     def send(self, peer: NodeId, partition: PartitionId, message: RaftMessage) -> None:
         if type(message) not in _COLLECTED:
-            self._system.tell(peer, partition, Raft(partition, message))
+            self._system.tell(peer, partition, message)
         elif isinstance(message, Heartbeat) and not message.behind:  # those are rare, and sent by themselves
             beat = partition, message.term, message.commit, message.round
             if self._collected is not None and peer in self._collected:
@@ -85,7 +86,7 @@ class RaftTransport:
         elif isinstance(message, HeartbeatAck):
             self._send_ack(peer, (partition, message.term, message.round))
         else:
-            self._system.tell(peer, partition, Raft(partition, message))
+            self._system.tell(peer, partition, message)
 
     def _send_ack(self, peer: NodeId, ack: tuple[int, int, int]) -> None:
         if peer == self._answered:
@@ -114,18 +115,16 @@ class RaftTransport:
     def _step(self, replica: Replica, sender: NodeId, message: RaftMessage) -> None:
         self._runners[replica.partition].guard(replica.step, sender, message)
 
-    def _on_raft(self, sender: NodeId, message: Raft) -> None:
-        replica, inner = self._replicas.get(message.partition), message.message
-        if not isinstance(inner, RaftMessage):
-            return
+    def _on_raft(self, partition: PartitionId, sender: NodeId, message: RaftMessage) -> None:
+        replica = self._replicas.get(partition)
         if replica is not None:
-            self._step(replica, sender, inner)
-        elif not isinstance(inner, Heartbeat) and len(self._early) < BUFFERED_GROUPS_MAX:
-            early = self._early.setdefault(message.partition, [])
+            self._runners[partition].guard(replica.step, sender, message)
+        elif not isinstance(message, Heartbeat) and len(self._early) < BUFFERED_GROUPS_MAX:
+            early = self._early.setdefault(partition, [])
             if len(early) < BUFFERED_MESSAGES_MAX:
-                early.append((sender, inner))
+                early.append((sender, message))
 
-    def _on_heartbeats(self, sender: NodeId, message: Heartbeats) -> None:
+    def _on_heartbeats(self, _name: object, sender: NodeId, message: Heartbeats) -> None:
         acks: list[tuple[int, int, int]] = []
         self._answered, self._acks = sender, acks
         now, replicas = self._clock.monotonic(), self._replicas
@@ -147,7 +146,7 @@ class RaftTransport:
         if acks:
             self._system.tell(sender, HOST, HeartbeatAcks(tuple(acks)))
 
-    def _on_heartbeat_acks(self, sender: NodeId, message: HeartbeatAcks) -> None:
+    def _on_heartbeat_acks(self, _name: object, sender: NodeId, message: HeartbeatAcks) -> None:
         for partition, term, round_ in message.acks:
             replica = self._replicas.get(PartitionId(partition))
             if replica is not None:

@@ -15,14 +15,14 @@ Invariants (docs/design/raft.md, docs/design/evaluation.md):
    answers none, since it may still lack most of the log.
 """
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
 from typing import Any, Final, Protocol, get_args
 
 import structlog
 import trio
 
-from trinamo.actor import Actor, Envelope, Outbox, Reply
+from trinamo.actor import BATCH_SIZE_MAX, Actor, Envelope, Outbox, Reply
 from trinamo.base import (
     NodeId,
     NotLeader,
@@ -57,12 +57,11 @@ from trinamo.partition.snapshot_transfer import SnapshotReceiver, SnapshotSender
 from trinamo.partition.state_machine import StateMachine
 from trinamo.partition.transaction_messages import GetVersions
 from trinamo.partition.vector_search import BlockMemory
-from trinamo.raft import RaftConfig, RaftCore, RaftLog, RaftMessage, Ready
+from trinamo.raft import Entry, RaftConfig, RaftCore, RaftLog, RaftMessage, Ready
 from trinamo.raft.storage import load
 from trinamo.wire import Message
 from trinamo.world import Clock, Durability, Failpoints, Random
 
-ENVELOPES_PER_BATCH: Final = 64  # about 1 ms of work, then other tasks run
 STALE_MAX_S: Final = 2.0
 """How long a replica answers eventually consistent reads after it had all committed entries. An election takes half a second,
 so such reads continue during one."""
@@ -74,6 +73,9 @@ _OUTSIDE_RANGE: Final = "the request has keys outside the partition's range"
 _READS: Final = frozenset(get_args(ReadRequest))
 _ANSWERED_NOW: Final = (Get, Read, GetVersions, WaitForIndex, SearchEntries)
 _log = structlog.get_logger("trinamo.partition")
+
+Send = Callable[[NodeId, PartitionId, RaftMessage], None]
+"""Sends a Raft message of a group to a peer. Heartbeats of many groups may be sent as one message."""
 
 
 class ReplicaHost(Protocol):
@@ -92,9 +94,7 @@ class ReplicaHost(Protocol):
     """How long replaced values are kept for the fault `stale_reads`; 0 keeps none."""
     vector_memory: BlockMemory
     """The memory for the vectors that replicas keep for searches."""
-
-    def send(self, peer: NodeId, partition: PartitionId, message: RaftMessage) -> None:
-        """Send a Raft message. Heartbeats of many groups may be sent as one message."""
+    send: Send
 
     def tell(self, peer: NodeId, partition: PartitionId, message: Message) -> None:
         """Send a message to the replica of a peer."""
@@ -197,7 +197,7 @@ class Replica(Actor):
         while True:
             messages = await self.mailbox.drain()
             await trio.lowlevel.checkpoint_if_cancelled()  # it may have failed outside this task meanwhile
-            size = 1 if self.host.failpoints.buggify("replica: batches of one") else ENVELOPES_PER_BATCH
+            size = 1 if self.host.failpoints.buggify("replica: batches of one") else BATCH_SIZE_MAX
             for start in range(0, len(messages), size):
                 if start:
                     await trio.lowlevel.checkpoint()
@@ -360,7 +360,10 @@ class Replica(Actor):
         if self.load is not None:
             for envelope in envelopes[: len(envelopes) - len(left)]:
                 self.load.count(envelope.message)
-        self._put_back(left)
+        if left:
+            self._put_back(left)
+        if self.proposer.decoder.evaluated:
+            self.mailbox.wake()  # `run` frees them
         if not answers:
             return
         # These requests have no log entry whose commit would prove that this replica was the leader. A valid lease
@@ -443,6 +446,11 @@ class Replica(Actor):
         self.core.transfer(target, now)
         self.drain_ready()
 
+    def report_unreachable(self, peer: NodeId) -> None:
+        """Report that the link to a peer has ended."""
+        self.core.report_unreachable(peer)
+        self.drain_ready()
+
     def _step_aside(self) -> None:
         others = [node for node in self.core.membership.voters if node != self.host.node]
         if others:
@@ -498,22 +506,28 @@ class Replica(Actor):
         self.feed_progress.fail_waiting(NotLeader(self.core.leader))
         self._readmit()
 
-    def _apply(self, entries: Any) -> None:
+    def _apply(self, entries: Sequence[Entry]) -> None:
+        """Answer the requests of committed entries, and apply the entries while the answers are under way."""
         host, state = self.host, self.state
-        self.reads.keep_history(host.history_s)
-        update = state.apply([self.proposer.decode(entry) for entry in entries])
+        self.proposer.answer(entries)
+        host.failpoints.crash_point("apply: answered")
+        if host.history_s or state.reports_replaced:
+            self.reads.keep_history(host.history_s)
+        update = state.apply(map(self.proposer.decode, entries))
         host.failpoints.crash_point("apply: not written")
         update.commit()
-        host.failpoints.crash_point("apply: written, not answered")
+        host.failpoints.crash_point("apply: written")
         events = update.events
-        self.reads.record_replaced(events, host.history_s)
+        if state.reports_replaced:
+            self.reads.record_replaced(events, host.history_s)
         if self.reads.vector_search is not None:
             self.reads.vector_search.discard(events.new_items.items())
         if self.expiries is not None:
             self.expiries.update_all(events.new_items.items(), self._wall_us())
-        self.feed_progress.on_applied(events, bool(state.settings.required), host.clock.monotonic())
+        if events.recorded or events.trimmed or events.settings_changed:
+            self.feed_progress.on_applied(events, bool(state.settings.required), host.clock.monotonic())
         self.core.applied_to(entries[-1].index)
-        self.proposer.applied(entries)
+        self.proposer.pending.applied(entries[-1].index)
         if self.log.exceeds_bounds() and host.store.durability is Durability.MEMORY:
             self.truncate_log()
 
@@ -529,7 +543,7 @@ class Replica(Actor):
     def _finish_write(self) -> None:
         last, messages = self.log.pop_durable_write()
         if last is not None:
-            self.core.persisted(*last)
+            self.core.persisted(last.index, last.term)
         self.host.failpoints.crash_point("log: durable, not acknowledged")
         for peer, message in messages:
             self.host.send(peer, self.partition, message)

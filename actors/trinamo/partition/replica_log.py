@@ -8,9 +8,10 @@
 
 from collections import deque
 from collections.abc import Callable, Iterable, Sequence
+from functools import partial
 from typing import Final
 
-from trinamo.base import Index, StorageError, Term
+from trinamo.base import Index, StorageError
 from trinamo.lsm import GroupCommit, Store
 from trinamo.partition.bounds import Bounds
 from trinamo.raft import Entry, HardState, RaftCore
@@ -22,16 +23,9 @@ KEPT_OF_LARGE: Final = 16  # entries that are kept if the log is large because i
 GROWTH_MAX: Final = 16  # times its bounds, while a follower needs the entries after its snapshot
 
 
-class _Write:
-    """One write that is not durable yet."""
-
-    __slots__ = ("last", "messages")
-
-    def __init__(self, last: tuple[Index, Term] | None, messages: list[Outgoing]) -> None:
-        self.last = last
-        """The last entry that it appends, if any."""
-        self.messages = messages
-        """The messages to send when this write and all writes before it are durable."""
+_Write = tuple[Entry | None, list[Outgoing]]
+"""A write that is not durable yet: the last entry that it appends, if any, and the messages to send when it and all writes
+before it are durable."""
 
 
 class ReplicaLog:
@@ -79,7 +73,8 @@ class ReplicaLog:
     ) -> None:
         """Write entries and hard state in one batch. `messages` are sent when it is durable."""
         log = self.group_log
-        self._bytes += _size(entries)
+        for entry in entries:
+            self._bytes += len(entry.payload)
 
         def fill(batch: Batch) -> None:
             if entries:
@@ -87,23 +82,18 @@ class ReplicaLog:
             if hard_state is not None:
                 log.save(batch, hard_state)
 
-        last = (entries[-1].index, entries[-1].term) if entries else None
-        self._submit(fill, _Write(last, list(messages)))
+        self._writes.append((entries[-1] if entries else None, [*messages]))
+        self._commit.submit(log.partition, self._incarnation, fill, self._durable, self._on_failed)
 
     def hold(self, messages: Sequence[Outgoing]) -> bool:
         """Keep messages until all writes so far are durable. Returns False if they already are."""
         if self._writes and not self._has_failed:
-            self._writes[-1].messages.extend(messages)
+            self._writes[-1][1].extend(messages)
         return self.busy
 
-    def pop_durable_write(self) -> tuple[tuple[Index, Term] | None, list[Outgoing]]:
-        """Remove the oldest write, which is durable. Returns its last entry, and the messages that waited for it."""
-        write = self._writes.popleft()
-        return write.last, write.messages
-
-    def _submit(self, fill: Callable[[Batch], None], write: _Write) -> None:
-        self._writes.append(write)
-        self._commit.submit(self.group_log.partition, self._incarnation, fill, self._durable, self._on_failed)
+    def pop_durable_write(self) -> _Write:
+        """Remove and return the oldest write, which is durable."""
+        return self._writes.popleft()
 
     def _on_failed(self, error: StorageError) -> None:
         """Forget a write that has failed. It is one of the last: no write after it succeeds."""
@@ -138,14 +128,13 @@ class ReplicaLog:
         if index <= core.log.truncated_index:
             return
         term = core.log.term(index)
-        self._submit(lambda batch: group_log.truncate(batch, index, term), _Write(None, []))
+        fill = partial(group_log.truncate, index=index, term=term)
+        self._writes.append((None, []))
+        self._commit.submit(group_log.partition, self._incarnation, fill, self._durable, self._on_failed)
         self._failpoints.crash_point("log: truncated")
         core.truncate(index)
         self._bytes = _size(core.log.slice(Index(index + 1), Index(core.log.last_index + 1)))
 
 
 def _size(entries: Iterable[Entry]) -> int:
-    size = 0
-    for entry in entries:
-        size += len(entry.payload)
-    return size
+    return sum([len(entry.payload) for entry in entries])

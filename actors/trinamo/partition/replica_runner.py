@@ -8,6 +8,7 @@
 """
 
 from collections.abc import Awaitable, Callable
+from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 import structlog
@@ -106,6 +107,7 @@ class ReplicaRunner:
             return
         try:
             with trio.CancelScope() as self._running:
+                replica.mailbox.handle_directly(host.outbox, partial(self.guard, replica.receive))
                 host.add(replica)
                 if not self._running.cancel_called:
                     await replica.run()

@@ -19,7 +19,7 @@ from trinamo.partition.feed import (
     unchanged,
 )
 from trinamo.partition.item_counts import count_change
-from trinamo.partition.stored import encode_value, item_of
+from trinamo.partition.stored import encode_header, encode_value, item_of
 
 if TYPE_CHECKING:
     from trinamo.partition.state_machine import CommittedEntry, StateMachine
@@ -139,7 +139,7 @@ class StateUpdate:
                 self._deleted = self.timestamp
             self._batch.delete(ITEM, key)
         else:
-            self._batch.put(ITEM, key, encode_value(self.timestamp, self.index, size, item))
+            self._batch.put(ITEM, key, encode_header(self.timestamp, self.index, size) + item)
 
     def count(self, kind: int, size: int, old_size: int) -> None:
         """Count a change of an index entry."""

@@ -10,6 +10,8 @@ So timestamps always increase within a group, even if another node becomes the l
 """
 
 import struct
+from functools import partial
+from typing import Final
 
 from trinamo.base import immutable
 
@@ -29,9 +31,13 @@ class Value:
     data: bytes
 
 
+encode_header: Final = partial(_HEADER.pack, FORMAT)
+"""Returns the header for a hybrid timestamp, a log index and a DynamoDB size."""
+
+
 def encode_value(timestamp: int, index: int, size: int, data: bytes) -> bytes:
     """Return the stored value that the log entry `index` writes."""
-    return _HEADER.pack(FORMAT, timestamp, index, size) + data
+    return encode_header(timestamp, index, size) + data
 
 
 def size_of(stored: bytes) -> int:

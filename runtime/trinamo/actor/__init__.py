@@ -1,13 +1,14 @@
 """Actors, their mailboxes, messages and requests between them on all nodes, supervision."""
 
 from trinamo.actor.actor import Actor
-from trinamo.actor.mailbox import Envelope, Mailbox
+from trinamo.actor.mailbox import BATCH_SIZE_MAX, Envelope, Mailbox
 from trinamo.actor.outbox import Outbox
 from trinamo.actor.reply import CallbackReply, Reply, Request
 from trinamo.actor.supervision import Backoff, keep_running, supervise
 from trinamo.actor.system import ActorSystem
 
 __all__ = [
+    "BATCH_SIZE_MAX",
     "Actor",
     "ActorSystem",
     "Backoff",

@@ -26,7 +26,6 @@ import structlog
 import trio
 
 from trinamo.actor.failure_detector import FailureDetector
-from trinamo.actor.mailbox import Envelope
 from trinamo.actor.outbox import Outbox
 from trinamo.actor.pending_requests import PendingRequests
 from trinamo.actor.replay_window import ReplayWindow
@@ -60,8 +59,8 @@ from trinamo.wire import (
 from trinamo.world import Channel, DirectChannel, World
 
 Name = int | str
-Deliver = Callable[[Name, Envelope], None]
-"""Delivers a message to an actor of this node: `ActorSystem.deliver`."""
+Deliver = Callable[[Name, NodeId, Message, Reply[Any] | None], None]
+"""Delivers the message of a sender to an actor of this node: `ActorSystem.deliver`."""
 
 LINK_QUEUE_MAX = 16384  # messages; beyond it messages are dropped and requests refused
 FLUSHED_SIZE_MAX = 65_536  # bytes of a frame; larger ones are so much work that other tasks run in between
@@ -149,7 +148,7 @@ class Link:
             return False
         queue.append(item)
         if self._direct is None or not self._outbox.depth:
-            self.wake_sender()
+            self.wake()
         elif len(queue) == 1:
             self._outbox.links.append(self)
         return True
@@ -182,7 +181,7 @@ class Link:
 
     # -- sending ----------------------------------------------------------------------------------------------
 
-    def wake_sender(self) -> None:
+    def wake(self) -> None:
         """Let the link's task send the queued items."""
         sender = self._sender
         if sender is not None:
@@ -202,7 +201,7 @@ class Link:
                 self._frames_sent += 1
                 return
             self._queue = items
-        self.wake_sender()
+        self.wake()
 
     async def _send_all(self, scope: trio.CancelScope) -> None:
         while True:
@@ -323,7 +322,7 @@ class Link:
                     message = from_wire(tree)
                 except UnknownMessage:
                     return
-                self._deliver(name, Envelope(self.peer, message, None))
+                self._deliver(name, self.peer, message, None)
             case [1, int() | str() as name, int() as id_, tree]:
                 reply = RemoteReply(self, id_)
                 try:
@@ -331,7 +330,7 @@ class Link:
                 except UnknownMessage as error:
                     reply.fail(error)
                 else:
-                    self._deliver(name, Envelope(self.peer, message, reply))
+                    self._deliver(name, self.peer, message, reply)
             case [2, int() as id_, tree]:
                 answer = from_wire(tree)  # first: if it is malformed, the link closes and fails the request
                 pending = self._pending.pop(id_)

@@ -4,15 +4,18 @@ A full mailbox refuses a request, and its sender immediately gets `MailboxFull`.
 which Raft tolerates.
 """
 
+from collections.abc import Callable
 from typing import Any, NamedTuple
 
 import trio
 
+from trinamo.actor.outbox import Outbox
 from trinamo.actor.reply import Reply
 from trinamo.base import NodeId
 from trinamo.wire import Message
 
 MAILBOX_SIZE = 8192  # a gateway has at most 4,096 connections; the rest is room for peers
+BATCH_SIZE_MAX = 64  # messages; about 1 ms of work, then other tasks run
 
 
 class Envelope(NamedTuple):
@@ -26,16 +29,25 @@ class Envelope(NamedTuple):
 class Mailbox:
     """A queue of messages for one actor."""
 
-    __slots__ = ("_queue", "_reader", "_unfinished", "limit")
+    __slots__ = ("_handle", "_outbox", "_queue", "_reader", "_unfinished", "limit")
 
     def __init__(self, limit: int = MAILBOX_SIZE) -> None:
         self.limit = limit
         self._queue: list[Envelope] = []
         self._unfinished: list[Envelope] = []
         self._reader: trio.lowlevel.Task | None = None
+        self._outbox: Outbox | None = None
+        self._handle: Callable[[list[Envelope]], None] | None = None
 
     def __len__(self) -> int:
         return len(self._queue)
+
+    def handle_directly(self, outbox: Outbox, handle: Callable[[list[Envelope]], None]) -> None:
+        """Pass messages that arrive within a block of `outbox` to `handle` at its end, if the reader waits in `drain`.
+
+        `handle` must not raise an exception. If it fails, it cancels the reader, and the messages count as unhandled.
+        """
+        self._outbox, self._handle = outbox, handle
 
     def put(self, envelope: Envelope) -> bool:
         """Add a message and return True, or return False if the mailbox is full."""
@@ -47,6 +59,25 @@ class Mailbox:
     def put_own(self, envelope: Envelope) -> None:
         """Add the result of work that the actor itself began. It is never refused, because the actor limits this work."""
         self._queue.append(envelope)
+        outbox = self._outbox
+        if outbox is None or not outbox.depth:
+            self.wake()
+        elif len(self._queue) == 1:
+            outbox.mailboxes.append(self)
+
+    def flush(self) -> None:
+        """Handle the messages at once if the reader is idle and they are few. Otherwise leave them to the reader."""
+        assert self._handle is not None
+        if self._reader is None or len(self._queue) > BATCH_SIZE_MAX:
+            self.wake()
+            return
+        self._unfinished, self._queue = self._queue, []
+        self._handle(self._unfinished)
+        if self._reader is not None:
+            self._unfinished = []
+
+    def wake(self) -> None:
+        """Let `drain` return, even without messages."""
         reader = self._reader
         if reader is not None:
             self._reader = None

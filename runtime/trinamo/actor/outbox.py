@@ -1,45 +1,61 @@
-"""The outbox of a node: sends the messages of a batch of work at its end, without a pass of the event loop.
+"""The outbox of a node: delivers the messages of a batch of work at its end, without a pass of the event loop.
 
     with system.outbox:
         ...  # work that sends messages, and never waits
 
-A link has a task that sends and one that receives, so an append and its acknowledgement would take four passes. If the nodes
-share a process (`trinamo.world.DirectChannel`), the followers instead process the append at the end of the leader's `with`
-block, and the leader their acknowledgements. The frames are the same.
+To wake a task takes as long as to evaluate a write, and a write would wake five: that of its replica, and those that send and
+receive the append and its acknowledgement. Instead, at the end of the `with` block,
 
-1. No message is processed before the block has ended. So an actor is never entered while it works.
-2. Messages that result from the answers are left to the tasks of the links. So two nodes cannot hold the event loop by
+* each idle actor with a direct mailbox (`Mailbox.handle_directly`) handles the messages that it got within the block, and then
+* each link to a node of this process (`trinamo.world.DirectChannel`) passes one frame to that node, which answers at once.
+
+So the appends of many partitions share a frame. The frames are the same as those that the tasks of the links send.
+
+1. No message is handled before the block has ended. So an actor is never entered while it works.
+2. Each mailbox and each link has one turn. Later messages are left to their tasks. So actors cannot hold the event loop by
    answering each other.
 3. If a block ends with an exception, its messages are left to the tasks too: its actor must be stopped before it gets an
    answer.
 """
 
-from typing import TYPE_CHECKING
+from typing import Protocol
 
-if TYPE_CHECKING:
-    from trinamo.actor.link import Link
+
+class Queue(Protocol):
+    """A mailbox or a link: messages, and a task that handles or sends them."""
+
+    def flush(self) -> None:
+        """Handle or send the messages at once if that is possible, and otherwise wake the task."""
+
+    def wake(self) -> None:
+        """Leave the messages to the task."""
 
 
 class Outbox:
-    """A context manager that collects the links with new messages, and flushes them."""
+    """A context manager that collects the mailboxes and links with new messages, and flushes them."""
 
-    __slots__ = ("depth", "links")
+    __slots__ = ("depth", "links", "mailboxes")
 
     def __init__(self) -> None:
         self.depth = 0
-        """The number of blocks that have begun and not ended. Outside of all, a link wakes its task."""
-        self.links: list[Link] = []
+        """The number of blocks that have begun and not ended. Outside of all, a message wakes a task."""
+        self.mailboxes: list[Queue] = []
+        self.links: list[Queue] = []
 
     def __enter__(self) -> None:
         self.depth += 1
 
     def __exit__(self, error_type: object, error: object, traceback: object) -> None:
-        links = self.links
-        try:
-            if self.depth == 1 and error is None:
-                for _ in range(len(links)):
-                    links.pop(0).flush()
-        finally:
+        mailboxes, links = self.mailboxes, self.links
+        if self.depth > 1 or not (links or mailboxes):
             self.depth -= 1
-            while links and not self.depth:
-                links.pop().wake_sender()
+            return
+        try:
+            if error is None:
+                for queues in mailboxes, links:
+                    for _ in range(len(queues)):
+                        queues.pop(0).flush()
+        finally:
+            self.depth = 0
+            while mailboxes or links:
+                (mailboxes or links).pop().wake()

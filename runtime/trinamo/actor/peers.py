@@ -6,7 +6,7 @@ Requests and messages go over a node's own link, and so do their answers. The fi
 A node understands the version before and after its own (docs/design/processes.md), so nodes can be replaced one by one.
 """
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import cast
 
 import cbor2
@@ -19,7 +19,7 @@ from trinamo.base import LinkDown, NodeId, WireError
 from trinamo.wire import Message, decode_frame, decode_payload, encode_frame
 from trinamo.world import Channel, World
 
-PROTOCOL_VERSION = 1
+PROTOCOL_VERSION = 3  # version 1 sent Raft messages in another form, and is refused
 # Messages to a peer that are kept until its first link: the votes of a start, but not its heartbeats.
 BUFFERED_MESSAGES_MAX = 64
 RECONNECT_FIRST_S = 0.02
@@ -33,6 +33,8 @@ class Peers:
         self.links: dict[NodeId, Link] = {}
         """This node's own links, by peer."""
         self.outbox = Outbox()
+        self.on_link_down: Callable[[NodeId], None] = lambda _: None
+        """Is called when this node's link to a peer has ended."""
         self._world = world
         self._cluster_id = cluster_id
         self._deliver = deliver
@@ -108,6 +110,7 @@ class Peers:
             finally:
                 if self.links.get(peer) is link:
                     del self.links[peer]
+            self.on_link_down(peer)
             await clock.sleep_until(clock.monotonic() + pause)
 
     async def _connect(self, peer: NodeId) -> Channel:

@@ -35,7 +35,7 @@ class ActorSystem:
         """Whether the system has stopped. Then it neither sends nor delivers messages."""
         self._failpoints = world.failpoints
         self._actors: dict[Name, Actor] = {}
-        self._inline: dict[type[Message], Callable[[NodeId, Any], None]] = {}
+        self._inline: dict[type[Message], Callable[[Any, NodeId, Any], None]] = {}
         self._peers = Peers(world, cluster_id, self.deliver)
         self.outbox = self._peers.outbox
         self._links = self._peers.links
@@ -56,9 +56,16 @@ class ActorSystem:
         if self._actors.get(actor.name) is actor:
             del self._actors[actor.name]
 
-    def inline(self, kind: type[Message], handle: Callable[[NodeId, Any], None]) -> None:
-        """Handle messages of `kind`, which have no answer, in the task that delivers them, without a mailbox."""
+    def inline(self, kind: type[Message], handle: Callable[[Any, NodeId, Any], None]) -> None:
+        """Handle messages of `kind`, which have no answer, in the task that delivers them, without a mailbox.
+
+        `handle` gets the name to which a message was sent, its sender, and the message.
+        """
         self._inline[kind] = handle
+
+    def watch_links(self, on_link_down: Callable[[NodeId], None]) -> None:
+        """Call a function whenever the link to a peer has ended. The last messages to that peer may be lost."""
+        self._peers.on_link_down = on_link_down
 
     def linked(self, peer: NodeId) -> bool:
         """Return whether there is a link to a peer."""
@@ -73,7 +80,7 @@ class ActorSystem:
     def tell(self, node: NodeId, name: Name, message: Message) -> None:
         """Send a message without an answer. It may be lost."""
         if node == self.node:
-            self.deliver(name, Envelope(node, message, None))
+            self.deliver(name, node, message, None)
             return
         link = self._links.get(node)
         if link is not None:
@@ -93,7 +100,7 @@ class ActorSystem:
             reply.fail(Stopped("the node has stopped"))
         elif node == self.node:
             self._local.append(reply)
-            self.deliver(name, Envelope(node, message, reply))
+            self.deliver(name, node, message, reply)
         else:
             link = self._links.get(node)
             if link is None:
@@ -101,21 +108,23 @@ class ActorSystem:
             else:
                 link.ask(name, message, reply)
 
-    def deliver(self, name: Name, envelope: Envelope) -> None:
+    def deliver(self, name: Name, sender: NodeId, message: Message, reply: Reply[Any] | None) -> None:
         """Deliver a message to an actor of this node."""
-        if envelope.reply is None:
-            handle = self._inline.get(type(envelope.message))
+        if reply is None:
+            handle = self._inline.get(type(message))
             if handle is not None:
-                handle(envelope.sender, envelope.message)
+                handle(name, sender, message)
                 return
         actor = self._actors.get(name)
         if actor is None:
-            if envelope.reply is not None:
-                envelope.reply.fail(WrongEpoch(f"{self.node} has no {name}"))
-        elif envelope.reply is None:
-            actor.mailbox.put(envelope)
-        elif self._failpoints.buggify("mailbox: full") or not actor.mailbox.put(envelope):
-            envelope.reply.fail(MailboxFull(f"{name} on {self.node} is overloaded"))
+            if reply is not None:
+                reply.fail(WrongEpoch(f"{self.node} has no {name}"))
+        elif reply is None:
+            actor.mailbox.put(Envelope(sender, message, None))
+        elif self._failpoints.buggify("mailbox: full") or not actor.mailbox.put(
+            Envelope(sender, message, reply)
+        ):
+            reply.fail(MailboxFull(f"{name} on {self.node} is overloaded"))
 
     # -- running ----------------------------------------------------------------------------------------------
 

@@ -9,6 +9,7 @@ from trinamo.raft.log import RaftLog
 from trinamo.raft.log_receiver import EntriesLost
 from trinamo.raft.membership import Membership
 from trinamo.raft.messages import (
+    RAFT_MESSAGES,
     Append,
     AppendAck,
     AppendReject,
@@ -26,6 +27,7 @@ from trinamo.raft.ready import Leadership, Outgoing, PeerStatus, RaftStatus, Rea
 from trinamo.raft.roles import Candidate, Follower, PreCandidate
 
 __all__ = [
+    "RAFT_MESSAGES",
     "Append",
     "AppendAck",
     "AppendReject",

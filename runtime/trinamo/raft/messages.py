@@ -1,6 +1,6 @@
 """The messages between the members of a group.
 
-A message contains neither its group nor its sender, which are in the driver's envelope. So the heartbeats of all groups
+A message contains neither its group nor its sender, which the driver adds. So the heartbeats of all groups
 between two nodes can be sent as one message.
 
 | from          | message     | answer                  | sent before the sync     |
@@ -15,6 +15,8 @@ between two nodes can be sent as one message.
 Every message carries the sender's term. If the term of a reply is higher than that of the request, the request was
 outdated, and the other fields of the reply mean nothing.
 """
+
+from typing import Final
 
 from trinamo.base import Index, NodeId, Term, immutable
 from trinamo.raft.entry import Entry
@@ -142,3 +144,8 @@ class TimeoutNow(RaftMessage):
 
     WIRE = "raft.timeout_now"
     term: Term
+
+
+RAFT_MESSAGES: Final = (
+    Append, AppendAck, AppendReject, Heartbeat, HeartbeatAck, Hibernate, PreVote, PreVoteReply, Vote, VoteReply, TimeoutNow,
+)  # fmt: skip

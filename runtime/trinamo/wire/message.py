@@ -12,7 +12,7 @@ A message class derives from `Message`, is `@attrs.frozen`, and has a name in `W
 
 Each field is checked against its annotation when it is decoded, since a value of the wrong type is much harder to explain
 once it is deep inside a replica. Fields may be int, str, bytes, bool, float, enums over str or int, NewTypes of those,
-`X | None`, `tuple[X, ...]`, `tuple[X, Y]`, `dict[str, X]`, a message class (its fields follow without the name) and `Message`
+`X | None`, `tuple[X, ...]`, `tuple[X, Y]`, `dict[str, X]`, another message class (its fields follow without the name) and `Message`
 (any message, with its name).
 
 A message can be decoded by the version before and after its sender's (docs/design/processes.md): new fields go last and have
@@ -25,7 +25,7 @@ import types
 import typing
 from collections.abc import Callable
 from operator import attrgetter, contains
-from typing import Any, ClassVar, TypeVar, Union
+from typing import Any, ClassVar, NoReturn, TypeVar, Union
 
 import attrs
 
@@ -76,7 +76,7 @@ def from_wire(tree: object, accepted: frozenset[type[Message]] | None = None) ->
     if cls is None or (accepted is not None and cls not in accepted):
         raise UnknownMessage(f"unknown message {_short(tree[0])}")
     codec = _codecs.get(cls) or _codec(cls)
-    return codec.decode(tree, 1)
+    return codec.decode(tree[1:])
 
 
 class _Codec:
@@ -85,7 +85,7 @@ class _Codec:
     Its functions are compiled for the class, as attrs compiles `__init__`: loops over the fields take three times as long.
     """
 
-    __slots__ = ("_cls", "_kinds", "_required", "decode", "encode")
+    __slots__ = ("_cls", "_kinds", "_required", "decode", "encode", "encode_fields")
 
     def __init__(self, cls: type[Message]) -> None:
         fields = attrs.fields(cls)  # type: ignore[arg-type]  # every registered class is an attrs class
@@ -98,8 +98,9 @@ class _Codec:
         compiled = self._compile()
         self.encode: Callable[[Message], list[Any]] = compiled["encode"]
         """Returns the name and the fields of a message."""
-        self.decode: Callable[[list[Any], int], Message] = compiled["decode"]
-        """Returns the message whose fields are in an array, from a position on."""
+        self.encode_fields: Callable[[Message], list[Any]] = compiled["encode_fields"]
+        self.decode: Callable[[list[Any]], Message] = compiled["decode"]
+        """Returns the message with these fields."""
 
     def _compile(self) -> dict[str, Any]:
         names: dict[str, Any] = {"cls": self._cls, "decode_any": self._decode_any}
@@ -114,12 +115,15 @@ class _Codec:
 def encode(message):
     return [{self._cls.WIRE!r}, {", ".join(packed)}]
 
-def decode(tree, start):
-    if len(tree) == start + {len(values)}:
-        [{", ".join(values)}] = tree[start:]
+def encode_fields(message):
+    return [{", ".join(packed)}]
+
+def decode(fields):
+    if len(fields) == {len(values)}:
+        [{", ".join(values)}] = fields
         if {" and ".join(checks) or True}:
             return cls({", ".join(unpacked)})
-    return decode_any(tree[start : start + {len(values)}])
+    return decode_any(fields[:{len(values)}])
 """
         exec(compile(source, f"<codec of {self._cls.WIRE}>", "exec"), names)
         return names
@@ -244,29 +248,27 @@ def _dict_kind(arguments: tuple[Any, ...], where: str) -> _Kind:
     )
 
 
+class _EnumMembers(dict[object, enum.Enum]):
+    """The members of an enum by their values."""
+
+    def __init__(self, hint: type[enum.Enum]) -> None:
+        super().__init__({member.value: member for member in hint})
+        self._name = hint.__name__
+
+    def __missing__(self, value: object) -> NoReturn:
+        raise WireError(f"{_short(value)} is not a {self._name}")
+
+
 def _enum_kind(hint: type[enum.Enum]) -> _Kind:
-    members = {member.value: member for member in hint}
-
-    def unpack(value: Any) -> enum.Enum:
-        try:
-            return members[value]
-        except KeyError:
-            raise WireError(f"{_short(value)} is not a {hint.__name__}") from None
-
-    return frozenset(map(type, members)), attrgetter("_value_"), unpack
+    members = _EnumMembers(hint)
+    return frozenset(map(type, members)), attrgetter("_value_"), members.__getitem__
 
 
 def _message_kind(base: type[Message]) -> _Kind:
     if base is Message or "WIRE" not in base.__dict__:
         return frozenset({list}), to_wire, from_wire
-
-    def pack(message: Message) -> list[Any]:
-        return (_codecs.get(base) or _codec(base)).encode(message)[1:]
-
-    def unpack(values: list[Any]) -> Message:
-        return (_codecs.get(base) or _codec(base)).decode(values, 0)
-
-    return frozenset({list}), pack, unpack
+    codec = _codecs.get(base) or _codec(base)
+    return frozenset({list}), codec.encode_fields, codec.decode
 
 
 def _short(value: object) -> str:

@@ -6,6 +6,7 @@
    crash the node there. Elsewhere it does nothing.
 """
 
+from collections.abc import Callable
 from typing import Protocol
 
 
@@ -16,21 +17,19 @@ class Crashed(BaseException):
 class Failpoints(Protocol):
     """Decides what happens at the named places."""
 
-    def buggify(self, site: str) -> bool:
+    def buggify(self, site: str, /) -> bool:
         """Return whether to take the rare branch although it is not needed."""
 
-    def crash_point(self, point: str) -> None:
+    def crash_point(self, point: str, /) -> None:
         """Do nothing, or raise `Crashed` to simulate a crash of the node."""
 
 
 class NoFailpoints:
     """Never interferes."""
 
-    def buggify(self, site: str) -> bool:
-        return False
-
-    def crash_point(self, point: str) -> None:
-        return
+    # A write passes a dozen failpoints, and a built-in function takes a fifth of the time of a method.
+    buggify: Callable[[str], bool] = frozenset[str]().__contains__
+    crash_point: Callable[[str], None] = set[str]().discard
 
 
 NO_FAILPOINTS = NoFailpoints()  # it has no state

@@ -3,7 +3,7 @@
 import gzip
 import random
 import socket
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Sequence
 
 import pytest
 import trio
@@ -57,11 +57,12 @@ class Site:
         self.handled += 1
         return GENERAL
 
-    def _start_fast(self, request: ApiRequest, done: Done) -> None:
-        if request.operation == "GetItem":
-            done(FAST)
-        else:
-            self.in_flight.append(done)
+    def _start_fast(self, requests: Sequence[tuple[ApiRequest, Done]]) -> None:
+        for request, done in requests:
+            if request.operation == "GetItem":
+                done(FAST)
+            else:
+                self.in_flight.append(done)
 
     async def send(self, *parts: bytes) -> None:
         """Send each part when the server has processed the one before."""

@@ -170,14 +170,13 @@ def _keeps_flight(patch: pytest.MonkeyPatch) -> None:
 
 @plant("answers as done what another leader's entry replaced")
 def _answers_replaced(patch: pytest.MonkeyPatch) -> None:
-    def applied(self: Proposer, entries: Any) -> None:
+    def answer(self: Proposer, entries: Any) -> None:
         for entry in entries:
-            self.pending.applied(entry.index)
             while self._waiting and self._waiting[0].index <= entry.index:
                 for reply, value in self._waiting.popleft().answers:
                     reply.resolve(value)
 
-    patch.setattr(Proposer, "applied", applied)
+    patch.setattr(Proposer, "answer", answer)
     patch.setattr(Proposer, "fail_older_terms", lambda self, term: None)
     patch.setattr(Proposer, "fail_all", lambda self, error: None)
 

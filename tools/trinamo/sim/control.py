@@ -26,7 +26,7 @@ REFUSED: Final = "ControlRequestRefused"
 async def _try_fast_path(node: Node, request: ApiRequest) -> bytes | None:
     """Return the answer of the fast path, None if the request had no effect. Raises `ApiError`."""
     sender, receiver = trio.open_memory_channel[bytes | ApiError | None](1)
-    node.fast_path.start(request, sender.send_nowait)
+    node.fast_path.start([(request, sender.send_nowait)])
     result = await receiver.receive()
     if isinstance(result, ApiError):
         raise result

@@ -163,7 +163,7 @@ class InvariantChecker(trio.abc.Instrument):
             self.on_message(node, peer, partition, message)
             send(peer, partition, message)
 
-        host.send = heard  # type: ignore[method-assign]  # nobody else looks at it
+        host.send = heard
 
     def _forget_promises(self, member: Member) -> None:
         """Remove the votes and acknowledgements of a node with a new disk. Its replicas return as new members."""

@@ -18,7 +18,7 @@ signature, so the account and region of the rest are cached.
 """
 
 import re
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from typing import Any, Final, NamedTuple
 
 import attrs
@@ -97,8 +97,9 @@ Handle = Callable[[ApiRequest], Awaitable[bytes | ApiError]]
 Done = Callable[[bytes | ApiError | None], None]
 """Takes the result of an operation on the fast path. None means that it had no effect, and must be given to `Handle`."""
 
-StartFast = Callable[[ApiRequest, Done], None]
-"""Begins an operation on the fast path (`trinamo.gateway.fast_path`). Calls `Done` once, perhaps before it returns."""
+StartFast = Callable[[Sequence[tuple[ApiRequest, Done]]], None]
+"""Begins operations that arrived together on the fast path (`trinamo.gateway.fast_path`). Calls each `Done` once, perhaps before
+it returns."""
 
 FAST_OPERATIONS: Final = frozenset({"GetItem", "PutItem", "UpdateItem", "DeleteItem"})
 

@@ -137,6 +137,7 @@ class HttpServer(ConnectionServer[HttpConnection]):
         self._admission = admission
         self._handle = handle
         self._start_fast = start_fast
+        self._admitted: list[tuple[ApiRequest, Done]] = []  # for the next call of `start_fast`
         self._control = control
         self._renderer = Renderer(clock, random)
 
@@ -248,7 +249,7 @@ class HttpServer(ConnectionServer[HttpConnection]):
 
         Returns True if the caller must look at the reader again, and False if it must receive more bytes first.
         """
-        done = functools.partial(stream.defer, functools.partial(self._on_result, connection, stream))
+        done = functools.partial(self._on_result, connection, stream)
         begin = functools.partial(self._begin, connection, stream, done)
         try:
             await stream.feed(functools.partial(self._on_received, connection, stream, begin))
@@ -287,8 +288,7 @@ class HttpServer(ConnectionServer[HttpConnection]):
         stream.wake_receiver()
 
     def _begin(self, connection: HttpConnection, stream: TcpStream, done: Done, request: HttpRequest) -> None:
-        """Begin a request on the fast path, or wake the task."""
-        assert self._start_fast is not None
+        """Admit a request to the fast path, or wake the task."""
         connection.phase = ANSWERING
         layout, headers = request.layout, request.headers
         memory = _FAST_MEMORY.get(headers.get(layout.amz_target, b""))
@@ -304,9 +304,17 @@ class HttpServer(ConnectionServer[HttpConnection]):
             if type(admitted) is ApiRequest and self._budget.acquire_nowait(memory):
                 connection.held += memory
                 connection.in_flight = subject_of(admitted)
-                self._start_fast(admitted, done)
+                self._admitted.append((admitted, done))
+                if len(self._admitted) == 1:
+                    stream.defer(self._start_admitted, self._admitted)
                 return
         stream.wake_receiver()
+
+    def _start_admitted(self, requests: list[tuple[ApiRequest, Done]]) -> None:
+        """Begin the requests of all connections that were ready together. Their writes share log entries and frames."""
+        assert self._start_fast is not None
+        self._admitted = []
+        self._start_fast(requests)
 
     def _on_result(
         self, connection: HttpConnection, stream: TcpStream, result: bytes | ApiError | None
