@@ -6,7 +6,7 @@ so a case does not depend on earlier ones.
 
 import random
 import socket
-from collections.abc import AsyncIterator, Callable, Sequence
+from collections.abc import AsyncIterator, Callable, Iterable, Sequence
 from contextlib import asynccontextmanager, suppress
 from functools import partial
 from typing import Any, Final
@@ -66,7 +66,7 @@ class Site:
             await self._cluster.ask("DeleteItem", {"TableName": HERE.name, "Key": {"pk": item["pk"]}})
         return items
 
-    def _start_fast(self, requests: Sequence[tuple[ApiRequest, Done]]) -> None:
+    def _start_fast(self, requests: Iterable[tuple[ApiRequest, Done]]) -> None:
         def deliver(done: Done, result: bytes | ApiError | None) -> None:
             if self._is_late:
                 self._delayed.append(partial(done, result))

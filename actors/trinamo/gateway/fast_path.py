@@ -10,7 +10,7 @@ That costs a dozen coroutines and two switches of tasks, although most requests 
 `tests/gateway/test_fast_path.py` and the fuzzer hold both paths to the same answers, and the simulator uses both.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable
 from functools import partial
 from typing import Any, Final
 
@@ -63,7 +63,7 @@ class FastPath:
     def __repr__(self) -> str:
         return f"<FastPath {self.in_flight} in flight>"
 
-    def start(self, requests: Sequence[tuple[ApiRequest, Done]]) -> None:
+    def start(self, requests: Iterable[tuple[ApiRequest, Done]]) -> None:
         """Begin operations. Calls the `Done` of each once, perhaps before it returns: with the result, or None for the
         general path."""
         steps = [(self._prepare(request), done) for request, done in requests]
@@ -127,6 +127,8 @@ class FastPath:
         write = make_write(request, expressions, table)
         if write.return_old:
             return None  # the old item may take long to decode
+        if "ReturnItemCollectionMetrics" not in request:
+            request.pop("Item", None)  # the next request reuses its memory, which is in the processor's cache
         route = self._view.routes[table.table_id].of(write.key)
         return route, Write(route.epoch, (to_message(write),)), partial(self._render_write, request, table)
 

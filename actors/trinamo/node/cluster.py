@@ -6,7 +6,7 @@ storage of a crashed node stays in its slot, and a restart creates a new `Node` 
 If the other nodes run in processes of their own, `Processes` reaches them (docs/design/processes.md).
 """
 
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
 from functools import partial
 from typing import Any, Final
 
@@ -381,24 +381,24 @@ class Cluster:
             return self.answer(request)
         return answer_in_first_process(self, self.processes, request)
 
-    def start_fast(self, requests: Sequence[tuple[ApiRequest, Done]]) -> None:
+    def start_fast(self, requests: Iterable[tuple[ApiRequest, Done]]) -> None:
         """Begin requests on the fast path of a node. This is a `StartFast`.
 
         Only the general path injects faults, isolates accounts, and waits for a quorum or at the barrier.
         """
         node = self._connected_node()
-        if (
-            node is None
-            or self._injector.affects_requests
-            or node.config.isolated
-            or not self.barrier.enter_nowait(len(requests))
-        ):
+        if node is None or self._injector.affects_requests or node.config.isolated:
             for _, done in requests:
                 done(None)
-            return
-        node.fast_path.start(
-            [(request, partial(self._end_fast, request.operation, done)) for request, done in requests]
-        )
+        else:
+            node.fast_path.start(self._pass_barrier(requests))
+
+    def _pass_barrier(self, requests: Iterable[tuple[ApiRequest, Done]]) -> Iterator[tuple[ApiRequest, Done]]:
+        for request, done in requests:
+            if self.barrier.enter_nowait():
+                yield request, partial(self._end_fast, request.operation, done)
+            else:
+                done(None)
 
     def _end_fast(self, operation: str, done: Done, result: bytes | ApiError | None) -> None:
         self.barrier.leave()

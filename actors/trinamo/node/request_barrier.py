@@ -33,11 +33,11 @@ class RequestBarrier:
             await self._opened.wait()
         self._in_progress += 1
 
-    def enter_nowait(self, count: int = 1) -> bool:
-        """Begin so many requests, or return False if requests are held back."""
+    def enter_nowait(self) -> bool:
+        """Begin a request, or return False if requests are held back."""
         if self._opened is not None:
             return False
-        self._in_progress += count
+        self._in_progress += 1
         return True
 
     def leave(self) -> None:

@@ -242,8 +242,6 @@ class _Epoll:
                 await trio.lowlevel.wait_readable(self._epoll)
                 while ready := self._epoll.poll(0, READY_MAX):
                     self._serve(ready)
-                    if len(ready) == 1:
-                        break  # another request has hardly arrived, and to look for it costs a pass of the event loop
                     await trio.lowlevel.checkpoint()  # under load, requests have arrived meanwhile
 
     def _serve(self, ready: list[tuple[int, int]]) -> None:

@@ -1,6 +1,7 @@
 """Worker threads, for storage and users' functions that block. A simulated node never uses them."""
 
 from collections.abc import Callable
+from functools import partial
 from typing import TypeVar
 
 import trio
@@ -11,3 +12,16 @@ T = TypeVar("T")
 async def run_in_thread(work: Callable[[], T]) -> T:
     """Run `work` in a worker thread and return its result. Cannot be cancelled while the thread runs."""
     return await trio.to_thread.run_sync(work)
+
+
+async def run_briefly_in_thread(work: Callable[[], T]) -> T:
+    """Do the same as `run_in_thread` at a lower cost, for frequent work that does not use Trio. The caller limits the threads.
+
+    A worker needs Python's global lock after each system call, and the event loop must give it up each time. Trio's
+    `to_thread` makes two more such calls, to rename the thread.
+    """
+    await trio.lowlevel.checkpoint_if_cancelled()
+    task, token = trio.lowlevel.current_task(), trio.lowlevel.current_trio_token()
+    trio.lowlevel.start_thread_soon(work, partial(token.run_sync_soon, trio.lowlevel.reschedule, task))
+    result: T = await trio.lowlevel.wait_task_rescheduled(lambda _: trio.lowlevel.Abort.FAILED)
+    return result

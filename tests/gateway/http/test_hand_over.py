@@ -3,7 +3,7 @@
 import gzip
 import random
 import socket
-from collections.abc import AsyncIterator, Sequence
+from collections.abc import AsyncIterator, Iterable
 
 import pytest
 import trio
@@ -57,7 +57,7 @@ class Site:
         self.handled += 1
         return GENERAL
 
-    def _start_fast(self, requests: Sequence[tuple[ApiRequest, Done]]) -> None:
+    def _start_fast(self, requests: Iterable[tuple[ApiRequest, Done]]) -> None:
         for request, done in requests:
             if request.operation == "GetItem":
                 done(FAST)

@@ -18,7 +18,7 @@ signature, so the account and region of the rest are cached.
 """
 
 import re
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Iterable
 from typing import Any, Final, NamedTuple
 
 import attrs
@@ -97,7 +97,7 @@ Handle = Callable[[ApiRequest], Awaitable[bytes | ApiError]]
 Done = Callable[[bytes | ApiError | None], None]
 """Takes the result of an operation on the fast path. None means that it had no effect, and must be given to `Handle`."""
 
-StartFast = Callable[[Sequence[tuple[ApiRequest, Done]]], None]
+StartFast = Callable[[Iterable[tuple[ApiRequest, Done]]], None]
 """Begins operations that arrived together on the fast path (`trinamo.gateway.fast_path`). Calls each `Done` once, perhaps before
 it returns."""
 

@@ -14,7 +14,7 @@
 """
 
 import functools
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterator
 from typing import Final
 
 import attrs
@@ -113,6 +113,10 @@ class HttpConnection(Connection):
     """The end of a response that did not fit into the socket's buffer."""
 
 
+_Ready = tuple[HttpConnection, TcpStream, Done]
+"""A connection that has received one request, and the function for its result."""
+
+
 class HttpServer(ConnectionServer[HttpConnection]):
     """Serves the API over HTTP, and `/_trinamo/` if there is a `control`."""
 
@@ -137,7 +141,7 @@ class HttpServer(ConnectionServer[HttpConnection]):
         self._admission = admission
         self._handle = handle
         self._start_fast = start_fast
-        self._admitted: list[tuple[ApiRequest, Done]] = []  # for the next call of `start_fast`
+        self._ready: list[_Ready] = []  # for the next call of `start_fast`
         self._control = control
         self._renderer = Renderer(clock, random)
 
@@ -250,9 +254,8 @@ class HttpServer(ConnectionServer[HttpConnection]):
         Returns True if the caller must look at the reader again, and False if it must receive more bytes first.
         """
         done = functools.partial(self._on_result, connection, stream)
-        begin = functools.partial(self._begin, connection, stream, done)
         try:
-            await stream.feed(functools.partial(self._on_received, connection, stream, begin))
+            await stream.feed(functools.partial(self._on_received, connection, stream, done))
         finally:
             connection.finished = None if connection.in_flight is None else trio.Event()
         if connection.finished is not None:
@@ -267,11 +270,7 @@ class HttpServer(ConnectionServer[HttpConnection]):
         return bool(reader.requests) or reader.partial or reader.refusal is not None
 
     def _on_received(
-        self,
-        connection: HttpConnection,
-        stream: TcpStream,
-        begin: Callable[[HttpRequest], None],
-        received: bytes,
+        self, connection: HttpConnection, stream: TcpStream, done: Done, received: bytes
     ) -> None:
         """Parse received bytes. Wake the task unless they are one request, or the beginning of a small one."""
         reader = connection.reader
@@ -279,7 +278,9 @@ class HttpServer(ConnectionServer[HttpConnection]):
         if reader.refusal is None and connection.in_flight is None:
             if not reader.partial:
                 if len(reader.requests) == 1:
-                    stream.defer(begin, reader.requests[0])
+                    self._ready.append((connection, stream, done))
+                    if len(self._ready) == 1:
+                        stream.defer(self._begin_all, self._ready)
                     return
             elif not reader.requests and reader.has_plain_head and reader.body_size <= SMALL_SIZE:
                 if connection.phase is IDLE:  # boto3 sends head and body separately
@@ -287,9 +288,32 @@ class HttpServer(ConnectionServer[HttpConnection]):
                 return
         stream.wake_receiver()
 
-    def _begin(self, connection: HttpConnection, stream: TcpStream, done: Done, request: HttpRequest) -> None:
-        """Admit a request to the fast path, or wake the task."""
+    def _begin_all(self, ready: list[_Ready]) -> None:
+        """Begin the requests of all connections that were ready together. Their writes share log entries and frames."""
+        assert self._start_fast is not None
+        self._ready = []
+        self._start_fast(self._admit_each(ready))
+
+    def _admit_each(self, ready: list[_Ready]) -> Iterator[tuple[ApiRequest, Done]]:
+        """Yield the requests for the fast path, and wake the tasks of the others.
+
+        Each body is decoded when the one before was used. So it reuses memory that is in the processor's cache.
+        """
+        for connection, stream, done in ready:
+            try:
+                request = self._admit(connection)
+            except Exception as error:  # noqa: BLE001 - it ends this connection, not the others
+                stream.fail_feed(error)
+                continue
+            if request is None:
+                stream.wake_receiver()
+            else:
+                yield request, done
+
+    def _admit(self, connection: HttpConnection) -> ApiRequest | None:
+        """Return the request of a connection if the fast path may perform it."""
         connection.phase = ANSWERING
+        request = connection.reader.requests[0]
         layout, headers = request.layout, request.headers
         memory = _FAST_MEMORY.get(headers.get(layout.amz_target, b""))
         is_plain = (
@@ -304,17 +328,8 @@ class HttpServer(ConnectionServer[HttpConnection]):
             if type(admitted) is ApiRequest and self._budget.acquire_nowait(memory):
                 connection.held += memory
                 connection.in_flight = subject_of(admitted)
-                self._admitted.append((admitted, done))
-                if len(self._admitted) == 1:
-                    stream.defer(self._start_admitted, self._admitted)
-                return
-        stream.wake_receiver()
-
-    def _start_admitted(self, requests: list[tuple[ApiRequest, Done]]) -> None:
-        """Begin the requests of all connections that were ready together. Their writes share log entries and frames."""
-        assert self._start_fast is not None
-        self._admitted = []
-        self._start_fast(requests)
+                return admitted
+        return None
 
     def _on_result(
         self, connection: HttpConnection, stream: TcpStream, result: bytes | ApiError | None
