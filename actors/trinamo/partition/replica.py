@@ -62,6 +62,7 @@ from trinamo.raft.storage import load
 from trinamo.wire import Message
 from trinamo.world import Clock, Durability, Failpoints, Random
 
+TRUNCATED_AT_ONCE: Final = 128  # entries of a log in memory; all of a long one would take 4 ms on each node
 STALE_MAX_S: Final = 2.0
 """How long a replica answers eventually consistent reads after it had all committed entries. An election takes half a second,
 so such reads continue during one."""
@@ -529,7 +530,7 @@ class Replica(Actor):
         self.core.applied_to(entries[-1].index)
         self.proposer.pending.applied(entries[-1].index)
         if self.log.exceeds_bounds() and host.store.durability is Durability.MEMORY:
-            self.truncate_log()
+            self.truncate_log(len(entries) + TRUNCATED_AT_ONCE)
 
     # -- the log on disk --------------------------------------------------------------------------------------
 
@@ -562,10 +563,10 @@ class Replica(Actor):
         """Whether this log is too long and needs a flush of the node's data before it can be truncated."""
         return self.log.exceeds_bounds()
 
-    def truncate_log(self) -> None:
-        """Truncate the log up to the last entry whose effects are durable."""
+    def truncate_log(self, count_max: int | None = None) -> None:
+        """Truncate the log up to the last entry whose effects are durable, but by at most `count_max` entries."""
         needed_after = self._snapshot_sender.needed_after(self.host.clock.monotonic())
-        self.log.truncate(self.core, self.state.applied.index, needed_after)
+        self.log.truncate(self.core, self.state.applied.index, needed_after, count_max)
         self.record = self.host.store.record(self.partition)
 
     # -- snapshots --------------------------------------------------------------------------------------------

@@ -7,7 +7,7 @@
 """
 
 from collections import deque
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Final
 
@@ -61,7 +61,8 @@ class ReplicaLog:
     def load(self, loaded: Loaded) -> None:
         """Continue with the log that was loaded from disk, at the start or after a snapshot was installed."""
         self.group_log: GroupLog = loaded.log
-        self._bytes = _size(loaded.entries)
+        self._sizes = deque(len(entry.payload) for entry in loaded.entries)
+        self._bytes = sum(self._sizes)
 
     @property
     def busy(self) -> bool:
@@ -72,9 +73,13 @@ class ReplicaLog:
         self, entries: Sequence[Entry], hard_state: HardState | None, messages: Sequence[Outgoing]
     ) -> None:
         """Write entries and hard state in one batch. `messages` are sent when it is durable."""
-        log = self.group_log
+        log, sizes = self.group_log, self._sizes
+        while entries and sizes and log.first + len(sizes) > entries[0].index:
+            self._bytes -= sizes.pop()  # its entry is replaced
         for entry in entries:
-            self._bytes += len(entry.payload)
+            size = len(entry.payload)
+            sizes.append(size)
+            self._bytes += size
 
         def fill(batch: Batch) -> None:
             if entries:
@@ -113,10 +118,12 @@ class ReplicaLog:
         bounds, entries = self._bounds, self.group_log.last - self.group_log.first + 1
         return self._bytes > times * bounds.log_bytes_max or entries > times * bounds.log_entries_max
 
-    def truncate(self, core: RaftCore, applied: Index, needed_after: Index | None = None) -> None:
+    def truncate(
+        self, core: RaftCore, applied: Index, needed_after: Index | None, count_max: int | None
+    ) -> None:
         """Truncate the log here and in the core, if there is something to truncate.
 
-        The entries after `needed_after` are kept unless the log becomes much too long.
+        The entries after `needed_after` are kept unless the log becomes much too long. At most `count_max` are removed.
         """
         group_log, bounds = self.group_log, self._bounds
         kept = bounds.log_entries_kept if self._bytes <= bounds.log_bytes_max else KEPT_OF_LARGE
@@ -125,7 +132,10 @@ class ReplicaLog:
         index = Index(min(self._store.durable(group_log.partition), applied) - kept)
         if needed_after is not None and not self._is_longer(GROWTH_MAX):
             index = min(index, needed_after)
-        if index <= core.log.truncated_index:
+        first = core.log.truncated_index + 1
+        if count_max is not None:
+            index = min(index, Index(first + count_max - 1))
+        if index < first:
             return
         term = core.log.term(index)
         fill = partial(group_log.truncate, index=index, term=term)
@@ -133,8 +143,5 @@ class ReplicaLog:
         self._commit.submit(group_log.partition, self._incarnation, fill, self._durable, self._on_failed)
         self._failpoints.crash_point("log: truncated")
         core.truncate(index)
-        self._bytes = _size(core.log.slice(Index(index + 1), Index(core.log.last_index + 1)))
-
-
-def _size(entries: Iterable[Entry]) -> int:
-    return sum([len(entry.payload) for entry in entries])
+        for _ in range(first, index + 1):
+            self._bytes -= self._sizes.popleft()
