@@ -87,6 +87,14 @@ async def test_tables_are_created_with_all_their_items(tmp_path: Path) -> None:
     assert service.operations.count("BatchWriteItem") == 3
 
 
+async def test_two_tables_can_share_a_list_of_items() -> None:
+    """In a file of YAML this is an alias."""
+    service, shared = Service(), items(3)
+    tree = {"tables": [creation("left"), creation("right")], "items": {"left": shared, "right": shared}}
+    await InitialLoader(service.handle, TrioClock(), REGION).load(read_initial([tree], {}))
+    assert [await service.count(name) for name in ("left", "right")] == [3, 3]
+
+
 async def test_a_file_may_be_one_create_table_request(tmp_path: Path) -> None:
     service = Service()
     await service.load(write(tmp_path / "table.json", creation("one")))

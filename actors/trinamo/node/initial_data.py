@@ -154,5 +154,6 @@ class InitialLoader:
 
 
 def _batches(items: Sequence[dict[str, Any]]) -> Iterator[list[dict[str, Any]]]:
+    """Yield writes with copies of the items: BatchWriteItem empties them, and several tables may have the same ones."""
     for start in range(0, len(items), BATCH_WRITES_MAX):
-        yield [{"PutRequest": {"Item": item}} for item in items[start : start + BATCH_WRITES_MAX]]
+        yield [{"PutRequest": {"Item": dict(item)}} for item in items[start : start + BATCH_WRITES_MAX]]
