@@ -411,6 +411,18 @@ async def test_a_read_of_an_index_does_not_wait_while_changes_are_collected(
         assert trio.current_time() == begin
 
 
+async def test_a_settled_description_counts_the_entries_of_all_earlier_writes(
+    autojump_clock: MockClock,
+) -> None:
+    async with running() as cluster:
+        table = await create_table(cluster, BY_G)
+        for number in range(10):
+            await put(cluster, table, f"k{number}", g={"S": "1"})
+            await wait_all_tasks_blocked()
+            described = (await cluster.ask("DescribeTable", {"TableName": HERE.name}))["Table"]
+            assert described["GlobalSecondaryIndexes"][0]["ItemCount"] == number + 1
+
+
 async def test_an_index_keeps_up_although_time_stands_still(autojump_clock: MockClock) -> None:
     async with running() as cluster:
         table = await create_table(cluster, BY_G)

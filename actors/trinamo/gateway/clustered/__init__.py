@@ -26,8 +26,8 @@ class ClusterDatabase:
         is_delayed: IsDelayed = never_delayed,
     ) -> None:
         records = TableRecords(clock, catalog, settled=settled, shared=shared)
-        self.tables = ClusterTables(clock, catalog, records, router, isolated=isolated)
         self.items = ClusterItems(clock, catalog.view, router, settled=settled, is_delayed=is_delayed)
+        self.tables = ClusterTables(clock, catalog, records, router, self.items, isolated=isolated)
         self.transactions = ClusterTransactions(catalog.view, transactions)
         self.streams = ClusterStreams(clock, records, router)
         self.transfers = ClusterTransfers(clock, records, router)

@@ -16,7 +16,7 @@ from trinamo.cluster.transitions import update_streams
 from trinamo.gateway.clustered.counts import with_counts
 from trinamo.gateway.clustered.errors import translate_errors
 from trinamo.gateway.clustered.records import STATUS_WAIT_MAX_S, TableRecords, is_stable
-from trinamo.gateway.database import ChangeSettings, IndexState, Table
+from trinamo.gateway.database import ChangeSettings, IndexState, Items, Table
 from trinamo.model.requests.errors import (
     ApiError,
     deletion_protected,
@@ -52,7 +52,14 @@ class ClusterTables:
     """Implements the control plane (`trinamo.gateway.database.Tables`) with the catalog."""
 
     def __init__(
-        self, clock: Clock, catalog: Catalog, records: TableRecords, router: Router, *, isolated: bool
+        self,
+        clock: Clock,
+        catalog: Catalog,
+        records: TableRecords,
+        router: Router,
+        items: Items,
+        *,
+        isolated: bool,
     ) -> None:
         self.settled = records.settled
         self._clock = clock
@@ -60,6 +67,7 @@ class ClusterTables:
         self._view = catalog.view
         self._records = records
         self._router = router
+        self._items = items
         self._served: dict[TableAddress, Table] = {}
         self._served_from = self._view.tables  # every change of the view replaces this dict
         self._isolated = isolated  # accounts do not learn which tables others have
@@ -123,6 +131,9 @@ class ClusterTables:
         table = _table(record, self._now())
         if table.table_id not in self._view.routes or table.status not in _SERVED:
             return table
+        for index in record.indexes:
+            if index.status is TableStatus.ACTIVE:  # its count is a read of the index
+                await self._items.wait_for_index(table, index.name)
         return await with_counts(table, self._view, self._router, settled=self.settled)
 
     async def list_names(self, account: str, region: str, after: str | None, count_max: int) -> Sequence[str]:
