@@ -237,6 +237,17 @@ async def test_injected_faults_are_not_bypassed(autojump_clock: MockClock) -> No
         assert await fast(cluster, increment()) == b"{}"
 
 
+async def test_during_a_fault_all_requests_that_arrive_together_are_left_to_the_general_path(
+    autojump_clock: MockClock,
+) -> None:
+    async with running(nodes=1) as cluster:
+        await create(cluster)
+        cluster.faults.throttle()
+        results: list[Result] = []
+        cluster.start_fast([(increment(), results.append) for _ in range(3)])
+        assert results == [None] * 3
+
+
 async def test_the_isolation_of_accounts_is_not_bypassed(autojump_clock: MockClock) -> None:
     cluster = Cluster(Config(nodes=1, auth=Path("credentials")))
     async with trio.open_nursery() as nursery:

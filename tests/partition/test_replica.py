@@ -43,7 +43,7 @@ from trinamo.partition.messages import (
     WriteResults,
 )
 from trinamo.partition.peer_messages import SnapshotChunk
-from trinamo.partition.replica import STALE_MAX_S
+from trinamo.partition.replica import STALE_MAX_S, TRUNCATED_AT_ONCE
 from trinamo.partition.snapshot_transfer import CATCH_UP_S
 from trinamo.partition.stored import item_of, version_of
 from trinamo.wire import Message
@@ -329,6 +329,41 @@ async def test_the_log_is_bounded_and_a_node_that_was_away_is_sent_a_snapshot(
         assert set(one.rows("n3")) == {b"%03d" % number for number in range(150)}
         await one.write(put(b"later"))
         await one.until_equal()
+
+
+async def test_the_log_of_a_follower_is_bounded_although_it_applies_many_entries_at_once(
+    autojump_clock: MockClock,
+) -> None:
+    async with group(bounds=Bounds(log_entries_max=40, log_entries_kept=8, apply_bytes_min=1 << 20)) as one:
+        for _ in range(3 * TRUNCATED_AT_ONCE):
+            await one.write(put(b"k"))
+        await one.until_equal()
+        assert max(len(one.replica(name).core.log) for name in ("n2", "n3")) <= 40
+
+
+async def test_truncated_entries_no_longer_count_towards_the_bytes_of_a_log(
+    autojump_clock: MockClock,
+) -> None:
+    async with group(bounds=Bounds(log_bytes_max=30_000)) as one:
+        leader = one.replica("n1")
+        for _ in range(100):
+            await one.write(put(b"k", None, "x" * 1_000))
+            assert not leader.wants_flush
+        assert leader.core.log.truncated_index > 0
+
+
+async def test_replaced_entries_no_longer_count_towards_the_bytes_of_a_log(autojump_clock: MockClock) -> None:
+    async with group(bounds=Bounds(log_bytes_max=30_000)) as one:
+        await one.until_equal()
+        deposed = one.replica("n1")
+        one.cluster.faults.isolate("n1")
+        await refused(one.ask_write("n1", put(b"lost", None, "x" * 40_000)))
+        assert deposed.wants_flush
+        await until(one.cluster, lambda: leads(one.cluster, "n2", one.id) or leads(one.cluster, "n3", one.id))
+        one.cluster.faults.clear()
+        await one.until_equal()
+        assert not one.rows("n1")
+        assert not deposed.wants_flush
 
 
 async def test_a_follower_that_needs_a_snapshot_catches_up_while_writes_go_on(

@@ -14,6 +14,7 @@ from trinamo.gateway.connections import SENDING, STOP_GRACE_S, Accept
 from trinamo.gateway.http import Admission, ApiRequest, HttpServer
 from trinamo.gateway.http.protocol import Done
 from trinamo.gateway.http.request_log import RequestLog
+from trinamo.gateway.http.requests import HttpRequest
 from trinamo.gateway.http.server import RECEIVING
 from trinamo.gateway.memory_budget import ITEM_MEMORY, SMALL_SIZE, MemoryBudget
 from trinamo.model.requests.errors import ApiError, internal_server_error
@@ -44,14 +45,25 @@ class Site:
             budget=self.budget,
             request_log=self.log,
         )
-        ours, self._accepted = tcp_pair()
+        self._socket, self._accepted = tcp_pair()
         self._accepted.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 65_536)
-        self.stream = trio.SocketStream(trio.socket.from_stdlib_socket(ours))
+        self.stream = trio.SocketStream(trio.socket.from_stdlib_socket(self._socket))
         self.client = Client(self.stream)
         nursery.start_soon(self.server.serve, self)
 
     async def serve(self, accept: Accept) -> None:
+        self._accept = accept
         accept(TcpStream(self._accepted))
+
+    async def send_together(self, other: bytes, own: bytes) -> Client:
+        """Send bytes on a new connection and then on the first one, so that the server reads both in one pass."""
+        await wait_all_tasks_blocked()
+        ours, accepted = tcp_pair()
+        self._accept(TcpStream(accepted))
+        await wait_all_tasks_blocked()
+        ours.sendall(other)
+        self._socket.sendall(own)
+        return Client(trio.SocketStream(trio.socket.from_stdlib_socket(ours)))
 
     async def _handle(self, _: ApiRequest) -> bytes:
         self.handled += 1
@@ -184,6 +196,36 @@ async def test_a_long_result_is_compressed_if_the_client_accepts_it(
     await site.send(post(PUT_ITEM, headers=("Accept-Encoding: gzip",)))
     site.finish(LONG[:2_000])
     assert gzip.decompress((await site.client.read()).body) == LONG[:2_000]
+
+
+# Requests of several connections that arrive together
+
+
+async def test_a_request_for_the_task_does_not_hold_back_the_others(
+    mock_clock: MockClock, site: Site
+) -> None:
+    other = await site.send_together(post("DynamoDB_20120810.ListTables"), post())
+    async with other.stream:
+        assert (await other.read()).body == GENERAL
+        assert await site.bodies() == [FAST]
+
+
+async def test_an_exception_in_the_admission_of_a_request_ends_only_its_connection(
+    mock_clock: MockClock, nursery: trio.Nursery, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    admit = Admission.admit
+
+    def admit_or_fail(self: Admission, request: HttpRequest, content_type: bytes) -> object:
+        return 1 / 0 if request.body == b"planted" else admit(self, request, content_type)
+
+    monkeypatch.setattr(Admission, "admit", admit_or_fail)
+    site = Site(nursery)
+    nursery.start_soon(fail_when_stuck)
+    other = await site.send_together(post(body=b"planted"), post())
+    async with site.stream, other.stream:
+        assert await other.is_closed()
+        assert await site.bodies() == [FAST]
+        assert site.server.statistics().failures == 1
 
 
 # More bytes while a request is in flight

@@ -217,6 +217,12 @@ def test_sums_near_38_digits_are_those_of_decimal(left: int, right: int, exponen
             assert Decimal(ours(a, b)) == expected
 
 
+def test_a_sum_of_two_integers_of_38_digits_may_have_too_many() -> None:
+    assert add("9" * 37, "9" * 37) == "1" + "9" * 36 + "8"
+    with pytest.raises(NumberError, match="38 significant digits"):
+        add("9" * 38, "2")
+
+
 def test_a_sum_beyond_38_digits_is_refused_not_rounded() -> None:
     with pytest.raises(NumberError, match="38 significant digits"):
         add("1" + "0" * 38, "1")
