@@ -40,6 +40,8 @@ async def split_table(
         raise BadControlRequest(f"the table {table!r} has no global index {index!r}")
     whole_collections = index is None and bool(record.spec.local_indexes)
     try:
+        if index is not None:  # it may still be collecting the last writes
+            await node.database.items.wait_for_index(await node.database.tables.get(record.address), index)
         if key is None:
             route = await _largest(node, owner.partitions)
             start = await find_split_key(node.router, route, within_collections=not whole_collections)
