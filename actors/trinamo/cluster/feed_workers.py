@@ -19,8 +19,8 @@ from trinamo.partition.settings import FeedConsumer
 BYTES_AT_ONCE: Final = 1 << 20  # docs/design/evaluation.md, rule 9
 PARENT_CHECK_MIN_S: Final = 0.002
 PARENT_CHECK_MAX_S: Final = 1.0
-"""The pauses between two checks whether a consumer has read all changes before a split. Each is twice as long as the last
-one, since an index needs some milliseconds, and a Kinesis destination may be unavailable for hours."""
+"""The pauses between two checks whether a consumer has read all changes before a split. Each is as long as the wait so
+far, since an index needs some milliseconds, and a Kinesis destination may be unavailable for hours."""
 
 
 def source_cursor(partition: PartitionId) -> str:
@@ -53,15 +53,15 @@ class FeedWorker(PartitionWorker):
         super().__init__(context, key)
         self._subscribed: FeedProgress | None = None
         self._earlier_changes_read = False
-        self._pause_s = PARENT_CHECK_MIN_S
+        self._started_at = context.clock.monotonic()
 
     async def step(self, led: LedPartition) -> float | None:
         progress = self._subscribe(led.replica)
         if not led.replica.state.settings.has_consumer(self.key.name):
             return None
         if not await self._has_all_earlier_changes(led):
-            self._pause_s = min(2 * self._pause_s, PARENT_CHECK_MAX_S)
-            return self._pause_s
+            waited_s = self.context.clock.monotonic() - self._started_at
+            return min(max(waited_s, PARENT_CHECK_MIN_S), PARENT_CHECK_MAX_S)
         return await self.deliver_changes(led, progress)
 
     async def _has_all_earlier_changes(self, led: LedPartition) -> bool:
