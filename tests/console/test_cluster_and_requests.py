@@ -82,24 +82,30 @@ def test_the_form_of_a_fault_has_the_fields_of_its_kind(browser: Browser, server
 
 
 def test_requests_are_filtered_and_plotted(browser: Browser) -> None:
-    browser.click("Requests")
-    browser.script(
-        """
-        const { call } = await import("/console/api.js");
-        await call("PutItem", { TableName: "orders", Item: { id: { S: "a" } }, ReturnConsumedCapacity: "TOTAL" });
-        await call("GetItem", { TableName: "orders", Key: { id: { S: "a" } } });
-        await call("GetItem", { TableName: "missing", Key: { id: { S: "a" } } }).catch(() => null);
-        """
-    )
-    rows = "return [...document.querySelectorAll('.row')].map((row) => row.innerText.split('\\n')[1]).join()"
-    browser.wait_until(f"{rows} === 'GetItem,GetItem,PutItem'")
-    browser.wait_until("return document.querySelector('rect.ok') && document.querySelector('rect.error')")
-    browser.write("Filter", "getitem orders")
-    browser.wait_for("1 of the last 3")
-    browser.write("Filter", " ")
-    browser.click("Only errors")
-    browser.wait_for("1 of the last 3")
-    browser.wait_for("ResourceNotFoundException")
+    """The server is a new one, since the page Tables scans a table that it finds, and the log would show that."""
+    with serving() as server:
+        browser.open(server.url)
+        browser.click("Requests")
+        make_table(browser, TABLE)
+        browser.script(
+            """
+            const { call } = await import("/console/api.js");
+            await call("PutItem", { TableName: "orders", Item: { id: { S: "a" } }, ReturnConsumedCapacity: "TOTAL" });
+            await call("GetItem", { TableName: "orders", Key: { id: { S: "a" } } });
+            await call("GetItem", { TableName: "missing", Key: { id: { S: "a" } } }).catch(() => null);
+            """
+        )
+        rows = (
+            "return [...document.querySelectorAll('.row')].map((row) => row.innerText.split('\\n')[1]).join()"
+        )
+        browser.wait_until(f"{rows} === 'GetItem,GetItem,PutItem'")
+        browser.wait_until("return document.querySelector('rect.ok') && document.querySelector('rect.error')")
+        browser.write("Filter", "getitem orders")
+        browser.wait_for("1 of the last 3")
+        browser.write("Filter", " ")
+        browser.click("Only errors")
+        browser.wait_for("1 of the last 3")
+        browser.wait_for("ResourceNotFoundException")
 
 
 def test_changes_have_both_images_and_triggers_their_last_error(browser: Browser) -> None:
