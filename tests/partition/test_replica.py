@@ -43,7 +43,7 @@ from trinamo.partition.messages import (
     WriteResults,
 )
 from trinamo.partition.peer_messages import SnapshotChunk
-from trinamo.partition.replica import STALE_MAX_S, TRUNCATED_AT_ONCE
+from trinamo.partition.replica import STALE_MAX_S, TRUNCATION_STEP
 from trinamo.partition.snapshot_transfer import CATCH_UP_S
 from trinamo.partition.stored import item_of, version_of
 from trinamo.wire import Message
@@ -335,7 +335,7 @@ async def test_the_log_of_a_follower_is_bounded_although_it_applies_many_entries
     autojump_clock: MockClock,
 ) -> None:
     async with group(bounds=Bounds(log_entries_max=40, log_entries_kept=8, apply_bytes_min=1 << 20)) as one:
-        for _ in range(3 * TRUNCATED_AT_ONCE):
+        for _ in range(3 * TRUNCATION_STEP):
             await one.write(put(b"k"))
         await one.until_equal()
         assert max(len(one.replica(name).core.log) for name in ("n2", "n3")) <= 40

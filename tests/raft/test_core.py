@@ -9,6 +9,7 @@ import pytest
 
 from trinamo.base import Index, NodeId, NotLeader, PartitionId, ProposalDropped, Term
 from trinamo.raft import (
+    RAFT_MESSAGES,
     Append,
     AppendAck,
     AppendReject,
@@ -832,3 +833,8 @@ def test_a_follower_always_adopts_the_commit_index_of_a_heartbeat() -> None:
     assert not member.on_idle_heartbeat(A, 1, 1, 0.0)
     member.step(A, Heartbeat(Term(1), Index(1), 1), 0.0)
     assert list(take(member).committed) == [entry(1, 1)]
+
+
+def test_every_class_of_messages_is_listed() -> None:
+    """A node would ignore a message that is missing."""
+    assert {kind.WIRE for kind in RaftMessage.__subclasses__()} == {kind.WIRE for kind in RAFT_MESSAGES}

@@ -7,10 +7,10 @@ import pytest
 import trio
 from trio.testing import wait_all_tasks_blocked
 
-from trinamo.world.threads import run_briefly_in_thread, run_in_thread
+from trinamo.world.threads import run_in_bare_thread, run_in_thread
 
 Run = Callable[[Callable[[], object]], Awaitable[object]]
-pytestmark = pytest.mark.parametrize("run", [run_in_thread, run_briefly_in_thread])
+pytestmark = pytest.mark.parametrize("run", [run_in_thread, run_in_bare_thread])
 
 
 async def test_an_exception_of_the_work_reaches_the_caller(run: Run) -> None:

@@ -33,7 +33,7 @@ from trinamo.world import move_on_at
 
 CHANGES_AT_ONCE: Final = 400
 """For one request to the index. It takes about eight passes of the event loop, and in each a node accepts up to 32 writes."""
-COLLECTING_S: Final = 0.01
+COLLECTING_S: Final = 0.01  # the indexes of DynamoDB lag by a fraction of a second
 CURSOR_UPDATE_ENTRIES: Final = 256
 CURSOR_LAG_MAX_S: Final = 0.5
 BUSY_S: Final = 0.05

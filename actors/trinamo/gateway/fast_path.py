@@ -5,7 +5,9 @@ That costs a dozen coroutines and two switches of tasks, although most requests 
 
 1. The fast path has no rules of its own. It checks a request and renders its answer with the functions of its operation.
 2. It tries once. Whatever fails without an effect is left to the general path, which repeats it and reports the error.
-3. If the outcome of a write is unknown, the answer is an internal server error, as on the general path.
+3. Requests that arrive together are sent in one block of the outbox (`trinamo.actor.outbox`). So the replicas of this node
+   evaluate them at its end, without a task, and their appends share a frame.
+4. If the outcome of a write is unknown, the answer is an internal server error, as on the general path.
 
 `tests/gateway/test_fast_path.py` and the fuzzer hold both paths to the same answers, and the simulator uses both.
 """

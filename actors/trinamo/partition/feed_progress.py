@@ -27,9 +27,8 @@ from trinamo.partition.state_update import Events
 INDEX_WAIT_MAX_S: Final = 2.0  # docs/design/routing.md, rule 10: how long a read waits for a global index
 BACKLOG_ENTRIES_MAX: Final = 20_000  # an index applies that many in a few seconds
 BACKLOG_BYTES_MAX: Final = 32 << 20
-URGENT_BYTES: Final = (
-    32 << 10
-)  # of records: some thirty changes of small items, whose delivery takes about 2 ms
+URGENT_BYTES: Final = 32 << 10
+"""Bytes of records from which an index collects no more: some thirty changes of small items, whose delivery takes 2 ms."""
 
 
 @attrs.frozen(eq=False)
@@ -140,8 +139,9 @@ class FeedProgress:
         return bool(self._waiting) or self._bytes - self._bytes_applied >= URGENT_BYTES
 
     async def wait_until_urgent(self) -> None:
-        """Return when `is_urgent` becomes true."""
-        await self._collecting.park()
+        """Return when `is_urgent` is true."""
+        if not self.is_urgent:
+            await self._collecting.park()
 
     def index_applied(self, index: str, position: int) -> None:
         """Record that all partitions of an index have applied the entries up to `position`."""

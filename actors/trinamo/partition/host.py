@@ -116,7 +116,7 @@ class Host:
         self._rebuild: StoreRebuild | None = None
         self._leaving: dict[NodeId, float] = {}
         """The time of the last `LeaveRequest` of each node."""
-        system.watch_links(self._on_link_down)
+        system.set_link_down_callback(self._on_link_down)
         system.inline(RejoinRequest, self._on_rejoin_request)
         system.inline(RejoinAccepted, self._on_rejoin_accepted)
         system.inline(LeaveRequest, self._on_leave_request)

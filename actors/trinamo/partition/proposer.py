@@ -1,4 +1,4 @@
-"""The proposer: turns requests into log entries on the leader, and answers them when the entries are applied.
+"""The proposer: turns requests into log entries on the leader, and answers them when the entries are committed.
 
 An answer is sent under two conditions (docs/design/evaluation.md, rule 4): all state that its evaluation read is
 committed in the leader's term, and this replica was still the leader during the evaluation. For a request with a log
@@ -28,7 +28,7 @@ Answer = tuple[Reply[Any], Message]
 
 @attrs.define
 class _Waiting:
-    """Answers that are sent when `index` is applied, if this replica has led in `term` until then."""
+    """Answers that are sent when `index` is committed, if this replica has led in `term` until then."""
 
     index: int
     term: Term
@@ -145,7 +145,7 @@ class Proposer:
         return self._timestamp
 
     def answer_at(self, index: int, answers: list[Answer]) -> None:
-        """Send the answers when all entries up to `index` are applied, if this replica leads until then."""
+        """Send the answers when all entries up to `index` are committed, if this replica leads until then."""
         if index <= self._state.applied.index:
             _resolve(answers)
         else:

@@ -118,7 +118,7 @@ class RaftTransport:
     def _on_raft(self, partition: PartitionId, sender: NodeId, message: RaftMessage) -> None:
         replica = self._replicas.get(partition)
         if replica is not None:
-            self._runners[partition].guard(replica.step, sender, message)
+            self._step(replica, sender, message)
         elif not isinstance(message, Heartbeat) and len(self._early) < BUFFERED_GROUPS_MAX:
             early = self._early.setdefault(partition, [])
             if len(early) < BUFFERED_MESSAGES_MAX:

@@ -62,7 +62,8 @@ from trinamo.raft.storage import load
 from trinamo.wire import Message
 from trinamo.world import Clock, Durability, Failpoints, Random
 
-TRUNCATED_AT_ONCE: Final = 128  # entries of a log in memory; all of a long one would take 4 ms on each node
+TRUNCATION_STEP: Final = 128
+"""A full log in memory loses so many entries more than it has just gained. To remove all would take 4 ms on each node."""
 STALE_MAX_S: Final = 2.0
 """How long a replica answers eventually consistent reads after it had all committed entries. An election takes half a second,
 so such reads continue during one."""
@@ -364,7 +365,7 @@ class Replica(Actor):
         if left:
             self._put_back(left)
         if self.proposer.decoder.evaluated:
-            self.mailbox.wake()  # `run` frees them
+            self.mailbox.wake()  # `run` frees large items in steps
         if not answers:
             return
         # These requests have no log entry whose commit would prove that this replica was the leader. A valid lease
@@ -530,7 +531,7 @@ class Replica(Actor):
         self.core.applied_to(entries[-1].index)
         self.proposer.pending.applied(entries[-1].index)
         if self.log.exceeds_bounds() and host.store.durability is Durability.MEMORY:
-            self.truncate_log(len(entries) + TRUNCATED_AT_ONCE)
+            self.truncate_log(len(entries) + TRUNCATION_STEP)
 
     # -- the log on disk --------------------------------------------------------------------------------------
 

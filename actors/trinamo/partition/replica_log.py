@@ -93,7 +93,8 @@ class ReplicaLog:
     def hold(self, messages: Sequence[Outgoing]) -> bool:
         """Keep messages until all writes so far are durable. Returns False if they already are."""
         if self._writes and not self._has_failed:
-            self._writes[-1][1].extend(messages)
+            _, waiting = self._writes[-1]
+            waiting.extend(messages)
         return self.busy
 
     def pop_durable_write(self) -> _Write:

@@ -45,7 +45,7 @@ class StateUpdate:
     """Applies the commands of log entries to a batch. `commit` writes the batch to the store."""
 
     __slots__ = (
-        "_batch", "_counts", "_deleted", "_feed_changed", "_feed_size", "_items", "_number", "_recorded", "_records", "_removed",
+        "_batch", "_counts", "_deleted", "_feed_size", "_feed_size_version", "_items", "_number", "_recorded", "_records", "_removed",
         "_reports_replaced", "_term", "_written", "events", "index", "state", "timestamp",
     )  # fmt: skip
 
@@ -59,9 +59,8 @@ class StateUpdate:
         self._counts = list(state.applied.counts)
         self._deleted = state.applied.deleted
         self._feed_size = state.feed.size
-        self._feed_changed: tuple[int, int] | None = (
-            None  # the timestamp and index of the last entry that changed its size
-        )
+        # The timestamp and the index of the last entry that changed the size.
+        self._feed_size_version: tuple[int, int] | None = None
         self._items = self.events.new_items
         self._number = 0  # of the next record of this entry
         self._recorded = 0  # bytes of records of this entry
@@ -80,7 +79,7 @@ class StateUpdate:
             for command in entry.commands:
                 command.apply(self)
             if self._feed_size != feed_size:
-                self._feed_changed = self.timestamp, self.index
+                self._feed_size_version = self.timestamp, self.index
             if self._recorded:
                 self.events.recorded.append((entry.index, self._recorded))
         elif entry.membership is not None:
@@ -89,8 +88,8 @@ class StateUpdate:
     def commit(self) -> None:
         """Write everything in one batch, together with the applied state. After an error, open the state machine again."""
         state = self.state
-        if self._feed_changed is not None:
-            size = encode_value(*self._feed_changed, 0, encode_position(self._feed_size))
+        if self._feed_size_version is not None:
+            size = encode_value(*self._feed_size_version, 0, encode_position(self._feed_size))
             self._batch.put(Kind.CURSOR, BYTES.encode(), size)
         applied = AppliedState(self.index, self._term, self.timestamp, self._deleted, tuple(self._counts))
         self._batch.commit(applied)

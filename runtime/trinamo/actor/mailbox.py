@@ -45,7 +45,7 @@ class Mailbox:
     def handle_directly(self, outbox: Outbox, handle: Callable[[list[Envelope]], None]) -> None:
         """Pass messages that arrive within a block of `outbox` to `handle` at its end, if the reader waits in `drain`.
 
-        `handle` must not raise an exception. If it fails, it cancels the reader, and the messages count as unhandled.
+        `handle` must catch the exceptions of the actor, and then cancel the reader. The messages count as unhandled then.
         """
         self._outbox, self._handle = outbox, handle
 
@@ -73,7 +73,7 @@ class Mailbox:
             return
         self._unfinished, self._queue = self._queue, []
         self._handle(self._unfinished)
-        if self._reader is not None:
+        if self._reader is not None:  # otherwise it was cancelled, or it was woken and `drain` replaces them
             self._unfinished = []
 
     def wake(self) -> None:

@@ -12,8 +12,8 @@ receive the append and its acknowledgement. Instead, at the end of the `with` bl
 So the appends of many partitions share a frame. The frames are the same as those that the tasks of the links send.
 
 1. No message is handled before the block has ended. So an actor is never entered while it works.
-2. Each mailbox and each link has one turn. Later messages are left to their tasks. So actors cannot hold the event loop by
-   answering each other.
+2. A block flushes each mailbox and each link once. Later messages are left to their tasks. So actors cannot hold the event
+   loop by answering each other.
 3. If a block ends with an exception, its messages are left to the tasks too: its actor must be stopped before it gets an
    answer.
 """
@@ -21,7 +21,7 @@ So the appends of many partitions share a frame. The frames are the same as thos
 from typing import Protocol
 
 
-class Queue(Protocol):
+class Destination(Protocol):
     """A mailbox or a link: messages, and a task that handles or sends them."""
 
     def flush(self) -> None:
@@ -38,9 +38,9 @@ class Outbox:
 
     def __init__(self) -> None:
         self.depth = 0
-        """The number of blocks that have begun and not ended. Outside of all, a message wakes a task."""
-        self.mailboxes: list[Queue] = []
-        self.links: list[Queue] = []
+        """The number of blocks that have begun and not ended. If it is 0, a message wakes a task at once."""
+        self.mailboxes: list[Destination] = []
+        self.links: list[Destination] = []
 
     def __enter__(self) -> None:
         self.depth += 1
@@ -52,9 +52,9 @@ class Outbox:
             return
         try:
             if error is None:
-                for queues in mailboxes, links:
-                    for _ in range(len(queues)):
-                        queues.pop(0).flush()
+                for destinations in mailboxes, links:
+                    for _ in range(len(destinations)):
+                        destinations.pop(0).flush()
         finally:
             self.depth = 0
             while mailboxes or links:

@@ -19,7 +19,8 @@ from trinamo.base import LinkDown, NodeId, WireError
 from trinamo.wire import Message, decode_frame, decode_payload, encode_frame
 from trinamo.world import Channel, World
 
-PROTOCOL_VERSION = 3  # version 1 sent Raft messages in another form, and is refused
+PROTOCOL_VERSION = 3
+"""There is no version 2, so that version 1 is refused. It was never released, and sent Raft messages in another form."""
 # Messages to a peer that are kept until its first link: the votes of a start, but not its heartbeats.
 BUFFERED_MESSAGES_MAX = 64
 RECONNECT_FIRST_S = 0.02

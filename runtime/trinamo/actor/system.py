@@ -63,8 +63,8 @@ class ActorSystem:
         """
         self._inline[kind] = handle
 
-    def watch_links(self, on_link_down: Callable[[NodeId], None]) -> None:
-        """Call a function whenever the link to a peer has ended. The last messages to that peer may be lost."""
+    def set_link_down_callback(self, on_link_down: Callable[[NodeId], None]) -> None:
+        """Set the function that is called whenever the link to a peer has ended. The last messages to that peer may be lost."""
         self._peers.on_link_down = on_link_down
 
     def linked(self, peer: NodeId) -> bool:

@@ -17,7 +17,7 @@ from trinamo.lsm.memory import MemoryEngine
 from trinamo.lsm.rocks import RocksEngine
 from trinamo.world import Durability, Random
 from trinamo.world.disk_space import is_almost_full
-from trinamo.world.threads import run_briefly_in_thread
+from trinamo.world.threads import run_in_bare_thread
 
 T = TypeVar("T")
 
@@ -102,7 +102,7 @@ class DirectoryStorage:
         return is_almost_full(self._path)
 
     async def run(self, work: Callable[[], T]) -> T:
-        return await run_briefly_in_thread(work)
+        return await run_in_bare_thread(work)
 
     def close(self) -> None:
         """Flush and close the engine, and unlock the directory."""

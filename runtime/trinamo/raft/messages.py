@@ -149,3 +149,4 @@ class TimeoutNow(RaftMessage):
 RAFT_MESSAGES: Final = (
     Append, AppendAck, AppendReject, Heartbeat, HeartbeatAck, Hibernate, PreVote, PreVoteReply, Vote, VoteReply, TimeoutNow,
 )  # fmt: skip
+"""All classes of messages. A driver registers a receiver for each."""

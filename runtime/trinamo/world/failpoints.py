@@ -28,8 +28,8 @@ class NoFailpoints:
     """Never interferes."""
 
     # A write passes a dozen failpoints, and a built-in function takes a fifth of the time of a method.
-    buggify: Callable[[str], bool] = frozenset[str]().__contains__
-    crash_point: Callable[[str], None] = set[str]().discard
+    buggify: Callable[[str], bool] = frozenset[str]().__contains__  # returns False
+    crash_point: Callable[[str], None] = set[str]().discard  # does nothing
 
 
 NO_FAILPOINTS = NoFailpoints()  # it has no state

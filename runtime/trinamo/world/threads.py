@@ -14,8 +14,8 @@ async def run_in_thread(work: Callable[[], T]) -> T:
     return await trio.to_thread.run_sync(work)
 
 
-async def run_briefly_in_thread(work: Callable[[], T]) -> T:
-    """Do the same as `run_in_thread` at a lower cost, for frequent work that does not use Trio. The caller limits the threads.
+async def run_in_bare_thread(work: Callable[[], T]) -> T:
+    """Do the same as `run_in_thread` at a lower cost, without context variables and without Trio's limit of threads.
 
     A worker needs Python's global lock after each system call, and the event loop must give it up each time. Trio's
     `to_thread` makes two more such calls, to rename the thread.

@@ -77,9 +77,10 @@ _DESCRIBE_ENDPOINTS: Final = TARGETS[f"{DYNAMODB}.DescribeEndpoints".encode()]
 
 @attrs.define(eq=False)
 class ApiRequest:
-    """A request for an operation. Never changed; not frozen because that costs 0.5 µs.
+    """A request for an operation. Its fields are never assigned; not frozen because that costs 0.5 µs.
 
-    `parameters` is the parsed body. Nothing in it has been checked.
+    `parameters` is the parsed body. Nothing in it has been checked. The operation may change it in place, but leaves it valid if
+    the request may be repeated.
     """
 
     operation: str
@@ -98,8 +99,8 @@ Done = Callable[[bytes | ApiError | None], None]
 """Takes the result of an operation on the fast path. None means that it had no effect, and must be given to `Handle`."""
 
 StartFast = Callable[[Iterable[tuple[ApiRequest, Done]]], None]
-"""Begins operations that arrived together on the fast path (`trinamo.gateway.fast_path`). Calls each `Done` once, perhaps before
-it returns."""
+"""Begins operations that arrived together on the fast path (`trinamo.gateway.fast_path`). Takes all of them before it returns,
+since an iterator may admit them meanwhile. Calls each `Done` once, perhaps before it returns."""
 
 FAST_OPERATIONS: Final = frozenset({"GetItem", "PutItem", "UpdateItem", "DeleteItem"})
 

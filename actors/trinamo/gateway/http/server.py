@@ -113,7 +113,7 @@ class HttpConnection(Connection):
     """The end of a response that did not fit into the socket's buffer."""
 
 
-_Ready = tuple[HttpConnection, TcpStream, Done]
+_Received = tuple[HttpConnection, TcpStream, Done]
 """A connection that has received one request, and the function for its result."""
 
 
@@ -141,7 +141,7 @@ class HttpServer(ConnectionServer[HttpConnection]):
         self._admission = admission
         self._handle = handle
         self._start_fast = start_fast
-        self._ready: list[_Ready] = []  # for the next call of `start_fast`
+        self._received: list[_Received] = []  # for the next call of `start_fast`
         self._control = control
         self._renderer = Renderer(clock, random)
 
@@ -278,9 +278,9 @@ class HttpServer(ConnectionServer[HttpConnection]):
         if reader.refusal is None and connection.in_flight is None:
             if not reader.partial:
                 if len(reader.requests) == 1:
-                    self._ready.append((connection, stream, done))
-                    if len(self._ready) == 1:
-                        stream.defer(self._begin_all, self._ready)
+                    self._received.append((connection, stream, done))
+                    if len(self._received) == 1:
+                        stream.defer(self._begin_all, self._received)
                     return
             elif not reader.requests and reader.has_plain_head and reader.body_size <= SMALL_SIZE:
                 if connection.phase is IDLE:  # boto3 sends head and body separately
@@ -288,18 +288,18 @@ class HttpServer(ConnectionServer[HttpConnection]):
                 return
         stream.wake_receiver()
 
-    def _begin_all(self, ready: list[_Ready]) -> None:
+    def _begin_all(self, received: list[_Received]) -> None:
         """Begin the requests of all connections that were ready together. Their writes share log entries and frames."""
         assert self._start_fast is not None
-        self._ready = []
-        self._start_fast(self._admit_each(ready))
+        self._received = []
+        self._start_fast(self._admit_each(received))
 
-    def _admit_each(self, ready: list[_Ready]) -> Iterator[tuple[ApiRequest, Done]]:
+    def _admit_each(self, received: list[_Received]) -> Iterator[tuple[ApiRequest, Done]]:
         """Yield the requests for the fast path, and wake the tasks of the others.
 
         Each body is decoded when the one before was used. So it reuses memory that is in the processor's cache.
         """
-        for connection, stream, done in ready:
+        for connection, stream, done in received:
             try:
                 request = self._admit(connection)
             except Exception as error:  # noqa: BLE001 - it ends this connection, not the others
