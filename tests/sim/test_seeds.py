@@ -35,6 +35,8 @@ FOUND: list[tuple[Build, Settings]] = [
     ),
     # A replica that had lost its disk got a heartbeat from before, and failed because it lacked the entries.
     (SimulatedCluster, Settings(17, chaos_s=8.0)),
+    # A restore whose node had crashed cleaned up without a time limit, so the run never ended.
+    (SimulatedCluster, Settings(681, chaos_s=0.133333 * 60)),
 ]
 
 

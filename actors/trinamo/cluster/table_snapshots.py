@@ -274,7 +274,9 @@ class _Restore:
                 raise unknown from None
 
     async def _remove_unfinished_tables(self) -> None:
-        with trio.CancelScope(shield=True):
+        """Remove them even if the restore was cancelled. If that takes long, `CatalogCleanup` removes them later."""
+        with self._clock.cancel_scope(self._clock.monotonic() + RENEW_S) as scope:
+            scope.shield = True
             try:
                 await self._catalog.remove(lambda record: record.is_restoring and self._id in record.account)
             except OperatingError as error:
