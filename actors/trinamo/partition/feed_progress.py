@@ -28,7 +28,7 @@ INDEX_WAIT_MAX_S: Final = 2.0  # docs/design/routing.md, rule 10: how long a rea
 BACKLOG_ENTRIES_MAX: Final = 20_000  # an index applies that many in a few seconds
 BACKLOG_BYTES_MAX: Final = 32 << 20
 URGENT_BYTES: Final = 32 << 10
-"""Bytes of records from which an index collects no more: some thirty changes of small items, whose delivery takes 2 ms."""
+"""An index worker stops collecting changes when their records have this size: about thirty changes of small items."""
 
 
 @attrs.frozen(eq=False)

@@ -63,7 +63,8 @@ from trinamo.wire import Message
 from trinamo.world import Clock, Durability, Failpoints, Random
 
 TRUNCATION_STEP: Final = 128
-"""A full log in memory loses so many entries more than it has just gained. To remove all would take 4 ms on each node."""
+"""When a log in memory is full, it is truncated by this many entries, plus the number just applied so that it cannot grow.
+To truncate it all at once would take 4 ms on each node."""
 STALE_MAX_S: Final = 2.0
 """How long a replica answers eventually consistent reads after it had all committed entries. An election takes half a second,
 so such reads continue during one."""

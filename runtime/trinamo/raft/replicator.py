@@ -5,8 +5,8 @@
 2. A commit index is sent with the next append or heartbeat, never in a message of its own.
 3. A member that does not answer gets no snapshot, or one would be sent again and again for nothing.
 4. Replication is thrifty: new entries go at once only to the voters that formed the last quorum. The appends to the others
-   are deferred until the next tick, until `deferred_bytes_max` are collected, or until a link breaks. Then all voters get all entries, and the
-   fastest form the next quorum. To Raft this is a delay of messages, so no safety rule depends on it.
+   are deferred until the next tick, until `deferred_bytes_max` are collected, or until a link breaks. Then all voters get
+   all entries, and the fastest form the next quorum. To Raft this is a delay of messages, so no safety rule depends on it.
 """
 
 import attrs

@@ -12,8 +12,8 @@ A message class derives from `Message`, is `@attrs.frozen`, and has a name in `W
 
 Each field is checked against its annotation when it is decoded, since a value of the wrong type is much harder to explain
 once it is deep inside a replica. Fields may be int, str, bytes, bool, float, enums over str or int, NewTypes of those,
-`X | None`, `tuple[X, ...]`, `tuple[X, Y]`, `dict[str, X]`, another message class (its fields follow without the name) and `Message`
-(any message, with its name).
+`X | None`, `tuple[X, ...]`, `tuple[X, Y]`, `dict[str, X]`, another message class (its fields follow without the name)
+and `Message` (any message, with its name).
 
 A message can be decoded by the version before and after its sender's (docs/design/processes.md): new fields go last and have
 a default, which a decoder uses if an older sender left the field out. Further fields than those known are ignored. An unknown

@@ -27,7 +27,7 @@ class Failpoints(Protocol):
 class NoFailpoints:
     """Never interferes."""
 
-    # A write passes a dozen failpoints, and a built-in function takes a fifth of the time of a method.
+    # A write passes a dozen failpoints, and a built-in function is cheaper to call than a method.
     buggify: Callable[[str], bool] = frozenset[str]().__contains__  # returns False
     crash_point: Callable[[str], None] = set[str]().discard  # does nothing
 

@@ -193,7 +193,7 @@ def _write(table: Table, write: Request, *, return_old: bool) -> Put | Delete:
 def _free_items(request: Request, one: _TableWrites) -> list[tuple[Item, bytes]]:
     """Empty the decoded items of a table, unless the answer needs them. Returns each with its encoding.
 
-    They take fifteen times the memory of the request. If it is free during the writes, the next request reuses it while it is in
+    They take much more memory than their JSON. If it is freed before the writes, the next request reuses it while it is in
     the processor's cache. This saves a sixth of the time of concurrent batches.
     """
     if one.with_indexes or request.get("ReturnItemCollectionMetrics") == "SIZE":
