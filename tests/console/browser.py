@@ -41,7 +41,9 @@ class Browser:
         self._session = session
 
     def open(self, url: str) -> None:
-        self._command("POST", "url", {"url": url})
+        """Load a page anew, even if only its fragment differs from the present one."""
+        for each in ("about:blank", url):
+            self._command("POST", "url", {"url": each})
 
     def resize(self, width: int, height: int) -> None:
         self._command("POST", "window/rect", {"width": width, "height": height})

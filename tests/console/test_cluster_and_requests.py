@@ -16,7 +16,7 @@ STREAM = {"StreamSpecification": {"StreamEnabled": True, "StreamViewType": "NEW_
 @pytest.fixture(autouse=True)
 def _table(browser: Browser, server: Server) -> None:
     server.change("reset")
-    browser.open(server.url)
+    browser.open(f"{server.url}/#/cluster")  # the page Tables would open the table whenever it finds it
     make_table(browser, TABLE, **STREAM)
 
 
@@ -82,10 +82,9 @@ def test_the_form_of_a_fault_has_the_fields_of_its_kind(browser: Browser, server
 
 
 def test_requests_are_filtered_and_plotted(browser: Browser) -> None:
-    """The server is a new one, since the page Tables scans a table that it finds, and the log would show that."""
+    """The server is a new one, so that its log has only these requests."""
     with serving() as server:
-        browser.open(server.url)
-        browser.click("Requests")
+        browser.open(f"{server.url}/#/requests")
         make_table(browser, TABLE)
         browser.script(
             """
@@ -110,7 +109,7 @@ def test_requests_are_filtered_and_plotted(browser: Browser) -> None:
 
 def test_changes_have_both_images_and_triggers_their_last_error(browser: Browser) -> None:
     with serving("--trigger", f"{TABLE}=http://127.0.0.1:9/") as server:
-        browser.open(server.url)
+        browser.open(f"{server.url}/#/cluster")
         make_table(browser, TABLE, **STREAM)
         put(browser, TABLE, "a", status={"S": "open"})
         put(browser, TABLE, "a", status={"S": "paid"})
@@ -125,25 +124,67 @@ def test_changes_have_both_images_and_triggers_their_last_error(browser: Browser
 
 
 def test_pages_only_read_until_something_is_clicked(browser: Browser) -> None:
-    sent = browser.script(
+    browser.script(
         """
         const { fetch } = window;
-        const sent = new Set();
+        window.sent = [];
         window.fetch = (url, options) => {
             const operation = options.headers["x-amz-target"]?.split(".")[1];
-            sent.add(operation ?? options.method);
+            window.sent.push(operation ?? `${options.method} ${url}`);
             return fetch(url, options);
         };
-        for (const page of ["tables/orders/items", "tables/orders/details", "requests", "streams/orders", "cluster"]) {
-            location.hash = `#/${page}`;
-            await new Promise((resolve) => setTimeout(resolve, 1200)); // so that it refreshes once
-        }
-        window.fetch = fetch;
-        return [...sent];
         """
     )
-    assert {"Scan", "DescribeTable", "GET"} <= set(sent)
-    assert [each for each in sent if not re.match(r"GET$|Get|List|Describe|Scan$", each)] == []
+    for page, request, times in (  # a second request shows that the page has refreshed
+        ("tables/orders/items", "Scan", 1),
+        ("tables/orders/details", "ListTables", 2),
+        ("requests", r"GET /_trinamo/requests\?after=\d{1,9}", 2),
+        ("streams/orders", "ListStreams", 2),
+        ("cluster", "GET /_trinamo/faults", 2),
+    ):
+        before = browser.script("location.hash = `#/${arguments[0]}`; return window.sent.length", page)
+        browser.wait_until(
+            "const [before, request, times] = arguments;"
+            "return window.sent.slice(before).filter((each) => each.match(`^${request}$`)).length >= times",
+            before,
+            request,
+            times,
+        )
+    sent = browser.script("return window.sent")
+    assert [each for each in sent if not re.match(r"GET |Get|List|Describe|Scan$", each)] == []
+
+
+@pytest.mark.parametrize("page", ["tables", "streams"])
+def test_a_page_that_was_left_does_not_open_its_first_table(browser: Browser, page: str) -> None:
+    shown = browser.script(
+        """
+        const { fetch } = window;
+        const task = () => new Promise((resolve) => setTimeout(resolve));
+        const opened = (hash) => new Promise((resolve) => {
+            addEventListener("hashchange", resolve, { once: true });
+            location.hash = hash;
+        });
+        const left = Promise.withResolvers();
+        const answers = [];
+        window.fetch = (url, options) => {
+            const answer = fetch(url, options).then(async (response) => {
+                const text = await response.text();
+                await left.promise;
+                return Object.assign(response, { text: async () => text });
+            });
+            answers.push(answer);
+            return answer;
+        };
+        await opened(`#/${arguments[0]}`);
+        await opened("#/requests");
+        left.resolve();
+        await Promise.all(answers);
+        await task();
+        return location.hash;
+        """,
+        page,
+    )
+    assert shown == "#/requests"
 
 
 def test_all_pages_fit_into_700_pixels(browser: Browser) -> None:

@@ -14,14 +14,13 @@ TABLE = "orders"
 
 @pytest.fixture(autouse=True)
 def _table(browser: Browser, server: Server) -> None:
-    """Open an empty table."""
+    """Make an empty table."""
     server.change("reset")
-    browser.open(server.url)
+    browser.open(f"{server.url}/#/cluster")  # the page Tables would open the table whenever it finds it
     make_table(browser, TABLE)
 
 
 def show(browser: Browser, server: Server, part: str = "items") -> None:
-    browser.open("about:blank")
     browser.open(f"{server.url}/#/tables/{TABLE}/{part}")
 
 
@@ -98,7 +97,7 @@ def test_10000_rows_scroll_with_a_few_elements(browser: Browser) -> None:
         const { Grid } = await import("/console/grid.js");
         const grid = new Grid({ label: "Numbers", columns: [{ title: "n", width: 90, cell: (n) => String(n) }] });
         grid.element.style.height = "600px";
-        document.getElementById("main").replaceChildren(grid.element);
+        document.body.replaceChildren(grid.element);
         grid.setRows(Array.from({ length: 10000 }, (_, n) => n));
         const frame = () => new Promise((resolve) => requestAnimationFrame(() => setTimeout(resolve)));
         const shown = [];
@@ -148,7 +147,10 @@ def test_a_table_gets_an_index_a_stream_and_a_time_to_live(browser: Browser, ser
     assert table["StreamSpecification"]["StreamEnabled"]
 
 
-def test_a_table_is_made_with_a_local_index_that_has_some_attributes(browser: Browser) -> None:
+def test_a_table_is_made_with_a_local_index_that_has_some_attributes(
+    browser: Browser, server: Server
+) -> None:
+    show(browser, server)
     browser.click("New table")
     browser.write("Table name", "visits")
     browser.write("Partition key", "page")

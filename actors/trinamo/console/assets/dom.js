@@ -119,6 +119,11 @@ export function poll(element, interval, refresh, onerror) {
   return next;
 }
 
+// Goes to `link` instead of the page with `element`, unless that page was left while it waited for an answer.
+export function redirect(element, link) {
+  if (element.isConnected) location.replace(link);
+}
+
 export const count = (number, one, many = `${one}s`) => `${number.toLocaleString("en")} ${number === 1 ? one : many}`;
 
 export function size(bytes) {

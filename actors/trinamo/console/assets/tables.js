@@ -1,6 +1,6 @@
 // The page Tables: all tables at the left, and the items or the details of one.
 
-import { count, h, poll, render, size } from "./dom.js";
+import { count, h, poll, redirect, render, size } from "./dom.js";
 import { call, control, listTables, remember, session } from "./api.js";
 import { Details, linkTo } from "./details.js";
 import { Items } from "./items.js";
@@ -119,7 +119,7 @@ class TablesPage {
   // Goes to the table that was shown last, or explains how to make the first one.
   async #drawNothing() {
     if (this.names.length) {
-      location.replace(linkTo(this.names.includes(session.table) ? session.table : this.names[0]));
+      redirect(this.element, linkTo(this.names.includes(session.table) ? session.table : this.names[0]));
       return;
     }
     const regions = new Set((await control("GET", "cluster")).tables.map((table) => table.region));
