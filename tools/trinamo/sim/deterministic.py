@@ -80,6 +80,16 @@ class VirtualClock(trio.abc.Clock):
         return 0.0
 
 
+def remove_shields(scope: trio.CancelScope) -> None:
+    """Let the cancellation of a scope reach all tasks within it, even those in shielded scopes."""
+    statuses = [scope._cancel_status]
+    while statuses:
+        status = statuses.pop()
+        assert status is not None, "the scope is entered"
+        status._scope.shield = False
+        statuses += status.children
+
+
 async def _guarded(main: Callable[[], Awaitable[T]]) -> T:
     with forbid_real_world():
         return await main()

@@ -7,6 +7,7 @@
    is.
 2. An exception that leaves the cluster fails the seed, and so does a logged error, but for those of a node whose disk
    was made to fail.
+3. A run that hangs fails too (`trinamo.sim.watchdog`).
 """
 
 import random
@@ -31,6 +32,7 @@ from trinamo.sim.network import Hub
 from trinamo.sim.quiescence import frames_when_idle, locked, undecided, violations
 from trinamo.sim.rng import TaskRandom
 from trinamo.sim.trace import Trace
+from trinamo.sim.watchdog import Watchdog
 from trinamo.sim.workloads.metrics import Metrics
 from trinamo.sim.workloads.registry import WORKLOADS
 from trinamo.sim.workloads.requests import WorkloadContext
@@ -40,6 +42,8 @@ RECOVERY_S: Final = 15.0
 """Virtual seconds for a repaired cluster to answer every request, and for its replicas to become equal."""
 CHECK_S: Final = 60.0
 """Virtual seconds for the final checks of a workload, which limits its own waits."""
+HANG_S: Final = 300.0
+"""Virtual seconds after the faults until a run counts as hanging. The limits of all its phases together are 150 s."""
 POLL_S: Final = 0.1
 WHOLE_S: Final = 60.0  # of chaos: a whole seed (docs/design/simulation.md, rule 9)
 NODES: Final = (3, 3, 3, 3, 4, 5, 7)
@@ -219,14 +223,17 @@ class _Run:
 
     async def play(self) -> Report:
         trio.lowlevel.add_instrument(self._invariants)
+        watchdog = Watchdog(self._settings.chaos_s + HANG_S)
         try:
-            with logs_to(self._trace, self._on_error_logged):
+            with logs_to(self._trace, self._on_error_logged), watchdog.watching():
                 await self._run_cluster()
         except Exception as error:  # noqa: BLE001  # any exception of the cluster fails the seed
             self._failures += [f"the cluster failed: {each!r}" for each in _leaves(error)]
         finally:
             trio.lowlevel.remove_instrument(self._invariants)
         self._failures += self._invariants.violations
+        if watchdog.failure is not None:
+            self._failures.append(watchdog.failure)
         self._ended = trio.current_time()
         return self._report()
 

@@ -1,0 +1,73 @@
+"""A run that hangs fails, and says where."""
+
+from collections.abc import Awaitable, Callable
+from functools import partial
+from typing import Any
+
+import pytest
+import trio
+
+from trinamo.cluster.table_lifecycle import TableLifecycle
+from trinamo.sim.cluster import SimulatedCluster
+from trinamo.sim.deterministic import run_deterministically
+from trinamo.sim.run import Settings, run_seed
+from trinamo.sim.watchdog import Watchdog
+
+
+async def wait_shielded(*_: Any) -> None:
+    with trio.CancelScope(shield=True):
+        await trio.sleep_forever()
+
+
+async def wait_again_when_cancelled() -> None:
+    try:
+        await trio.sleep_forever()
+    finally:
+        await wait_shielded()
+
+
+async def poll() -> None:
+    while True:
+        await trio.lowlevel.checkpoint()
+        await trio.sleep(0.1)
+
+
+async def spin_shielded() -> None:
+    with trio.CancelScope(shield=True):
+        while True:
+            await trio.lowlevel.checkpoint()
+
+
+async def watch(work: Callable[[], Awaitable[None]]) -> str | None:
+    watchdog = Watchdog(10, passes_max=50)
+    with watchdog.watching():
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(work)
+    await trio.sleep(20)
+    return watchdog.failure
+
+
+@pytest.mark.parametrize(
+    ("work", "reason"),
+    [
+        (wait_shielded, "has not ended after 10 virtual seconds"),
+        (wait_again_when_cancelled, "has not ended after 10 virtual seconds"),
+        (poll, "has not ended after 10 virtual seconds"),
+        (spin_shielded, "virtual time stands still at 0.000"),
+    ],
+)
+def test_a_block_that_hangs_is_cancelled(work: Callable[[], Awaitable[None]], reason: str) -> None:
+    failure = run_deterministically("1", partial(watch, work))
+    assert failure is not None
+    assert reason in failure
+    assert work.__name__ in failure
+
+
+def test_a_block_that_ends_in_time_has_no_failure() -> None:
+    assert run_deterministically("1", partial(watch, partial(trio.sleep, 9))) is None
+
+
+def test_a_seed_fails_if_a_task_of_a_node_never_ends(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(TableLifecycle, "run", wait_shielded)
+    report = run_seed(Settings(0, nodes=3, chaos_s=1.0), SimulatedCluster)
+    assert "wait_shielded" in report.failures[-1]
