@@ -275,14 +275,16 @@ class _Restore:
 
     async def _remove_unfinished_tables(self) -> None:
         """Remove them even if the restore was cancelled. If that takes long, `CatalogCleanup` removes them later."""
+        reason = "the catalog did not answer in time"
         with self._clock.cancel_scope(self._clock.monotonic() + RENEW_S) as scope:
             scope.shield = True
             try:
                 await self._catalog.remove(lambda record: record.is_restoring and self._id in record.account)
             except OperatingError as error:
-                _log.warning(
-                    "unfinished tables of a restore not removed", restore=self._id, reason=str(error)
-                )
+                reason = str(error)
+            else:
+                return
+        _log.warning("unfinished tables of a restore not removed", restore=self._id, reason=reason)
 
 
 def _batches(rows: Iterable[CopiedRow]) -> Iterator[list[CopiedRow]]:
