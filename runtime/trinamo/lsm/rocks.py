@@ -40,7 +40,12 @@ from trinamo.world.storage import DATA
 WRITE_BUFFER_SIZE = 8 << 20  # docs/design/storage.md: with RocksDB's 64 MB, 8 MB of live data grew to 671 MB
 WRITE_BUFFERS_MAX = 6  # for each family; flushing one takes less time than filling two (4 above)
 WRITE_BUFFERS_TOTAL = 96 << 20  # of all databases in the process; beyond it they flush sooner
-BLOCK_CACHE_SIZE = 32 << 20
+# A read copies one block from the page cache and checks it. RocksDB's default of 4 KB is meant for compressed blocks.
+BLOCK_SIZE = 1 << 10
+INDEX_RESTART_INTERVAL = (
+    8  # so many keys of an index share their prefixes, which makes up for the number of blocks
+)
+MEMTABLE_BLOOM_SHARE = 0.02  # of a memtable's size: about 10 bits for each small row
 # RocksDB's default of 36 is meant for spinning disks. Here level 0 holds only a few MB per family.
 LEVEL0_STOP_FILES = 64
 # Keys are hashed, so each compaction of level 0 rewrites all of the next level. That should be no larger than level 0 with its
@@ -56,7 +61,6 @@ LOG_FAMILY = "default"  # every database has it; creating another family costs 0
 DATA_FAMILY = "data"
 
 _buffers = rocksdict.WriteBufferManager(WRITE_BUFFERS_TOTAL, False)
-_cache = rocksdict.Cache(BLOCK_CACHE_SIZE)
 
 
 class RocksBatch:
@@ -288,6 +292,8 @@ def _options(env: rocksdict.Env | None) -> rocksdict.Options:
     options.set_max_bytes_for_level_base(BASE_LEVEL_SIZE)
     options.set_target_file_size_base(WRITE_BUFFER_SIZE)
     options.set_target_file_size_multiplier(FILE_SIZE_MULTIPLIER)
+    options.set_memtable_prefix_bloom_ratio(MEMTABLE_BLOOM_SHARE)
+    options.set_memtable_whole_key_filtering(True)
     options.set_block_based_table_factory(_table())
     # Compression saves little, because items are small. In memory it only costs time.
     options.set_compression_type(rocksdict.DBCompressionType.none())
@@ -302,7 +308,9 @@ def _options(env: rocksdict.Env | None) -> rocksdict.Options:
 
 def _table() -> rocksdict.BlockBasedOptions:
     table = rocksdict.BlockBasedOptions()
-    table.set_block_cache(_cache)
+    table.disable_cache()
+    table.set_block_size(BLOCK_SIZE)
+    table.set_index_block_restart_interval(INDEX_RESTART_INTERVAL)
     table.set_bloom_filter(BLOOM_BITS, False)
     return table
 
