@@ -228,6 +228,21 @@ async def test_an_exception_in_the_admission_of_a_request_ends_only_its_connecti
         assert site.server.statistics().failures == 1
 
 
+async def test_an_exception_in_the_fast_path_ends_all_connections_that_it_was_given(
+    mock_clock: MockClock, nursery: trio.Nursery, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Otherwise they would wait for ever for their results."""
+    monkeypatch.setattr(Site, "_start_fast", lambda _, requests: len([*requests]) / 0)
+    site = Site(nursery)
+    nursery.start_soon(fail_when_stuck)
+    other = await site.send_together(PUT, PUT)
+    async with site.stream, other.stream:
+        assert await other.is_closed()
+        assert await site.client.is_closed()
+        assert site.server.statistics().failures == 1
+        assert site.budget.acquire_nowait(ITEM_MEMORY)
+
+
 # More bytes while a request is in flight
 
 

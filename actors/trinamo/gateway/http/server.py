@@ -292,7 +292,12 @@ class HttpServer(ConnectionServer[HttpConnection]):
         """Begin the requests of all connections that were ready together. Their writes share log entries and frames."""
         assert self._start_fast is not None
         self._received = []
-        self._start_fast(self._admit_each(received))
+        try:
+            self._start_fast(self._admit_each(received))
+        except Exception as error:  # noqa: BLE001 - a bug: it is not known which of the requests will get a result
+            self._report(error)
+            for connection, _, _ in received:
+                connection.cancel()
 
     def _admit_each(self, received: list[_Received]) -> Iterator[tuple[ApiRequest, Done]]:
         """Yield the requests for the fast path, and wake the tasks of the others.
