@@ -15,7 +15,8 @@ from cluster.clusters import HERE, KEYS, LIMIT_S, LOOK_S, node, running, spec, u
 from trinamo.cluster import IndexRecord, TableRecord
 from trinamo.cluster.indexer import COLLECTING_S, CURSOR_LAG_MAX_S
 from trinamo.cluster.transitions import complete_index
-from trinamo.gateway.clustered import ClusterDatabase, ClusterItems
+from trinamo.gateway.clustered import ClusterDatabase, ClusterItems, ClusterTables
+from trinamo.gateway.clustered.records import TableRecords
 from trinamo.gateway.database import Delete, IndexState, KeyRange, Put, RangeRead, Slice, Table
 from trinamo.gateway.operations import perform
 from trinamo.model.requests.errors import ApiError
@@ -370,6 +371,20 @@ async def test_a_settled_read_waits_for_the_index_for_two_seconds_at_most(
         assert items.index_wait_timeouts == 1
         cluster.faults.remove(fault.id)
         assert len(await rows(cluster, table, "by-g")) == 21
+
+
+async def test_a_description_does_not_wait_for_each_stuck_index(autojump_clock: MockClock) -> None:
+    async with running() as cluster:
+        table = await create_table(cluster, *(attrs.evolve(BY_G, name=f"by-{name}") for name in "abcde"))
+        cluster.faults.index_lag(lag_ms=60_000)
+        await put(cluster, table, "late", g={"S": "1"})
+        node, clock = cluster.nodes[0], cluster.clock
+        items = ClusterItems(clock, node.view, node.router)  # which do not know of the fault
+        records = TableRecords(clock, node.catalog, settled=True, shared=False)
+        tables = ClusterTables(clock, node.catalog, records, node.router, items, isolated=False)
+        begin = clock.monotonic()
+        assert (await tables.describe(HERE)).item_count == 1
+        assert 1.9 < clock.monotonic() - begin < 2.2
 
 
 async def index_replica(cluster: Cluster) -> Replica:

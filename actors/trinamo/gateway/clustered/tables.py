@@ -35,6 +35,7 @@ from trinamo.model.requests.errors import (
 from trinamo.model.requests.limits import CONTROL_OPERATIONS_MAX, TABLES_MAX
 from trinamo.model.tables.specs import TableAddress, TableSpec, TableStatus
 from trinamo.model.tables.update_table import UpdateSpec
+from trinamo.partition.feed_progress import INDEX_WAIT_MAX_S
 from trinamo.world import Clock
 
 UNCONFIRMED_MAX_S: Final = 1.0
@@ -131,8 +132,11 @@ class ClusterTables:
         table = _table(record, self._now())
         if table.table_id not in self._view.routes or table.status not in _SERVED:
             return table
-        for index in record.indexes:
-            if index.status is TableStatus.ACTIVE:  # its count is a read of the index
+        deadline = (
+            self._clock.monotonic() + INDEX_WAIT_MAX_S
+        )  # or each of 20 stuck indexes would take that long
+        for index in record.indexes:  # the count of an index is a read of it
+            if index.status is TableStatus.ACTIVE and self._clock.monotonic() < deadline:
                 await self._items.wait_for_index(table, index.name)
         return await with_counts(table, self._view, self._router, settled=self.settled)
 
