@@ -176,7 +176,7 @@ def test_a_page_that_was_left_does_not_open_its_first_table(browser: Browser, pa
             return answer;
         };
         await opened(`#/${arguments[0]}`);
-        await opened("#/requests");
+        location.hash = "#/requests"; // as a click does; the page is replaced later
         left.resolve();
         await Promise.all(answers);
         await task();

@@ -119,9 +119,10 @@ export function poll(element, interval, refresh, onerror) {
   return next;
 }
 
-// Goes to `link` instead of the page with `element`, unless that page was left while it waited for an answer.
-export function redirect(element, link) {
-  if (element.isConnected) location.replace(link);
+// Returns a function that goes to a link instead of the present page, unless the user has left this page meanwhile.
+export function redirector() {
+  const { hash } = location;
+  return (link) => location.hash === hash && location.replace(link);
 }
 
 export const count = (number, one, many = `${one}s`) => `${number.toLocaleString("en")} ${number === 1 ? one : many}`;

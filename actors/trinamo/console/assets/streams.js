@@ -1,6 +1,6 @@
 // The page Streams: the changes of a table as they happen, with the old and the new item side by side, and its triggers.
 
-import { count, h, poll, redirect, render, table } from "./dom.js";
+import { count, h, poll, redirector, render, table } from "./dom.js";
 import { call, control, listTables, session } from "./api.js";
 import { attempt } from "./dialogs.js";
 import { Grid } from "./grid.js";
@@ -49,6 +49,7 @@ class StreamsPage {
     this.chosen = chosen; // the name of a table, or undefined
     this.reader = null; // while the table has a stream
     this.rows = [];
+    this.redirect = redirector();
     this.list = h("nav.list", { "aria-label": "Tables" });
     this.head = h("header.table-head");
     this.triggers = h("div.triggers");
@@ -75,7 +76,7 @@ class StreamsPage {
     ]);
     const streaming = new Set(streams.map((stream) => stream.TableName));
     if (this.chosen === undefined && tables.length) {
-      redirect(this.element, linkTo([session.table, ...tables].find((name) => streaming.has(name)) ?? tables[0]));
+      this.redirect(linkTo([session.table, ...tables].find((name) => streaming.has(name)) ?? tables[0]));
       return;
     }
     const fresh = this.chosen === undefined ? [] : await this.#read();

@@ -1,6 +1,6 @@
 // The page Tables: all tables at the left, and the items or the details of one.
 
-import { count, h, poll, redirect, render, size } from "./dom.js";
+import { count, h, poll, redirector, render, size } from "./dom.js";
 import { call, control, listTables, remember, session } from "./api.js";
 import { Details, linkTo } from "./details.js";
 import { Items } from "./items.js";
@@ -20,6 +20,7 @@ class TablesPage {
     this.filter = "";
     this.tables = new Map(); // name -> its description
     this.shown = null; // Items or Details
+    this.redirect = redirector();
     this.list = h("nav.list", { "aria-label": "Tables" });
     this.content = h("div.content");
     this.element = h("div.split", this.list, this.content);
@@ -119,7 +120,7 @@ class TablesPage {
   // Goes to the table that was shown last, or explains how to make the first one.
   async #drawNothing() {
     if (this.names.length) {
-      redirect(this.element, linkTo(this.names.includes(session.table) ? session.table : this.names[0]));
+      this.redirect(linkTo(this.names.includes(session.table) ? session.table : this.names[0]));
       return;
     }
     const regions = new Set((await control("GET", "cluster")).tables.map((table) => table.region));
