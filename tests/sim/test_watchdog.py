@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 import trio
 
+from sim.group import SimulatedGroup
 from trinamo.cluster.table_lifecycle import TableLifecycle
 from trinamo.sim.cluster import SimulatedCluster
 from trinamo.sim.deterministic import run_deterministically
@@ -33,9 +34,16 @@ async def poll() -> None:
 
 
 async def spin_shielded() -> None:
+    await trio.sleep(3)
     with trio.CancelScope(shield=True):
         while True:
             await trio.lowlevel.checkpoint()
+
+
+async def creep() -> None:
+    while True:
+        await trio.lowlevel.checkpoint()
+        await trio.sleep(1e-12)
 
 
 async def watch(work: Callable[[], Awaitable[None]]) -> str | None:
@@ -43,6 +51,9 @@ async def watch(work: Callable[[], Awaitable[None]]) -> str | None:
     with watchdog.watching():
         async with trio.open_nursery() as nursery:
             nursery.start_soon(work)
+    assert trio.current_time() < 12
+    for _ in range(100):  # nothing after the block counts
+        await trio.lowlevel.checkpoint()
     await trio.sleep(20)
     return watchdog.failure
 
@@ -53,7 +64,8 @@ async def watch(work: Callable[[], Awaitable[None]]) -> str | None:
         (wait_shielded, "has not ended after 10 virtual seconds"),
         (wait_again_when_cancelled, "has not ended after 10 virtual seconds"),
         (poll, "has not ended after 10 virtual seconds"),
-        (spin_shielded, "virtual time stands still at 0.000"),
+        (spin_shielded, "virtual time stands still at 3.000"),
+        (creep, "virtual time stands still at 0.000"),
     ],
 )
 def test_a_block_that_hangs_is_cancelled(work: Callable[[], Awaitable[None]], reason: str) -> None:
@@ -65,6 +77,12 @@ def test_a_block_that_hangs_is_cancelled(work: Callable[[], Awaitable[None]], re
 
 def test_a_block_that_ends_in_time_has_no_failure() -> None:
     assert run_deterministically("1", partial(watch, partial(trio.sleep, 9))) is None
+
+
+def test_the_time_of_the_faults_does_not_count(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("trinamo.sim.run.HANG_S", 20.0)
+    settings = Settings(0, chaos_s=25.0, clients=1, faults=("heal",), workload="register")
+    assert run_seed(settings, SimulatedGroup).failures == ()
 
 
 def test_a_seed_fails_if_a_task_of_a_node_never_ends(monkeypatch: pytest.MonkeyPatch) -> None:

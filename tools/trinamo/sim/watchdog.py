@@ -1,7 +1,8 @@
 """The watchdog: ends a run that hangs, so that its seed fails instead of blocking all others.
 
-A run hangs in one of two ways. Either tasks wait for something that never happens, and virtual time passes without end. Or
-tasks keep each other busy, and it never passes. The watchdog has no task and no deadline, so it changes no schedule.
+It notices tasks that wait for something that never happens, and tasks that stay busy while virtual time stands still. It
+cannot end a loop that never waits, or a wait that refuses cancellation. The watchdog has no task and no deadline, so it changes
+no schedule.
 """
 
 from collections.abc import Iterator
@@ -15,7 +16,8 @@ from trio.lowlevel import Task
 from trinamo.sim.deterministic import VirtualClock, remove_shields
 
 PASSES_MAX: Final = 100_000
-"""Passes of the event loop at one virtual moment. Seeds need about a hundred."""
+"""Passes of the event loop within one `MOMENT_S`. Seeds need about a hundred."""
+MOMENT_S: Final = 0.001  # a task that sleeps for a rounding error does not count as progress
 REPEAT_S: Final = 1.0  # a cancelled task may begin another shielded wait
 FRAMES_SHOWN: Final = 3
 
@@ -54,9 +56,10 @@ class Watchdog(trio.abc.Instrument):
 
     def before_io_wait(self, timeout: float) -> None:
         now = self._clock.current_time()
-        self._passes = self._passes + 1 if now == self._moment else 0
-        self._moment = now
-        if self._passes > self._passes_max:
+        self._passes += 1
+        if now >= self._moment + MOMENT_S:
+            self._moment, self._passes = now, 0
+        elif self._passes > self._passes_max:
             self._cancel(f"virtual time stands still at {now:.3f}")
 
     def _on_overdue(self) -> None:
