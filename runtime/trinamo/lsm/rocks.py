@@ -40,12 +40,11 @@ from trinamo.world.storage import DATA
 WRITE_BUFFER_SIZE = 8 << 20  # docs/design/storage.md: with RocksDB's 64 MB, 8 MB of live data grew to 671 MB
 WRITE_BUFFERS_MAX = 6  # for each family; flushing one takes less time than filling two (4 above)
 WRITE_BUFFERS_TOTAL = 96 << 20  # of all databases in the process; beyond it they flush sooner
-# A read copies one block from the page cache and checks it. RocksDB's default of 4 KB is meant for compressed blocks.
+BLOCK_CACHE_SIZE = 32 << 20
+# A get copies and checks a whole block. RocksDB's default of 4 KB is meant for compressed files.
 BLOCK_SIZE = 1 << 10
-INDEX_RESTART_INTERVAL = (
-    8  # so many keys of an index share their prefixes, which makes up for the number of blocks
-)
-MEMTABLE_BLOOM_SHARE = 0.02  # of a memtable's size: about 10 bits for each small row
+# Small blocks need more keys in the index. Runs of so many keys share their prefixes, which keeps the index small.
+INDEX_RESTART_INTERVAL = 8
 # RocksDB's default of 36 is meant for spinning disks. Here level 0 holds only a few MB per family.
 LEVEL0_STOP_FILES = 64
 # Keys are hashed, so each compaction of level 0 rewrites all of the next level. That should be no larger than level 0 with its
@@ -61,6 +60,7 @@ LOG_FAMILY = "default"  # every database has it; creating another family costs 0
 DATA_FAMILY = "data"
 
 _buffers = rocksdict.WriteBufferManager(WRITE_BUFFERS_TOTAL, False)
+_cache = rocksdict.Cache(BLOCK_CACHE_SIZE)
 
 
 class RocksBatch:
@@ -175,6 +175,7 @@ class RocksEngine:
         self._database: rocksdict.Rdict | None = _open(path)
         self._log = self._database.get_column_family(LOG_FAMILY)
         self._data = self._database.get_column_family(DATA_FAMILY)
+        self._data.set_read_options(_without_caching())
         self._log_handle = self._database.get_column_family_handle(LOG_FAMILY)
         self._data_handle = self._database.get_column_family_handle(DATA_FAMILY)
         self._write_data = _write_options(wal=False)
@@ -292,8 +293,6 @@ def _options(env: rocksdict.Env | None) -> rocksdict.Options:
     options.set_max_bytes_for_level_base(BASE_LEVEL_SIZE)
     options.set_target_file_size_base(WRITE_BUFFER_SIZE)
     options.set_target_file_size_multiplier(FILE_SIZE_MULTIPLIER)
-    options.set_memtable_prefix_bloom_ratio(MEMTABLE_BLOOM_SHARE)
-    options.set_memtable_whole_key_filtering(True)
     options.set_block_based_table_factory(_table())
     # Compression saves little, because items are small. In memory it only costs time.
     options.set_compression_type(rocksdict.DBCompressionType.none())
@@ -308,11 +307,22 @@ def _options(env: rocksdict.Env | None) -> rocksdict.Options:
 
 def _table() -> rocksdict.BlockBasedOptions:
     table = rocksdict.BlockBasedOptions()
-    table.disable_cache()
+    table.set_block_cache(_cache)
     table.set_block_size(BLOCK_SIZE)
     table.set_index_block_restart_interval(INDEX_RESTART_INTERVAL)
     table.set_bloom_filter(BLOOM_BITS, False)
     return table
+
+
+def _without_caching() -> rocksdict.ReadOptions:
+    """Return the options of gets and snapshots, which use the block cache and add nothing to it.
+
+    In a large table each get would evict a block for one that nobody reads again. Scans do fill the cache: without Bloom
+    filters they read a block of each level, which may hold a large item of another table.
+    """
+    options = rocksdict.ReadOptions()
+    options.fill_cache(False)  # type: ignore[call-arg]  # the stub lacks the argument
+    return options
 
 
 def _write_options(*, wal: bool) -> rocksdict.WriteOptions:
