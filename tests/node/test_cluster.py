@@ -8,8 +8,11 @@ from trio.testing import MockClock
 
 from cluster.clusters import HERE, replica, running, until
 from trinamo.gateway.control import BadControlRequest
+from trinamo.lsm import Store
 from trinamo.node.cluster import Cluster
 from trinamo.node.status import cluster_status
+from trinamo.partition.bounds import Bounds
+from trinamo.partition.membership_changes import LEARNER_LAG_MAX
 
 ITEM = {"pk": {"S": "a"}, "n": {"N": "1"}}
 
@@ -98,3 +101,30 @@ async def test_leadership_does_not_return_before_a_transfer_is_reported(autojump
             await cluster.faults.transfer("tab", target)
             assert (core.leader, core.term) == (target, term + 1)
             await until(cluster, lambda: core.committed_in_term)
+
+
+async def test_a_replica_that_is_filled_again_is_shown_as_a_learner_until_it_votes(
+    autojump_clock: MockClock,
+) -> None:
+    """The log that it receives has old memberships, in which it was a voter. Users end the next process when all are voters."""
+    async with running(bounds=Bounds(append_bytes_max=1, appends_in_flight_max=1)) as cluster:
+        await create_table(cluster)
+        [route] = cluster.nodes[0].view.tables[HERE].partitions
+        cluster.faults.delay_frames(ms=10)
+
+        def is_shown_as_voter() -> bool:
+            replicas = cluster_status(cluster)["partitions"][1]["replicas"]
+            return any(each["node"] == "n3" and each["role"] != "learner" for each in replicas)
+
+        for _ in range(2):
+            await cluster.faults.crash("n3")
+            storage = cluster.slots[2].storage
+            storage.close()  # as when its process is killed
+            Store.open(storage).record_older_partitions(route.partition)
+            await cluster.faults.restart("n3")
+            await until(cluster, is_shown_as_voter)
+            leader = replica(cluster, "n1", route.partition).core
+            assert "n3" in leader.membership.voters
+            assert leader.membership_committed
+            for _ in range(2 * LEARNER_LAG_MAX):
+                await cluster.ask("PutItem", {"TableName": "tab", "Item": ITEM})

@@ -3,6 +3,8 @@
 import os
 import random
 import signal
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
@@ -24,9 +26,11 @@ def pids(server: Server) -> dict[str, Any]:
 
 
 def is_redundant(server: Server) -> bool:
-    """Whether each partition has three replicas that vote. Before that, the end of another process may lose data."""
+    """Whether each partition has a leader and three replicas that vote. Before that, the end of another process may lose data."""
     return all(
-        len(partition["replicas"]) == 3 and all(each["role"] != "learner" for each in partition["replicas"])
+        partition["leader"]
+        and len(partition["replicas"]) == 3
+        and all(each["role"] != "learner" for each in partition["replicas"])
         for partition in server.view("cluster")["partitions"]
     )
 
@@ -41,6 +45,16 @@ def progress(histories: list[History]) -> None:
     )
 
 
+@contextmanager
+def shown_on_failure(server: Server) -> Iterator[None]:
+    """Add the status of the cluster and its log to a failure, which may be too rare to be repeated."""
+    try:
+        yield
+    except AssertionError as error:
+        error.add_note(f"{server.view('cluster')}\n{server.complaints()}")
+        raise
+
+
 def kill_again_and_again(kills: int, *flags: str) -> None:
     """End processes under load, every second one with SIGTERM. Each returns and catches up before the next is ended."""
     rng = random.Random(f"{kills} {flags}")
@@ -48,7 +62,7 @@ def kill_again_and_again(kills: int, *flags: str) -> None:
     with serving("--processes", "--partitions", "3", *flags) as server:
         assert len(set(pids(server).values()) | {server.process.pid}) == 4
         create_table(connect(server.url), TABLE, sort_type="N")
-        with writing(server.url, TABLE, histories):
+        with writing(server.url, TABLE, histories), shown_on_failure(server):
             progress(histories)
             for turn in range(kills):
                 node, pid = rng.choice(sorted(pids(server).items()))

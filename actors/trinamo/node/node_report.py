@@ -1,6 +1,7 @@
 """What a process reports about its nodes, for `GET /_trinamo/cluster` and `GET /_trinamo/health`."""
 
 import os
+from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
 import attrs
@@ -26,6 +27,8 @@ class ReplicaReport:
     leads: bool
     hibernates: bool
     has_lease: bool
+    voters: Sequence[str]
+    """The voters of the last membership that this replica knows to be committed."""
 
 
 @attrs.frozen
@@ -91,4 +94,5 @@ def _replica(replica: Replica) -> ReplicaReport:
         leads=core.leads,
         hibernates=core.hibernating,
         has_lease=core.leads and core.lease_valid(replica.host.clock.monotonic()),
+        voters=core.membership_at(core.commit).voters,
     )

@@ -66,17 +66,20 @@ def _partition(
         (report.node, report.replicas[partition]) for report in reports if partition in report.replicas
     ]
     leaders = [(replica.term, node) for node, replica in replicas if replica.leads]
+    leader = max(leaders)[1] if leaders else None  # a deposed leader may not know it yet
+    # A replica that catches up passes old memberships, in which it may be a voter. Only the leader knows if it is one now.
+    voters = dict(replicas) if leader is None else (leader, *dict(replicas)[leader].voters)
     return {
         "id": partition,
         "table": table,
         "index": index,
         "range": [route.start.hex(), route.end.hex()],
         "epoch": route.epoch,
-        "leader": max(leaders)[1] if leaders else None,  # a deposed leader may not know it yet
+        "leader": leader,
         "replicas": [
             {
                 "node": node,
-                "role": replica.role,
+                "role": replica.role if node in voters else "learner",
                 "term": replica.term,
                 "commit": replica.commit,
                 "applied": replica.applied,
