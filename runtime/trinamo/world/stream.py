@@ -32,7 +32,7 @@ _HAS_EPOLL: Final = hasattr(select, "epoll")
 FEED_SIZE: Final = 65_536  # bytes that `feed` reads at once
 READY_MAX: Final = 64
 """The sockets that are served before other tasks run. Their writes share a log entry and a sync. With 64 connections, a limit
-of 32 makes writes a sixth slower and reads a tenth faster."""
+of 32 makes writes about 7 % slower, and reads a little faster."""
 
 
 class ByteStream(Protocol):
