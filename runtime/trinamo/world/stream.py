@@ -30,9 +30,9 @@ T = TypeVar("T")
 
 _HAS_EPOLL: Final = hasattr(select, "epoll")
 FEED_SIZE: Final = 65_536  # bytes that `feed` reads at once
-READY_MAX: Final = 64
-"""The sockets that are served before other tasks run. Their writes share a log entry and a sync. With 64 connections, a limit
-of 32 makes writes about 7 % slower, and reads a little faster."""
+READY_MAX: Final = 32
+"""The sockets that are served before other tasks run. A global index must keep up with so many writes in each pass of the event
+loop (`trinamo.cluster.indexer.CHANGES_AT_ONCE`)."""
 
 
 class ByteStream(Protocol):
