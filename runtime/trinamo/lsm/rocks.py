@@ -23,6 +23,7 @@ What RocksDB and its binding require (measured with rocksdict 0.3.29):
    tombstones after it. The binding's lower bound must not be used: it sets the upper one.
 """
 
+import re
 import shutil
 import tempfile
 from collections.abc import Callable, Iterator
@@ -53,8 +54,12 @@ BASE_LEVEL_SIZE = 4 * WRITE_BUFFER_SIZE
 FILE_SIZE_MULTIPLIER = 2  # from level to level, so that a large store keeps few files open
 BLOOM_BITS = 10  # RocksDB's usual choice: 1 % false positives
 
-DAMAGE_TEXTS = ("Corruption", "Input/output error", "No such file or directory")
-"""RocksDB's errors contain one of these if a file is damaged, unreadable or missing."""
+# An error is the text of a RocksDB status: `code: [subcode: ]what: path[: strerror]`. Only its beginning and its end are
+# matched, because the path between them is the user's.
+_DAMAGE = re.compile(r"Corruption: |IO error: No such file or directory: |IO error: .*: Input/output error$")
+_IN_USE = re.compile(
+    r"IO error: (lock hold by current process|While lock file: .*: (Resource temporarily unavailable|Permission denied)$)"
+)
 
 LOG_FAMILY = "default"  # every database has it; creating another family costs 0.4 ms at open
 DATA_FAMILY = "data"
@@ -274,7 +279,7 @@ def _open_at(path: str, env: rocksdict.Env | None) -> rocksdict.Rdict:
     try:
         return rocksdict.Rdict(path, _options(env), column_families={DATA_FAMILY: _options(env)})
     except Exception as error:
-        if "lock" in str(error).lower():
+        if _IN_USE.match(str(error)):
             raise StorageError(f"data directory {path} is in use by another process") from error
         raise _storage_error(f"open {path}", error) from error
 
@@ -341,5 +346,5 @@ def _scan(source: rocksdict.Rdict, start: bytes, end: bytes, reverse: bool) -> I
 
 def _storage_error(verb: str, error: Exception) -> StorageError:
     text = str(error).splitlines()[0]
-    kind = StorageDamaged if any(each in text for each in DAMAGE_TEXTS) else StorageError
+    kind = StorageDamaged if _DAMAGE.match(text) else StorageError
     return kind(f"storage could not {verb}: {text}")
