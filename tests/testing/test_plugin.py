@@ -184,10 +184,11 @@ def pytest_run(folder: Path, *arguments: str, **environment: str) -> str:
     inherited = {
         name: value for name, value in os.environ.items() if not name.startswith(("AWS_", "PYTEST_"))
     }
+    path = os.pathsep.join(filter(None, [str(folder), os.environ.get("PYTHONPATH")]))
     ended = subprocess.run(
         [*command, "-o", "trio_mode=true", "-W", "error", *arguments],
         cwd=folder,
-        env={**inherited, "HOME": str(folder), "PYTHONPATH": str(folder), **environment},
+        env={**inherited, "HOME": str(folder), "PYTHONPATH": path, **environment},
         capture_output=True,
         text=True,
         timeout=300,
@@ -295,3 +296,86 @@ def test_the_plugin_imports_nothing_until_it_is_used() -> None:
         [sys.executable, "-c", code], capture_output=True, text=True, timeout=60, check=True
     )
     assert ended.stdout.strip() == "[]"
+
+
+OWN_ENDPOINT = """
+import os
+
+import pytest
+
+NAME, OWN = "AWS_ENDPOINT_URL_DYNAMODB", "http://127.0.0.1:7"
+AT_IMPORT = os.environ[NAME]
+
+
+@pytest.fixture(scope="module")
+def at_first_use():
+    return os.environ[NAME]
+
+
+def test_before(at_first_use):
+    assert at_first_use == os.environ[NAME] == OWN
+
+
+def test_with_the_cluster(dynamodb_url):
+    assert AT_IMPORT == os.environ[NAME] == dynamodb_url
+
+
+def test_between():
+    assert os.environ[NAME] == OWN
+
+
+@pytest.fixture(scope="session")
+def filled(dynamodb_session):
+    yield dynamodb_session.url
+    assert os.environ[NAME] == dynamodb_session.url
+
+
+def test_with_prepared_data(filled):
+    assert os.environ[NAME] == filled
+
+
+def test_after():
+    assert os.environ[NAME] == OWN
+"""
+
+
+@pytest.mark.parametrize("arguments", [(), ("-pmoto", "-n1")], ids=["alone", "moto-and-xdist"])
+def test_only_tests_that_use_the_cluster_lose_the_endpoint_of_the_project(
+    tmp_path: Path, arguments: tuple[str, ...]
+) -> None:
+    (tmp_path / "moto.py").touch()
+    (tmp_path / "test_own.py").write_text(OWN_ENDPOINT)
+    printed = pytest_run(tmp_path, *arguments, AWS_ENDPOINT_URL_DYNAMODB="http://127.0.0.1:7")
+    assert "5 passed in" in printed, printed
+
+
+WITHOUT_FIXTURES = """
+import os
+
+import moto
+
+AT_IMPORT = dict(os.environ)
+
+
+def test_endpoints():
+    for environment in AT_IMPORT, os.environ:
+        assert {{name: environment.get(name) for name in {expected}}} == {expected}  # {remark}
+"""
+
+
+@pytest.mark.parametrize(
+    ("remark", "expected"),
+    [
+        ("", {"AWS_ENDPOINT_URL_DYNAMODB": "http://a", "AWS_ENDPOINT_URL_DYNAMODB_STREAMS": "http://b"}),
+        ("trinamo", {"AWS_ENDPOINT_URL_DYNAMODB": "http://a", "AWS_IGNORE_CONFIGURED_ENDPOINT_URLS": "true"}),
+        ("trinamo", {"AWS_ENDPOINT_URL": "http://a", "AWS_ENDPOINT_URL_DYNAMODB": None}),
+    ],
+    ids=["unrelated", "names-trinamo", "endpoint-of-all-services"],
+)
+def test_a_project_without_the_fixtures_keeps_its_endpoints_beside_moto(
+    tmp_path: Path, remark: str, expected: dict[str, str | None]
+) -> None:
+    (tmp_path / "moto.py").touch()
+    (tmp_path / "test_own.py").write_text(WITHOUT_FIXTURES.format(remark=remark, expected=expected))
+    printed = pytest_run(tmp_path, **{name: value for name, value in expected.items() if value})
+    assert "1 passed" in printed, printed

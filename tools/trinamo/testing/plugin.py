@@ -10,7 +10,6 @@ has a cluster of its own. The environment directs AWS SDKs to it before the proj
 (`trinamo.testing.environment`). A failure reports the seed of the cluster's random numbers, which `--dynamodb-seed` sets.
 """
 
-import os
 import random
 import sys
 from collections.abc import Generator, Iterator, Mapping
@@ -20,15 +19,16 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from trinamo.testing.environment import ENDPOINTS, Endpoint, settings, uses_fixtures
+from trinamo.testing.environment import Endpoint, Redirection, Usage, find_usage
 
 if TYPE_CHECKING:
     from trinamo.client import Client
     from trinamo.testing.threaded import ThreadCluster, ThreadFaults
 
 _SEED = pytest.StashKey[int]()
-_ENDPOINT = pytest.StashKey[Endpoint]()
+_SDKS = pytest.StashKey["_Sdks"]()
 _FIXTURES = ("dynamodb", "dynamodb_url", "dynamodb_cluster", "dynamodb_faults")
+_CLUSTER_FIXTURES = frozenset({"dynamodb_cluster", "dynamodb_module", "dynamodb_session"})  # others use these
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -41,19 +41,60 @@ def pytest_load_initial_conftests(early_config: pytest.Config) -> None:
     """Direct AWS SDKs to the cluster before the first module of the project is imported."""
     root = early_config.rootpath
     places = [root / place for place in early_config.getini("testpaths")] or [root]
-    if uses_fixtures(places, early_config.getini("python_files"), early_config.getini("norecursedirs")):
-        _direct_sdks(early_config)
+    usage = find_usage(places, early_config.getini("python_files"), early_config.getini("norecursedirs"))
+    if usage is not Usage.NOTHING:
+        sdks = _direct_sdks(early_config)
+        if usage is Usage.FIXTURES:
+            sdks.until_collected.enter_context(sdks.redirection.in_use())
 
 
-def _direct_sdks(config: pytest.Config) -> Endpoint:
-    """Reserve the port of the cluster, and set the environment until the end of the run."""
-    endpoint = config.stash[_ENDPOINT] = Endpoint()
-    config.add_cleanup(endpoint.close)
-    patch = pytest.MonkeyPatch()
-    config.add_cleanup(patch.undo)
-    for name, value in settings(endpoint.url, dict(os.environ)):
-        patch.setenv(name, value)
-    return endpoint
+class _Sdks:
+    """The port of the cluster, and the changes of the environment that direct AWS SDKs to it."""
+
+    def __init__(self) -> None:
+        self._stack = ExitStack()
+        self.endpoint = Endpoint()
+        self._stack.callback(self.endpoint.close)
+        self.redirection = Redirection(self.endpoint.url)
+        self._stack.enter_context(self.redirection.by_default())
+        self.until_collected = self._stack.enter_context(ExitStack())
+
+    def close(self) -> None:
+        self._stack.close()
+
+
+def _direct_sdks(config: pytest.Config) -> _Sdks:
+    """Reserve the port of the cluster, and add to the environment until the end of the run, unless that is done."""
+    if _SDKS not in config.stash:
+        config.stash[_SDKS] = _Sdks()
+        config.add_cleanup(config.stash[_SDKS].close)
+    return config.stash[_SDKS]
+
+
+@pytest.hookimpl(optionalhook=True)
+def pytest_xdist_setupnodes(config: pytest.Config) -> None:
+    """Restore the environment before workers inherit it. They would take this process's values for the project's."""
+    if _SDKS in config.stash:
+        config.stash[_SDKS].close()
+
+
+def pytest_collection_finish(session: pytest.Session) -> None:
+    if _SDKS in session.config.stash:
+        session.config.stash[_SDKS].until_collected.close()
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, object, object]:
+    """Direct AWS SDKs to the cluster for a test that uses it, and for all its fixtures, which may create clients."""
+    if _SDKS not in item.config.stash or not _uses_cluster(item):
+        return (yield)
+    with item.config.stash[_SDKS].redirection.in_use():
+        return (yield)
+
+
+def _uses_cluster(item: pytest.Item) -> bool:
+    names = getattr(item, "fixturenames", ())
+    return item.get_closest_marker("dynamodb") is not None or not _CLUSTER_FIXTURES.isdisjoint(names)
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -135,7 +176,7 @@ class _Clusters:
 @pytest.fixture(scope="session")
 def _dynamodb_clusters(request: pytest.FixtureRequest) -> Iterator[_Clusters]:
     config = request.config
-    clusters = _Clusters(config.stash[_SEED], config.stash.get(_ENDPOINT, None) or _direct_sdks(config))
+    clusters = _Clusters(config.stash[_SEED], _direct_sdks(config).endpoint)
     yield clusters
     clusters.close()
 
@@ -174,14 +215,16 @@ def dynamodb_cluster(
     wanted = _mark_of(request.node)
     cluster = _dynamodb_clusters.begin(wanted.get("mode", "settled"))
     _create_tables(cluster, wanted)
-    yield cluster
+    with _direct_sdks(request.config).redirection.enforced():
+        yield cluster
     _restart_crashed_nodes(cluster)
 
 
 def _prepared(request: pytest.FixtureRequest) -> Iterator["ThreadCluster"]:
     clusters: _Clusters = request.getfixturevalue("_dynamodb_clusters")
     wanted = _mark_of(request.node)
-    with clusters.prepare(wanted.get("mode", "settled")) as cluster:
+    redirection = _direct_sdks(request.config).redirection
+    with redirection.in_use(), clusters.prepare(wanted.get("mode", "settled")) as cluster:
         _create_tables(cluster, wanted)
         yield cluster
 
@@ -199,13 +242,15 @@ def dynamodb_module(request: pytest.FixtureRequest) -> Iterator["ThreadCluster"]
 
 
 @pytest.fixture(autouse=True)
-def _dynamodb_of_mark(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Give a test with the mark its tables, also if it uses no fixture. Leave others to moto, if the project uses it."""
+def _dynamodb_of_mark(request: pytest.FixtureRequest) -> Iterator[None]:
+    """Give a test with the mark its tables, also if it uses no fixture. Leave others to the project's endpoint, or to moto."""
     if request.node.get_closest_marker("dynamodb"):
         request.getfixturevalue("dynamodb_cluster")
-    elif "moto" in sys.modules and not set(_FIXTURES) & set(request.fixturenames):
-        for name in ENDPOINTS:
-            monkeypatch.delenv(name, raising=False)
+    if _SDKS not in request.config.stash or _uses_cluster(request.node):
+        yield
+        return
+    with request.config.stash[_SDKS].redirection.suspended(keep_defaults="moto" not in sys.modules):
+        yield
 
 
 def _restart_crashed_nodes(cluster: "ThreadCluster") -> None:
