@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Final
 from trinamo.base import PartitionId
 from trinamo.cluster import SYSTEM_PARTITION
 from trinamo.model.tables.specs import TableStatus
-from trinamo.node.node_report import NodeReport, report_of
+from trinamo.node.node_report import NodeReport, find_leader, report_of
 
 if TYPE_CHECKING:
     from trinamo.node.cluster import Cluster
@@ -70,11 +70,10 @@ class HealthCheck:
 
     def _problem(self, reports: Sequence[NodeReport], partition: PartitionId) -> str | None:
         """Return why a partition does not commit, None if it does."""
-        replicas = [(report.node, report.replicas.get(partition)) for report in reports]
-        leaders = [(node, replica) for node, replica in replicas if replica is not None and replica.leads]
-        if not leaders:
+        found = find_leader(reports, partition)
+        if found is None:
             return "there is no leader"
-        node, leader = max(leaders, key=lambda each: each[1].term)  # a deposed one may not know it yet
+        node, leader = found
         if leader.hibernates:
             return None
         if not leader.has_lease:

@@ -1,7 +1,7 @@
 """What a process reports about its nodes, for `GET /_trinamo/cluster` and `GET /_trinamo/health`."""
 
 import os
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING, Any
 
 import attrs
@@ -27,8 +27,8 @@ class ReplicaReport:
     leads: bool
     hibernates: bool
     has_lease: bool
-    voters: Sequence[str]
-    """The voters of the last membership that this replica knows to be committed."""
+    voters: Sequence[str] = ()
+    """The voters of the last membership that this replica knows to be committed. Empty if they were not reported."""
 
 
 @attrs.frozen
@@ -52,6 +52,13 @@ class NodeReport:
         """Return the report of another process."""
         replicas = {partition: ReplicaReport(*fields) for partition, fields in tree["replicas"].items()}
         return cls(**tree | {"replicas": replicas})
+
+
+def find_leader(reports: Iterable[NodeReport], partition: PartitionId) -> tuple[str, ReplicaReport] | None:
+    """Return the node that leads a partition in the latest term, and its replica. A deposed leader may not know it yet."""
+    replicas = ((report.node, report.replicas.get(partition)) for report in reports)
+    leaders = [(node, replica) for node, replica in replicas if replica is not None and replica.leads]
+    return max(leaders, key=lambda each: each[1].term, default=None)
 
 
 def report_of(slot: "NodeSlot") -> NodeReport:

@@ -1,12 +1,13 @@
 """The status of a cluster as `GET /_trinamo/cluster` shows it: nodes, tables, partitions and replicas."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any
 
 from trinamo.base import NodeId
 from trinamo.cluster import SYSTEM_EPOCH, SYSTEM_PARTITION, CatalogView, PartitionRecord, TableRecord
+from trinamo.cluster.records import IndexRecord
 from trinamo.node.live_cluster import live_node
-from trinamo.node.node_report import NodeReport, report_of
+from trinamo.node.node_report import NodeReport, find_leader, report_of
 
 if TYPE_CHECKING:
     from trinamo.node.cluster import Cluster
@@ -30,7 +31,24 @@ def cluster_status(cluster: "Cluster", others: Iterable[NodeReport] = ()) -> dic
         "nodes": [_node(node, view, reports.get(node)) for node in cluster.node_ids],
         "tables": [_table(record) for record in tables],
         "partitions": partitions,
+        "ledger": {"partitions": [SYSTEM_PARTITION]},
+        "hidden_partitions": [
+            _partition(found, route, record.spec.name, index) | {"purpose": purpose}
+            for record in sorted(known, key=lambda record: record.catalog_key)
+            for route, index, purpose in _hidden(record)
+        ],
     }
+
+
+def _hidden(record: TableRecord) -> Iterator[tuple[PartitionRecord, str | None, str]]:
+    """Iterate over the partitions of a table that no request for items reaches, each with its index and its purpose."""
+    owners: list[tuple[TableRecord | IndexRecord, str | None]] = [(record, None)]
+    owners += [(index, index.name) for index in record.indexes]
+    for owner, name in owners:
+        for route in () if record.is_visible else owner.partitions:
+            yield route, name, "restore" if record.is_restoring else "stream"
+        for split in owner.splits:
+            yield split.partition, name, "split"
 
 
 def _node(node: NodeId, view: CatalogView | None, report: NodeReport | None) -> dict[str, Any]:
@@ -65,10 +83,10 @@ def _partition(
     replicas = [
         (report.node, report.replicas[partition]) for report in reports if partition in report.replicas
     ]
-    leaders = [(replica.term, node) for node, replica in replicas if replica.leads]
-    leader = max(leaders)[1] if leaders else None  # a deposed leader may not know it yet
+    leader, leading = find_leader(reports, partition) or (None, None)
     # A replica that catches up passes old memberships, in which it may be a voter. Only the leader knows if it is one now.
-    voters = dict(replicas) if leader is None else (leader, *dict(replicas)[leader].voters)
+    voters = () if leading is None else leading.voters
+    learners = {node for node, _ in replicas if voters and node != leader and node not in voters}
     return {
         "id": partition,
         "table": table,
@@ -79,7 +97,7 @@ def _partition(
         "replicas": [
             {
                 "node": node,
-                "role": replica.role if node in voters else "learner",
+                "role": "learner" if node in learners else replica.role,
                 "term": replica.term,
                 "commit": replica.commit,
                 "applied": replica.applied,

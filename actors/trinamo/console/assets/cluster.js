@@ -7,7 +7,7 @@ import { faultTable, newFault, throttle } from "./faults.js";
 import { colorOf, lagOf, latestEntry, rangeOf, ring } from "./ring.js";
 
 const REFRESH = 700;
-const CATALOG = ""; // stands for the system partition, which has the catalog of tables
+const CATALOG = ""; // stands for the system partition, which has the catalog of tables and the ledger of transactions
 const LEGEND = "A circle is a node, an arc a partition. The leader's arc is strong, those of its followers are pale.";
 const RESET = "This removes all tables, faults and snapshots, and sets the clock back.";
 
@@ -50,6 +50,7 @@ class ClusterPage {
     const names = [...new Set(this.cluster.tables.map((table) => table.name))];
     this.table = [CATALOG, ...names].includes(this.chosen) ? this.chosen : (names[0] ?? CATALOG);
     const partitions = this.cluster.partitions.filter((partition) => (partition.table ?? CATALOG) === this.table);
+    const hidden = this.cluster.hidden_partitions.filter((partition) => partition.table === this.table);
     const ofTable = partitions.filter((partition) => partition.index === null);
     render(
       this.element,
@@ -58,7 +59,7 @@ class ClusterPage {
         h("div", ring(this.cluster.nodes, ofTable, this.table || "catalog", this.entries), h("p.legend.faint", LEGEND)),
         h("div", this.nodes(), this.clock(), this.activeFaults(names)),
       ),
-      h("section", this.partitionBar(names), this.partitionTable(partitions)),
+      h("section", this.partitionBar(names), this.partitionTable([...partitions, ...hidden])),
     );
     this.entries = new Map(this.cluster.partitions.map((partition) => [partition.id, latestEntry(partition)]));
   }
@@ -142,7 +143,7 @@ class ClusterPage {
     const split = () => this.change("split", { table: this.table }, `A partition of ${this.table} was split.`);
     const reset = () =>
       confirm("Reset the cluster?", RESET, "Reset", () => this.change("reset", {}, "The cluster is empty."));
-    const options = [...tables.map((name) => [name, name]), [CATALOG, "the catalog of tables"]];
+    const options = [...tables.map((name) => [name, name]), [CATALOG, "the catalog and the ledger"]];
     return h(
       "div.bar",
       h("h3", "Partitions of"),
@@ -164,13 +165,13 @@ class ClusterPage {
   }
 
   partition(partition) {
-    const { id, index, leader, replicas, failures } = partition;
+    const { id, index, purpose, leader, replicas, failures } = partition;
     const [start, end] = rangeOf(partition);
     const color = colorOf(this.cluster.nodes, leader);
     return h(
       "tr",
       { key: id },
-      h("td", id, index && h("span.faint", ` index ${index}`)),
+      h("td", id, index && h("span.faint", ` index ${index}`), purpose && h("span.faint", ` for a ${purpose}`)),
       h("td.number", `${((end - start) * 100).toFixed(end - start < 0.1 ? 1 : 0)} %`),
       h("td", leader ? h("b", { style: { color } }, leader) : h("span.problem", "none")),
       h("td.number", replicas.find((replica) => replica.node === leader)?.term),
