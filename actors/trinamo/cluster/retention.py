@@ -39,7 +39,8 @@ class Retention(TableLoop):
     async def reconcile(self) -> None:
         await super().reconcile()
         now = self.context.clock.monotonic()
-        if now >= self._sizes_due_at and len(self.context.host.awake) > 1:  # the system partition always is
+        # Only the feeds of replicas that are awake grow.
+        if now >= self._sizes_due_at and any(each.state.feed.size for each in self.context.host.awake):
             self._sizes_due_at = now + self.interval_s / 2
             await self._bound_size()
 

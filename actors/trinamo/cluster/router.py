@@ -60,6 +60,9 @@ class Router:
         self._host = host
         self._view = view
         self._leaders: dict[PartitionId, NodeId] = {}
+        """The node that answered the last request to each partition, unless that request failed."""
+        self._pruned_version = view.version
+        view.subscribe(self._forget_deleted)
 
     def __repr__(self) -> str:
         return f"<Router {self._system.node} {len(self._leaders)} leaders known>"
@@ -70,12 +73,15 @@ class Router:
         return self._view.topology.system
 
     def has_quorum_contact(self) -> bool:
-        """Whether this node knows a leader of the system partition.
+        """Whether this node leads the system partition, or hears its leader and got an answer to its last request there.
 
-        A node that is partitioned from the majority soon knows none.
+        Every node reads the catalog twice a second, so this needs no replica of that partition.
         """
         replica = self._host.replicas.get(SYSTEM_PARTITION)
-        return replica is None or replica.core.leader is not None
+        leader = self._leaders.get(SYSTEM_PARTITION) if replica is None else replica.core.leader
+        if leader == self._system.node:
+            return replica is not None
+        return leader is not None and SYSTEM_PARTITION in self._leaders and not self._host.misses(leader)
 
     def _hears_quorum(self) -> bool:
         """Whether this node hears a majority, which will soon have a leader if it has none now."""
@@ -92,6 +98,11 @@ class Router:
     def forget_leader(self, partition: PartitionId) -> None:
         """Forget which node has last answered for a partition, because a request to it has failed."""
         self._leaders.pop(partition, None)
+
+    def _forget_deleted(self, _table_id: str | None) -> None:
+        if self._pruned_version != self._view.version:  # one change may name a thousand tables
+            self._pruned_version = self._view.version
+            self._leaders = {each: node for each, node in self._leaders.items() if self._view.has(each)}
 
     def answer_now(self, route: PartitionRecord, request: Request[R]) -> R | None:
         """Return the answer if this node leads the partition and can answer without waiting, else None."""
@@ -131,7 +142,8 @@ class Router:
                 refusals += 1
                 hint = error.leader if isinstance(error, NotLeader) and error.leader != node else None
             else:
-                self._leaders[route.partition] = node
+                if self._view.has(route.partition):
+                    self._leaders[route.partition] = node
                 return answer
             replicas = self._replicas(route)
             node = hint or replicas[refusals % len(replicas)]

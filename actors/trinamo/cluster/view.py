@@ -77,6 +77,10 @@ class CatalogView:
         """By how many seconds users have advanced the wall clock (docs/design/time.md, rule 5)."""
         return 0.0 if self.counters is None else self.counters.clock_offset_us / 1e6
 
+    def has(self, partition: PartitionId) -> bool:
+        """Whether a partition is in the catalog."""
+        return partition in self.partitions or partition == self.topology.system.partition
+
     def find_partition(self, partition: PartitionId) -> tuple[PartitionRecord, int] | None:
         """Return the record of a partition, and the version of the table or topology that contains it."""
         if partition == self.topology.system.partition:

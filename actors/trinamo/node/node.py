@@ -139,16 +139,14 @@ class Node:
         self._scope = trio.CancelScope()
         self._led: trio.Event = trio.Event()
         self._led_partitions: set[PartitionId] = set()
+        self.host.subscribe_dismissals(self._led_partitions.discard)
 
     def __repr__(self) -> str:
         return f"<Node {self.id} {'alive' if self.alive else 'dead'} {self.host!r}>"
 
     @property
     def has_quorum_contact(self) -> bool:
-        """Whether this node has read the catalog and knows a leader of the system partition, so that it should get requests.
-
-        A node that was partitioned from the majority soon knows no leader.
-        """
+        """Whether this node has read the catalog and reaches the leader of the system partition, so that it should get requests."""
         return self.view.counters is not None and self.router.has_quorum_contact()
 
     async def handle(self, request: ApiRequest, faulty: Database | None = None) -> bytes:

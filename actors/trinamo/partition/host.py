@@ -98,6 +98,7 @@ class Host:
         self.replicas: dict[PartitionId, Replica] = {}
         """The replicas that are running."""
         self._leadership_changed: list[Callable[[Replica], None]] = []
+        self._dismissed: list[Callable[[PartitionId], None]] = []
         self._system = system
         self.outbox = system.outbox
         self._nursery: trio.Nursery | None = None
@@ -142,6 +143,10 @@ class Host:
         """Call a function whenever the leader of a replica's group changes."""
         self._leadership_changed.append(leadership_changed)
 
+    def subscribe_dismissals(self, dismissed: Callable[[PartitionId], None]) -> None:
+        """Call a function whenever this node gives up its replica of a partition."""
+        self._dismissed.append(dismissed)
+
     def keep_history(self, seconds: float) -> None:
         """Make the replicas keep replaced values for `seconds`. The fault `stale_reads` returns them."""
         self.history_s = seconds
@@ -162,6 +167,10 @@ class Host:
     def hears(self, node: NodeId) -> bool:
         """Whether another node has sent a heartbeat within the last election timeout."""
         return self._ticker.hears(node)
+
+    def misses(self, node: NodeId) -> bool:
+        """Whether the heartbeats of another node have stopped. Unlike `not hears`, this is false before its first one."""
+        return self._ticker.misses(node)
 
     @property
     def awake(self) -> Sequence[Replica]:
@@ -369,6 +378,8 @@ class Host:
             self.remove(replica)
         if runner is not None:
             runner.stop()
+        for notify in self._dismissed:
+            notify(partition)
         if self.store.find_record(partition) is None:
             return
         if replica is not None:

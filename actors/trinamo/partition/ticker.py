@@ -84,6 +84,11 @@ class Ticker:
         """Whether another node has sent a heartbeat within the last election timeout."""
         return not self._contacts.is_silent(node)
 
+    def misses(self, node: NodeId) -> bool:
+        """Whether another node has sent heartbeats, but none within the last election timeout."""
+        _, silent_ticks = self._contacts.last(node)
+        return silent_ticks >= self._contacts.silent_ticks_max
+
     def _take_due(self) -> list[Replica]:
         """Return the next replicas that must wake because of another node."""
         taken: list[Replica] = []
