@@ -6,7 +6,7 @@ storage of a crashed node stays in its slot, and a restart creates a new `Node` 
 If the other nodes run in processes of their own, `Processes` reaches them (docs/design/processes.md).
 """
 
-from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import Any, Final
 
@@ -33,6 +33,7 @@ from trinamo.node.fault_injector import FaultInjector
 from trinamo.node.joining import answer_join_requests
 from trinamo.node.kinesis import sink_of
 from trinamo.node.live_cluster import everywhere, live_node
+from trinamo.node.machines import Disk, Machines
 from trinamo.node.node import Node, NodeConfig
 from trinamo.node.process_functions import functions_of_process
 from trinamo.node.processes import SERVICE, Processes
@@ -44,6 +45,7 @@ from trinamo.node.triggers import Triggers
 from trinamo.node.wall_clock import WallClock
 from trinamo.partition.bounds import Bounds
 from trinamo.world import (
+    Clock,
     MemoryHub,
     Network,
     SystemClock,
@@ -67,7 +69,7 @@ class NodeSlot:
     """The storage of a node, and the `Node` that uses it now or used it last."""
 
     id: NodeId
-    storage: MemoryStorage | DirectoryStorage
+    storage: Disk
     backoff: Backoff
     node: Node | None = None
 
@@ -94,7 +96,10 @@ class SingleNode:
 
 
 class Cluster:
-    """Runs the nodes of a cluster, which answer requests as one service. With `single`, only this node runs here."""
+    """Runs the nodes of a cluster, which answer requests as one service. With `single`, only this node runs here.
+
+    With `machines`, the nodes run on those.
+    """
 
     def __init__(
         self,
@@ -102,10 +107,12 @@ class Cluster:
         *,
         bounds: Bounds = Bounds(),
         single: SingleNode | None = None,
-        clock: SystemClock | None = None,
+        clock: Clock | None = None,
+        machines: Machines | None = None,
     ) -> None:
         self.config = config
         self._single = single
+        self._machines = machines
         self.clock = clock or SystemClock()
         self.random = system_random() if config.seed is None else seeded_random(config.seed)
         self.node_config = NodeConfig(
@@ -183,7 +190,7 @@ class Cluster:
     async def run(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
         """Start the nodes and run until cancelled. Reports `started` when they can serve requests."""
         single, port = self._single, self._port
-        opened = storages(self.config) if single is None else {single.id: single.storage}
+        opened = self._open_disks()
         self._slots = {node: NodeSlot(node, storage, Backoff(self.clock)) for node, storage in opened.items()}
         try:
             if single is None:
@@ -203,7 +210,7 @@ class Cluster:
                     nursery.start_soon(self._report_unreachable)
                 nursery.start_soon(keep_running, "fault injector", self._injector.run, self.clock)
                 if single is not None and single.restarted:
-                    self.topology = await recover(self, self._slots[single.id].storage)
+                    self.topology = await recover(self, single.storage)
                 nursery.start_soon(self.triggers.run, self.config.triggers)
                 for slot in self.slots:
                     await self.start_node(slot)
@@ -218,6 +225,11 @@ class Cluster:
         finally:
             for slot in self._slots.values():
                 slot.storage.close()
+
+    def _open_disks(self) -> Mapping[NodeId, Disk]:
+        if self._machines is not None:
+            return {node: self._machines.disk(node) for node in self.config.node_ids}
+        return storages(self.config) if self._single is None else {self._single.id: self._single.storage}
 
     async def _report_unreachable(self) -> None:
         """Tell the user why a node that was started by hand still waits for the others."""
@@ -243,7 +255,8 @@ class Cluster:
             node = self._find_unstarted(self.topology)[0]
             if self._port is not None:
                 self._port.addresses[node] = self._port.addresses[self.slots[0].id]
-            slot = self._slots[node] = NodeSlot(node, new_storage(self.config, node), Backoff(self.clock))
+            disk = new_storage(self.config, node) if self._machines is None else self._machines.disk(node)
+            slot = self._slots[node] = NodeSlot(node, disk, Backoff(self.clock))
         await self.start_node(slot)
         return node
 
@@ -301,17 +314,20 @@ class Cluster:
         slot.node = self._make_node(slot)
         await self._nursery.start(self._run_node, slot, slot.node)
 
-    def _make_node(self, slot: NodeSlot) -> Node:
+    def _make_world(self, slot: NodeSlot) -> World:
+        if self._machines is not None:
+            return attrs.evolve(self._machines.boot(slot.id), network_faults=self._injector.network_faults)
         network: Network = (
             self._hub.network(slot.id)
             if self._port is None
             else TcpNetwork(slot.id, self._port, self._service)
         )
-        world = World(slot.id, self.clock, network, slot.storage, self.random, self._injector.network_faults)
-        nodes = self.nodes
-        if nodes:
-            self.topology = nodes[0].view.topology
-        node = Node(world, self.node_config, self.topology, self._injector.lag_faults)
+        return World(slot.id, self.clock, network, slot.storage, self.random, self._injector.network_faults)
+
+    def _make_node(self, slot: NodeSlot) -> Node:
+        known = [*(node.view.topology for node in self.nodes), self.topology]
+        self.topology = max(known, key=lambda topology: topology.version)  # some nodes may be partitioned
+        node = Node(self._make_world(slot), self.node_config, self.topology, self._injector.lag_faults)
         if self.processes is not None:
             self._follow_topology(node.view.topology)
             node.view.subscribe(lambda _: self._follow_topology(node.view.topology))
@@ -320,7 +336,10 @@ class Cluster:
     async def _run_node(self, slot: NodeSlot, node: Node, *, task_status: trio.TaskStatus[None]) -> None:
         """Run a node until it is crashed or cancelled. After an unexpected failure, a new one takes its place."""
         try:
-            await node.run(task_status=task_status)
+            if self._machines is None:
+                await node.run(task_status=task_status)
+            else:
+                await self._machines.run_node(node, task_status)
         except Exception as error:
             if not node.was_ready:
                 raise  # to the caller of `start_node`
@@ -381,12 +400,12 @@ class Cluster:
             return self.answer(request)
         return answer_in_first_process(self, self.processes, request)
 
-    def start_fast(self, requests: Iterable[tuple[ApiRequest, Done]]) -> None:
-        """Begin requests on the fast path of a node. This is a `StartFast`.
+    def start_fast(self, requests: Iterable[tuple[ApiRequest, Done]], gateway: Node | None = None) -> None:
+        """Begin requests on the fast path of a node, or of `gateway`. This is a `StartFast`.
 
         Only the general path injects faults, isolates accounts, and waits for a quorum or at the barrier.
         """
-        node = self._connected_node()
+        node = gateway or self._connected_node()
         if node is None or self._injector.affects_requests or node.config.isolated:
             for _, done in requests:
                 done(None)
@@ -407,11 +426,11 @@ class Cluster:
     def _worded(self, error: ApiError, operation: str) -> ApiError:
         return error if self.config.wording == "older" else error.in_newer_wording(operation)
 
-    async def answer(self, request: ApiRequest) -> bytes | ApiError:
-        """Answer a request of the API with the nodes of this process."""
+    async def answer(self, request: ApiRequest, gateway: Node | None = None) -> bytes | ApiError:
+        """Answer a request of the API with the nodes of this process. `gateway` is the one that is asked first."""
         await self.barrier.enter()
         try:
-            node = self._gateway()
+            node = gateway if gateway is not None and gateway.alive else self._gateway()
             try:
                 return await self._perform(node, request)
             except ApiError as error:

@@ -1,0 +1,32 @@
+"""The machines on which a cluster runs its nodes, if not on this one: the simulator provides them."""
+
+from typing import Protocol
+
+import trio
+
+from trinamo.base import NodeId
+from trinamo.node.node import Node
+from trinamo.world import Storage, World
+
+
+class Disk(Storage, Protocol):
+    """The storage of a node, as its cluster owns it."""
+
+    def close(self) -> None:
+        """Close the engine, because the cluster ends."""
+
+    def discard(self) -> None:
+        """Delete all data, because the node was removed from its cluster."""
+
+
+class Machines(Protocol):
+    """Gives each node of a cluster a disk, a clock and a network of its own."""
+
+    def disk(self, node: NodeId) -> Disk:
+        """Return the disk of a node of a new cluster, or of one that joins."""
+
+    def boot(self, node: NodeId) -> World:
+        """Return the World for one start of a node."""
+
+    async def run_node(self, node: Node, task_status: trio.TaskStatus[None]) -> None:
+        """Do what `Node.run` does, but return if the node's machine crashes."""
