@@ -86,7 +86,8 @@ class Connections:
     address: tuple[str, int]
     requests: Iterator[bytes]
     body_size_min: int
-    poll: select.epoll = attrs.field(factory=select.epoll)
+    # Named only when it is used: `trinamo --help` imports this module, also on systems without epoll.
+    poll: "select.epoll" = attrs.field(factory=lambda: select.epoll())
     sockets: dict[int, socket.socket] = attrs.field(factory=dict)
     free: deque[int] = attrs.field(factory=deque)
     sent: dict[int, float] = attrs.field(factory=dict)
