@@ -13,6 +13,7 @@ import trio
 from trio.testing import MockClock
 
 from cluster.clusters import HERE, replica, running, until
+from trinamo.cluster import Router
 from trinamo.gateway.clustered.tables import UNCONFIRMED_MAX_S
 from trinamo.gateway.http.protocol import DYNAMODB, FAST_OPERATIONS, ApiRequest, Done, StartFast
 from trinamo.gateway.memory_budget import SMALL_SIZE
@@ -392,3 +393,33 @@ async def test_an_index_keeps_up_with_all_writes_that_a_node_accepts(autojump_cl
                 await trio.lowlevel.checkpoint()
         assert set(results) == {b"{}"}
         assert len(results) - index.state.applied.counts[0] < 1_000
+
+
+@pytest.mark.parametrize("failing", ["source", "done", "router"])
+async def test_an_exception_leaves_no_request_of_its_batch_without_a_result(
+    autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch, failing: str
+) -> None:
+    results: list[Result] = []
+
+    def fail(*_: object) -> None:
+        raise ZeroDivisionError
+
+    def requests() -> Iterator[tuple[ApiRequest, Done]]:
+        yield increment(), results.append
+        if failing == "done":
+            yield request("GetItem", {}), fail
+        yield increment(), results.append
+        if failing == "source":
+            fail()
+
+    async with running() as cluster:
+        await create(cluster)
+        with monkeypatch.context() as patch, pytest.raises(ZeroDivisionError):  # noqa: PT012
+            if failing == "router":
+                patch.setattr(Router, "call_once", fail)
+            cluster.start_fast(requests())
+        await until(cluster, lambda: cluster.barrier.is_idle)
+        assert cluster.nodes[0].fast_path.in_flight == 0
+        statuses = Counter(None if each is None else response(each)[0] for each in results)
+        expected = {"source": {None: 2}, "done": {None: 1, 200: 1}, "router": {None: 1, 500: 1}}
+        assert statuses == expected[failing]

@@ -19,7 +19,7 @@ from typing import Any, Final
 import structlog
 
 from trinamo.actor import Outbox
-from trinamo.base import OperatingError
+from trinamo.base import OperatingError, OutcomeUnknown
 from trinamo.cluster import CatalogView, PartitionRecord, Router
 from trinamo.expressions import Expressions
 from trinamo.gateway.clustered import ClusterTables
@@ -67,16 +67,31 @@ class FastPath:
 
     def start(self, requests: Iterable[tuple[ApiRequest, Done]]) -> None:
         """Begin operations. Calls the `Done` of each once, perhaps before it returns: with the result, or None for the
-        general path."""
-        steps = [(self._prepare(request), done) for request, done in requests]
-        with self._outbox:
-            for step, done in steps:
-                if isinstance(step, tuple):
-                    route, message, render = step
-                    self.in_flight += 1
-                    self._router.call_once(route, message, partial(self._finish, route, render, done))
-                else:
-                    done(step)
+        general path. That holds also if it raises an exception, for all requests that it has taken."""
+        steps: list[tuple[_Call | bytes | None, Done]] = []
+        unsent = iter(steps)
+        try:
+            for request, done in requests:
+                steps.append((self._prepare(request), done))
+            with self._outbox:
+                for step, done in unsent:
+                    if isinstance(step, tuple):
+                        route, message, render = step
+                        self.in_flight += 1
+                        waiting = [done]  # emptied by the first result
+                        try:
+                            self._router.call_once(
+                                route, message, partial(self._finish, route, render, waiting)
+                            )
+                        except Exception:
+                            self._finish(route, render, waiting, OutcomeUnknown("the fast path failed"))
+                            raise
+                    else:
+                        done(step)
+        except Exception:
+            for _, done in unsent:
+                done(None)
+            raise
 
     def _prepare(self, request: ApiRequest) -> _Call | bytes | None:
         """Return the call that a request needs, its result if it needs none, or None for the general path."""
@@ -88,11 +103,14 @@ class FastPath:
             _log.exception("fast path failed", operation=request.operation)
             return None
 
-    def _finish(self, route: PartitionRecord, render: _Render, done: Done, answer: object) -> None:
+    def _finish(self, route: PartitionRecord, render: _Render, waiting: list[Done], answer: object) -> None:
+        if not waiting:
+            return
+        done = waiting.pop()
         self.in_flight -= 1
-        if isinstance(answer, OperatingError):
-            self._router.forget_leader(route.partition)
         try:
+            if isinstance(answer, OperatingError):
+                self._router.forget_leader(route.partition)
             result = render(answer)
         except ApiError as error:
             result = error
