@@ -1,9 +1,16 @@
 """Checkpoints of triggers: they only increase, and a shard is finished when that is stored."""
 
+from functools import partial
 from typing import Any
 
+import pytest
+import trio
+from trio.testing import MockClock
+
+from cluster.clusters import running, until
 from trinamo.model.requests.errors import ApiError, internal_server_error
-from trinamo.node.checkpoints import FINISHED, Checkpoints
+from trinamo.node.checkpoints import CHECKPOINT_TABLE, FINISHED, Checkpoints
+from trinamo.node.config import Mode
 
 
 class Service:
@@ -56,3 +63,17 @@ async def test_a_stored_checkpoint_that_is_further_stays() -> None:
 
     await checkpoints.finish("t", "shard", pause)
     assert await checkpoints.read("t", "shard") == FINISHED
+
+
+@pytest.mark.parametrize("mode", ["settled", "realistic"])
+async def test_the_table_of_checkpoints_is_created_again(autojump_clock: MockClock, mode: Mode) -> None:
+    async with running(mode=mode) as cluster:
+        checkpoints = Checkpoints(cluster.ask)
+        view = cluster.nodes[0].view
+        with trio.fail_after(60):
+            await checkpoints.finish("t", "first", partial(trio.sleep, 1))
+        await cluster.ask("DeleteTable", {"TableName": CHECKPOINT_TABLE})
+        await until(cluster, lambda: not view.tables)
+        with trio.fail_after(60):
+            await checkpoints.finish("t", "second", partial(trio.sleep, 1))
+        assert await Checkpoints(cluster.ask).read("t", "second") == FINISHED

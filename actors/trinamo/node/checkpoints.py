@@ -10,12 +10,16 @@ after them, so a checkpoint always increases as a string.
 from collections.abc import Awaitable, Callable
 from typing import Any, Final
 
+import structlog
+
 from trinamo.model.requests.errors import ApiError
 
 CHECKPOINT_TABLE: Final = "trinamo-triggers"
 FINISHED: Final = "finished"
 
 Ask = Callable[[str, dict[str, Any]], Awaitable[dict[str, Any]]]
+
+_log = structlog.get_logger("trinamo.node")
 
 
 class Checkpoints:
@@ -75,10 +79,22 @@ class Checkpoints:
             "ExpressionAttributeValues": {":at": {"S": at}},
         }
         try:
-            await self._ask("PutItem", request)
+            await self._put(self._ask, request)
         except ApiError as error:
-            return error.code == "ConditionalCheckFailedException"  # the stored checkpoint is later
+            if error.code != "ConditionalCheckFailedException":  # otherwise the stored checkpoint is later
+                _log.info("checkpoint not stored", trigger=trigger, shard=shard, reason=str(error))
+                return False
         return True
+
+    async def _put(self, ask: Ask, request: dict[str, Any]) -> None:
+        """Write an item. A reset, a restore or a user may have removed the table, which is then created again."""
+        try:
+            await ask("PutItem", request)
+        except ApiError as error:
+            if error.code != "ResourceNotFoundException":
+                raise
+            await self._create_table(ask)
+            await ask("PutItem", request)
 
     async def _load(self, ask: Ask, trigger: str) -> None:
         request: dict[str, Any] = {
