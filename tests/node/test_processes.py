@@ -180,3 +180,23 @@ async def test_leadership_is_transferred_between_processes() -> None:
             await two.change("faults", verb="crash", node="n9")
         assert await three.view("transactions") == {"count": 0, "transactions": []}
         assert await three.view("triggers") == {"triggers": []}
+
+
+async def test_a_snapshot_is_restored_and_removed_whichever_process_has_it() -> None:
+    items = [{"pk": {"S": str(number)}, "text": {"S": "x" * 300_000}} for number in range(5)]
+    async with processes() as (one, two, three):
+        for item in items:
+            await one.cluster.ask("PutItem", {"TableName": "tab", "Item": item})
+        await one.cluster.ask("CreateTable", TABLE, "eu-west-1")
+        id_ = await three.cluster.snapshots.take(region="us-east-1")
+        await one.cluster.ask("DeleteTable", {"TableName": "tab"})
+        await one.change("faults", verb="crash", node="n3")
+        await two.change("restore", id=id_)
+        for item in items:
+            found = await one.cluster.ask("GetItem", {"TableName": "tab", "Key": {"pk": item["pk"]}})
+            assert found["Item"] == item
+        assert (await one.cluster.ask("ListTables", {}, "eu-west-1"))["TableNames"] == ["tab"]
+        await one.change("reset")
+        for each in one, three:
+            with pytest.raises(BadControlRequest, match="there is no snapshot"):
+                await each.cluster.snapshots.restore(id_)

@@ -158,3 +158,14 @@ def test_errors_in_the_thread_are_raised_in_the_caller(threaded: ThreadCluster) 
         threaded.request("DescribeTable", {"TableName": "no.such"})
     with pytest.raises(Exception, match="unknown node"):
         threaded.faults.isolate("n9")
+
+
+async def test_an_answer_without_a_body_is_an_empty_result(autojump_clock: MockClock) -> None:
+    async with trinamo.testing.cluster() as cluster:
+        resource = {
+            "ResourceArn": (await cluster.request("CreateTable", TABLE))["TableDescription"]["TableArn"]
+        }
+        tags = [{"Key": "team", "Value": "shop"}, {"Key": "stage", "Value": "test"}]
+        assert await cluster.request("TagResource", {**resource, "Tags": tags}) == {}
+        assert await cluster.request("UntagResource", {**resource, "TagKeys": ["stage"]}) == {}
+        assert await cluster.request("ListTagsOfResource", resource) == {"Tags": tags[:1]}

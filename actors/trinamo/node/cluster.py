@@ -380,7 +380,7 @@ class Cluster:
             self.faults.clear()
             await self.faults.share()
             if snapshot is None:
-                self.snapshots.clear()
+                await self.snapshots.clear_everywhere()
         await reset_catalog(self, account, region)
         if everything:
             await everywhere(self, "reset triggers")
@@ -458,7 +458,7 @@ class Cluster:
         answer = await self.handle(request)
         if isinstance(answer, ApiError):
             raise answer
-        tree: dict[str, Any] = orjson.loads(answer)
+        tree: dict[str, Any] = orjson.loads(answer) if answer else {}  # TagResource answers with no body
         return tree
 
     def _perform(self, node: Node, request: ApiRequest) -> Awaitable[bytes]:

@@ -138,6 +138,18 @@ async def _reset_triggers(cluster: "Cluster", _: Parameters) -> None:
     cluster.triggers.reset()
 
 
+async def _find_snapshot(cluster: "Cluster", parameters: Parameters) -> dict[str, Any] | None:
+    return cluster.snapshots.describe(parameters["id"])
+
+
+async def _read_snapshot(cluster: "Cluster", parameters: Parameters) -> bytes:
+    return cluster.snapshots.read(parameters["id"], parameters["position"])
+
+
+async def _clear_snapshots(cluster: "Cluster", _: Parameters) -> None:
+    cluster.snapshots.clear()
+
+
 async def _hold_requests(cluster: "Cluster", parameters: Parameters) -> None:
     await cluster.start(partial(cluster.barrier.hold, parameters["id"], cluster.clock, parameters["seconds"]))
 
@@ -158,6 +170,9 @@ _PROCESS_FUNCTIONS: Final[dict[str, Callable[["Cluster", Parameters], Awaitable[
     "crash": _crash,
     "restart": _restart,
     "reset triggers": _reset_triggers,
+    "find snapshot": _find_snapshot,
+    "read snapshot": _read_snapshot,
+    "clear snapshots": _clear_snapshots,
     "hold requests": _hold_requests,
     "extend hold": _extend_hold,
     "release requests": _release_requests,
