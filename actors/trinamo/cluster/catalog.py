@@ -11,6 +11,7 @@ import attrs
 
 from trinamo.actor import ActorSystem
 from trinamo.base import OperatingError, PartitionId
+from trinamo.cluster.announcements import announce_version
 from trinamo.cluster.records import (
     COUNTERS_KEY,
     SYSTEM_EPOCH,
@@ -101,6 +102,10 @@ class Catalog:
         for reply in asked:
             with suppress(OperatingError):  # some may be down; the caller asks again
                 self.view.learn_topology(await reply.wait())
+
+    async def announce(self, now: float, deadline: float) -> None:
+        """Return when the other nodes know that this node's version exists, or at `deadline`."""
+        await announce_version(self._system, CATALOG_FOLLOWER, self.view.version, now, deadline)
 
     async def _read_counters(self) -> tuple[Counters, bytes | None]:
         route = self._router.system_route

@@ -13,6 +13,7 @@ import trio
 
 from trinamo.actor import Actor, Envelope
 from trinamo.base import OperatingError
+from trinamo.cluster.announcements import AnnounceVersion, VersionNoted
 from trinamo.cluster.catalog import CATALOG_FOLLOWER, Catalog
 from trinamo.cluster.records import CatalogChanged, TopologyRequest
 from trinamo.world import Clock, move_on_at
@@ -41,6 +42,9 @@ class CatalogFollower(Actor):
                 if message.counters.topology is not None:
                     self._catalog.view.learn_topology(message.counters.topology)
                 self._missed.set()
+            elif isinstance(message, AnnounceVersion) and envelope.reply is not None:
+                self._catalog.view.note_version(message.version)
+                envelope.reply.resolve(VersionNoted())
             elif isinstance(message, TopologyRequest) and envelope.reply is not None:
                 envelope.reply.resolve(self._catalog.view.topology)
 

@@ -55,6 +55,9 @@ class CatalogView:
         self._moving: dict[PartitionId, PartitionRecord] = {}
         self.confirmed_at = float("-inf")
         """The last time (`Clock.monotonic`) at which this version was confirmed to be the newest."""
+        self.is_behind = False
+        """Whether a newer version is known to exist."""
+        self._newest = -1
         self._listeners: list[Callable[[str | None], None]] = []
         self._changed = trio.Event()
 
@@ -100,6 +103,11 @@ class CatalogView:
         """Call `listener` with the id of each table that has changed, or with None if the nodes have changed, or users have
         moved the clock."""
         self._listeners.append(listener)
+
+    def note_version(self, version: int) -> None:
+        """Note that this version is committed."""
+        self._newest = max(self._newest, version)
+        self.is_behind = self.version < self._newest
 
     def apply(self, change: CatalogChanged) -> bool:
         """Apply a change. Returns False if this view lacks an earlier change."""
@@ -159,6 +167,7 @@ class CatalogView:
     ) -> None:
         clock_offset_s, topology = self.clock_offset_s, self.topology
         self.counters = counters
+        self.note_version(counters.version)
         if counters.topology is not None and counters.topology.version >= topology.version:
             self.topology = counters.topology
         self.tables = tables

@@ -42,6 +42,20 @@ class TableRecords:
         """Return the record of a table from this node's view."""
         return self.view.tables.get(self.resolve(address))
 
+    def is_gone(self, record: TableRecord) -> bool:
+        """Whether users no longer see a table. In settled mode that is so as soon as its deletion is committed."""
+        return self.settled and record.status is TableStatus.DELETING
+
+    async def read(self, address: TableAddress, ready: Callable[[TableRecord], bool]) -> TableRecord | None:
+        """Read the catalog, and return the record that users see. In settled mode, wait a limited time until it is `ready`."""
+        await self.refresh()
+        record = self.known(address)
+        if record is not None and self.settled:
+            record = await self.wait_until(
+                address, lambda each: self.is_gone(each) or ready(each), DESCRIBE_WAIT_MAX_S
+            )
+        return None if record is None or self.is_gone(record) else record
+
     async def refresh(self) -> None:
         """Read the catalog into this node's view."""
         begin = self._clock.monotonic()

@@ -83,7 +83,7 @@ class ClusterStreams:
     async def _find(self, name: StreamName) -> tuple[TableRecord, TableStream] | None:
         name = name._replace(address=self._records.resolve(name.address))
         known = self._all().get(name)
-        if known is None or known[0].status is not TableStatus.ACTIVE:
+        if known is None or known[0].status is not TableStatus.ACTIVE or self._view.is_behind:
             await self._records.refresh()
             known = self._all().get(name)
         return known

@@ -2,7 +2,7 @@
 
 A change is one compare-and-swap of the catalog. Then the control loops put it into effect. In settled mode an operation
 waits for changes in progress, so its caller never sees a table in transition. In realistic mode it is refused, as by
-DynamoDB.
+DynamoDB. In settled mode a change is also announced to all nodes before it is answered.
 """
 
 from collections.abc import Awaitable, Callable, Sequence
@@ -15,7 +15,7 @@ from trinamo.cluster import Tables as Records
 from trinamo.cluster.transitions import update_streams
 from trinamo.gateway.clustered.counts import with_counts
 from trinamo.gateway.clustered.errors import translate_errors
-from trinamo.gateway.clustered.records import STATUS_WAIT_MAX_S, TableRecords, is_stable
+from trinamo.gateway.clustered.records import DESCRIBE_WAIT_MAX_S, STATUS_WAIT_MAX_S, TableRecords, is_stable
 from trinamo.gateway.database import ChangeSettings, IndexState, Items, Table
 from trinamo.model.requests.errors import (
     ApiError,
@@ -79,15 +79,19 @@ class ClusterTables:
     # -- reading ----------------------------------------------------------------------------------------------
 
     async def get(self, address: TableAddress) -> Table:
-        if self.settled and self._clock.monotonic() - self._view.confirmed_at > UNCONFIRMED_MAX_S:
+        if self._must_refresh():
             await self._records.refresh()
         return self._find_served(address) or await self._get_slowly(address)
 
     def get_nowait(self, address: TableAddress) -> Table | None:
         """Return what `get` returns, or None if that would have to read the catalog."""
-        if self.settled and self._clock.monotonic() - self._view.confirmed_at > UNCONFIRMED_MAX_S:
-            return None
-        return self._find_served(address)
+        return None if self._must_refresh() else self._find_served(address)
+
+    def _must_refresh(self) -> bool:
+        view = self._view
+        return self.settled and (
+            view.is_behind or self._clock.monotonic() - view.confirmed_at > UNCONFIRMED_MAX_S
+        )
 
     def _find_served(self, address: TableAddress) -> Table | None:
         """Return a table that serves requests according to this node's view."""
@@ -118,15 +122,11 @@ class ClusterTables:
         return _table(record)
 
     async def find(self, address: TableAddress) -> Table | None:
-        await self._records.refresh()
-        record = self._records.known(address)
+        record = await self._records.read(address, lambda each: each.status is TableStatus.ACTIVE)
         return None if record is None else _table(record, self._now())
 
     async def describe(self, address: TableAddress) -> Table:
-        await self._records.refresh()
-        record = self._records.known(address)
-        if record is not None and not is_stable(record) and self.settled:
-            record = await self._records.wait_until_stable(address)
+        record = await self._records.read(address, is_stable)
         if record is None:
             raise self._with_hint(table_not_found(address.name), address)
         table = _table(record, self._now())
@@ -143,7 +143,8 @@ class ClusterTables:
     async def list_names(self, account: str, region: str, after: str | None, count_max: int) -> Sequence[str]:
         await self._records.refresh()
         owner = self._records.resolve(TableAddress(account, region, ""))
-        names = sorted(record.spec.name for record in _same_namespace(owner, self._view.tables))
+        records = _same_namespace(owner, self._view.tables)
+        names = sorted(record.spec.name for record in records if not self._records.is_gone(record))
         return [name for name in names if after is None or name > after][:count_max]
 
     def known_spec(self, address: TableAddress) -> TableSpec | None:
@@ -170,6 +171,8 @@ class ClusterTables:
         for record in self._view.tables.values():
             found = record.address
             if found.name != wanted.name or found == wanted or not record.is_visible:
+                continue
+            if self._records.is_gone(record):
                 continue
             if found.account == wanted.account:
                 hint = f"there is one in {found.region}, and this request is for {wanted.region}"
@@ -242,7 +245,14 @@ class ClusterTables:
                 raise deletion_protected()
             return update_streams(attrs.evolve(record, status=TableStatus.DELETING), now)
 
-        return await self._alter(address, delete)
+        table = await self._alter(address, delete)
+        if (
+            self.settled
+        ):  # so that its streams are disabled, and it no longer counts towards the limit of tables
+            await self._records.wait_until(
+                address, lambda record: record.table_id != table.table_id, DESCRIBE_WAIT_MAX_S
+            )
+        return table
 
     async def _alter(
         self, address: TableAddress, alter: Callable[[TableRecord, float], TableRecord]
@@ -253,7 +263,7 @@ class ClusterTables:
         def attempt(now: float) -> Awaitable[TableRecord]:
             def alter_record(tables: Records) -> TableRecord:
                 record = tables.get(resolved)
-                if record is None:
+                if record is None or self._records.is_gone(record):
                     raise table_not_found(address.name)
                 altered = alter(record, now)
                 if altered.status is not record.status:
@@ -270,12 +280,17 @@ class ClusterTables:
         while True:
             now = self._now()
             try:
-                return _table(await translate_errors(attempt(now)), now)
+                record = await translate_errors(attempt(now))
+                break
             except _Conflict as conflict:
                 wait = conflict.temporary and self.settled
                 if not wait or self._clock.monotonic() >= deadline:
                     raise conflict.error from None
             await translate_errors(self._records.wait_for_change(deadline))
+        if self.settled:
+            committed = self._clock.monotonic()
+            await self._catalog.announce(committed, committed + UNCONFIRMED_MAX_S)
+        return _table(record, now)
 
     def _check_operations(self, tables: Sequence[TableRecord]) -> None:
         """Check the limit of concurrent changes. Raises `ApiError`, in realistic mode only."""
