@@ -151,6 +151,7 @@ def test_pages_only_read_until_something_is_clicked(browser: Browser) -> None:
             times,
         )
     sent = browser.script("return window.sent")
+    assert "DescribeTable" in sent
     assert [each for each in sent if not re.match(r"GET |Get|List|Describe|Scan$", each)] == []
 
 

@@ -26,7 +26,9 @@ class User:
     """A client that writes one number after the other under its key, and reads each back consistently."""
 
     name: str
-    acknowledged: int = 0
+    acknowledged: int = 0  # the last number
+    stored: set[int] = attrs.field(factory=set)  # every number whose own item was acknowledged
+    counted: int = 0  # the last number that was acknowledged under the client's key
     sent: int = 0
     acknowledged_at: list[float] = attrs.field(factory=list)
     stale: list[str] = attrs.field(factory=list)
@@ -40,9 +42,11 @@ class User:
             number = {"N": str(self.sent)}
             try:
                 client.put_item(TableName="counts", Item={**key, "number": number})
+                self.counted = self.sent
                 client.put_item(
                     TableName="counts", Item={"pk": {"S": self.name}, "sk": number, "number": number}
                 )
+                self.stored.add(self.sent)
                 self.acknowledged = self.sent
                 self.acknowledged_at.append(time.monotonic())
                 before = self.acknowledged
@@ -87,7 +91,7 @@ def check_history(server: Server, users: list[User], acted_at: list[float], what
     client = connect(server.url)
     for user in users:
         found = {
-            int(each["sk"]["N"])
+            int(each["sk"]["N"]): int(each["number"]["N"])
             for each in every_item(
                 client.query,
                 TableName="counts",
@@ -97,8 +101,9 @@ def check_history(server: Server, users: list[User], acted_at: list[float], what
             )
         }
         assert user.stale == []
-        assert set(range(1, user.sent + 1)) >= found - {0}
-        assert user.acknowledged in found
+        assert user.counted <= found.pop(0) <= user.sent
+        assert user.stored <= found.keys() <= set(range(1, user.sent + 1))
+        assert [key for key, number in found.items() if key != number] == []
     outages = sorted(max(outage(user, acted) for user in users) for acted in acted_at)
     writes, failures = sum(len(user.acknowledged_at) for user in users), sum(user.failures for user in users)
     print(
