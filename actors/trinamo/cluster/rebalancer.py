@@ -7,7 +7,7 @@ partition.
     DOWN       its replicas are rebuilt on other nodes; when it answers again                -> JOINING
 
 `next_change` computes from the catalog what is to be done next. So any node can continue. Only some replicas of a node move at the
-same time, because each move copies a partition.
+same time, because each move copies a partition. Moves that copy nothing are not counted, and repairs wait only for repairs.
 """
 
 from collections import Counter
@@ -20,11 +20,13 @@ from trinamo.base import NodeId, PartitionId
 from trinamo.cluster.catalog import Change
 from trinamo.cluster.control_context import ControlContext
 from trinamo.cluster.control_loop import ControlLoop
+from trinamo.cluster.move_monitor import MoveMonitor
 from trinamo.cluster.records import (
     SYSTEM_PARTITION,
     Counters,
     NodeState,
     PartitionRecord,
+    ReplicaMove,
     TableRecord,
     Topology,
 )
@@ -45,16 +47,19 @@ class Rebalancer(ControlLoop):
     def __init__(self, context: ControlContext) -> None:
         super().__init__(context)
         self._silent_since: dict[NodeId, float] = {}
+        self._monitor = MoveMonitor(context)
 
     async def reconcile(self) -> None:
         context = self.context
         while context.leads(SYSTEM_PARTITION):
             silent, lost = self._find_silent()
+            self._monitor.update()
+            observed = silent, lost, self._monitor.leaderless, self._monitor.avoided
             topology, tables = context.view.topology, context.view.tables
             if not lost and all(record.state is NodeState.ACTIVE for record in topology.nodes):
                 return
-            if next_change(topology, tables.values(), silent, lost) is not None:
-                await context.catalog.change(partial(_decide, silent, lost))
+            if next_change(topology, tables.values(), *observed) is not None:
+                await context.catalog.change(partial(_decide, *observed))
             elif not any(context.view.moving):
                 return  # nothing can be done now
             await context.clock.sleep_until(context.clock.monotonic() + PAUSE_S)
@@ -74,19 +79,27 @@ class Rebalancer(ControlLoop):
 def _decide(
     silent: Collection[NodeId],
     lost: Collection[NodeId],
+    leaderless: Collection[PartitionId],
+    avoided: Sequence[NodeId],
     counters: Counters,
     tables: dict[TableAddress, TableRecord],
 ) -> Change | None:
     assert counters.topology is not None, "it was read"
-    return next_change(counters.topology, tables.values(), silent, lost)
+    return next_change(counters.topology, tables.values(), silent, lost, leaderless, avoided)
 
 
 def next_change(
-    topology: Topology, tables: Iterable[TableRecord], silent: Collection[NodeId], lost: Collection[NodeId]
+    topology: Topology,
+    tables: Iterable[TableRecord],
+    silent: Collection[NodeId],
+    lost: Collection[NodeId],
+    leaderless: Collection[PartitionId] = (),
+    avoided: Sequence[NodeId] = (),
 ) -> Change | None:
     """Return the next change of the catalog on the way to the wanted placement, None if there is nothing to do now.
 
-    Nodes in `silent` do not answer at present, and those in `lost` have not answered for long.
+    Nodes in `silent` do not answer at present, and those in `lost` have not answered for long. The moves of partitions
+    in `leaderless` stand still, and nodes in `avoided` have recently failed to take a replica (`MoveMonitor`).
     """
     staying = [record for record in topology.nodes if record.state is not NodeState.LEAVING]
     kept = [each.node for each in staying if each.state is not NodeState.DOWN and each.node not in lost]
@@ -96,14 +109,17 @@ def next_change(
     tables = list(tables)
     routes = [topology.system, *chain.from_iterable(table.all_partitions for table in tables)]
     present = [(token_of(f"{route.partition}".encode()), route.target_replicas) for route in routes]
-    wanted = rebalance(present, kept, topology.replication_factor, joining=joining, silent=silent)
-    replaced = _moves(routes, wanted)
+    wanted = rebalance(
+        present, kept, topology.replication_factor, joining=joining, silent=silent, avoided=avoided
+    )
+    replaced = _moves(routes, wanted, silent, leaderless)
     changed = [new for table in tables if (new := replace_partitions(table, replaced)) != table]
     _, system = replaced.get(SYSTEM_PARTITION, (None, topology.system))
     new_topology = with_system_route(topology, system)
     busy = {
         node
         for route, target in zip(routes, wanted, strict=True)
+        if _has_quorum(route, lost)  # a joining node does not wait for the others
         for node in {*route.replicas} ^ {*target} | ({*route.replicas} if route.move is not None else set())
     }
     for record in topology.nodes:
@@ -125,12 +141,16 @@ def next_change(
 
 
 def _moves(
-    routes: Sequence[PartitionRecord], wanted: Sequence[tuple[NodeId, ...]]
+    routes: Sequence[PartitionRecord],
+    wanted: Sequence[tuple[NodeId, ...]],
+    silent: Collection[NodeId],
+    leaderless: Collection[PartitionId],
 ) -> dict[PartitionId, tuple[PartitionRecord, PartitionRecord]]:
     """Return the old and the new record of each partition of which a replica begins to move now."""
-    moves = Counter(
-        node for route in routes if route.move is not None for node in (route.move.added, route.move.removed)
-    )
+    slots = _Slots(silent)
+    for route in routes:
+        if route.move is not None and route.partition not in leaderless and _has_quorum(route, silent):
+            slots.take(route.move)
     replaced: dict[PartitionId, tuple[PartitionRecord, PartitionRecord]] = {}
     for route, target in zip(routes, wanted, strict=True):
         if route.move is not None:
@@ -138,8 +158,39 @@ def _moves(
                 replaced[route.partition] = route, cancel_move(route)
             continue
         new = begin_move(route, target)
-        if new.move is None or max(moves[new.move.added], moves[new.move.removed]) >= MOVES_MAX:
+        if new.move is None or not _has_quorum(route, silent) or not slots.are_free(new.move):
             continue
-        moves.update(node for node in (new.move.added, new.move.removed) if node is not None)
+        assert len(new.target_replicas) >= len(route.replicas), "a move never lowers the number of replicas"
+        slots.take(new.move)
         replaced[route.partition] = route, new
     return replaced
+
+
+def _has_quorum(route: PartitionRecord, silent: Collection[NodeId]) -> bool:
+    """Whether most replicas of a partition answer, without one that is being added."""
+    nodes = [node for node in route.replicas if route.move is None or node != route.move.added]
+    return 2 * sum(node not in silent for node in nodes) > len(nodes)
+
+
+class _Slots:
+    """Counts the moves of each node that copy a partition. A repair is a move that replaces no replica that answers."""
+
+    def __init__(self, silent: Collection[NodeId]) -> None:
+        self._silent = silent
+        self._moves: Counter[NodeId | None] = Counter()
+        self._repairs: Counter[NodeId | None] = Counter()
+
+    def are_free(self, move: ReplicaMove) -> bool:
+        taken = self._repairs if self._is_repair(move) else self._moves
+        return max(taken[move.added], taken[move.removed]) < MOVES_MAX
+
+    def take(self, move: ReplicaMove) -> None:
+        if move.added is None or move.added in self._silent:
+            return
+        nodes = [node for node in (move.added, move.removed) if node is not None]
+        self._moves.update(nodes)
+        if self._is_repair(move):
+            self._repairs.update(nodes)
+
+    def _is_repair(self, move: ReplicaMove) -> bool:
+        return move.removed is None or move.removed in self._silent

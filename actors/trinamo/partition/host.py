@@ -31,7 +31,7 @@ from trinamo.base import (
 from trinamo.lsm import GroupCommit, ReplicaRecord, Store
 from trinamo.partition.bounds import Bounds
 from trinamo.partition.maintenance import MAINTENANCE_S, maintain
-from trinamo.partition.membership_changes import Assignment, has_members, next_membership
+from trinamo.partition.membership_changes import Assignment, has_members, has_moved, next_membership
 from trinamo.partition.raft_transport import RaftTransport
 from trinamo.partition.rejoining import (
     REJOINING_MEMBERS_MIN,
@@ -336,12 +336,17 @@ class Host:
         record = self.store.record(partition)
         return record.voters + record.learners
 
+    def is_added(self, partition: PartitionId) -> bool:
+        """Whether a move adds the replica of this node to its group."""
+        assignment = self._assignments.get(partition)
+        return assignment is not None and assignment.added == self.node
+
     def has_members(self, partition: PartitionId, nodes: Collection[NodeId]) -> bool:
-        """Whether this node certainly leads a partition, and these nodes are the voters and only members of its group."""
-        replica = self.replicas.get(partition)
-        if replica is None or not replica.core.lease_valid(self.clock.monotonic()):
+        """Whether this node certainly leads a partition, and its group has completed the move to these nodes."""
+        replica, assignment = self.replicas.get(partition), self._assignments.get(partition)
+        if replica is None or assignment is None or not replica.core.lease_valid(self.clock.monotonic()):
             return False
-        return replica.core.membership_committed and has_members(replica.core, nodes)
+        return set(assignment.target) == set(nodes) and has_moved(replica.core, assignment)
 
     def _fulfil_assignments(self, now: float) -> None:
         """Do the next step for each group that should have other members."""
@@ -363,6 +368,8 @@ class Host:
         membership = next_membership(replica.core, assignment, self.is_leaving)
         if membership is None:
             return
+        voters_min = min(len(replica.core.membership.voters), len(assignment.target))
+        assert len(membership.voters) >= voters_min, "a move never lowers the number of voters"
         if self.node not in membership.voters:
             transfer_leadership(replica, now)
             return

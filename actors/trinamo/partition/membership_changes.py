@@ -58,6 +58,16 @@ def has_members(core: RaftCore, nodes: Collection[NodeId]) -> bool:
     return set(membership.voters) == set(nodes) and not membership.learners
 
 
+def has_moved(core: RaftCore, assignment: Assignment) -> bool:
+    """Whether a group has committed that the new replica votes, and that the old one is no member.
+
+    Another member may be a learner, because it has lost its log. It may never return, and only the next move can replace it.
+    """
+    membership = core.membership
+    votes = assignment.added is None or assignment.added in membership.voters
+    return core.membership_committed and votes and set(membership.members) == set(assignment.target)
+
+
 def next_membership(
     core: RaftCore, assignment: Assignment, is_leaving: Callable[[NodeId], bool]
 ) -> Membership | None:

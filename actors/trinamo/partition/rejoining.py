@@ -95,7 +95,8 @@ class RejoinClient:
         _log.info("replica asks to join its group", node=host.node, partition=self._partition)
         request = RejoinRequest(self._partition, record.rejoining)
         while self._answer is None or self._answer.number != request.number:
-            for node in host.members(self._partition):
+            has_no_room = host.is_added(self._partition) and host.store.almost_full()  # its move is cancelled
+            for node in () if has_no_room else host.members(self._partition):
                 if node != host.node:
                     host.tell(node, self._partition, request)
             await host.clock.sleep_until(host.clock.monotonic() + REQUEST_PAUSE_S)

@@ -399,6 +399,8 @@ class Replica(Actor):
             if self.core.hibernating:
                 self.host.wake(self, now)
             self.core.step(sender, message, now)
+            if self.core.hibernating:
+                self._snapshot_receiver.abandon()  # it has the whole log, and no tick would end the transfer
             self.drain_ready()
 
     def on_idle_heartbeat(self, leader: NodeId, term: int, commit: int, now: float) -> bool:
@@ -408,8 +410,8 @@ class Replica(Actor):
 
     def tick(self, now: float) -> None:
         """Process one tick of the node's timer."""
+        self._snapshot_receiver.tick(now)
         if self._snapshot_receiver.installing:
-            self._snapshot_receiver.tick(now)
             return
         if self.core.leads:
             self._tick_leader(now)
@@ -429,7 +431,7 @@ class Replica(Actor):
         if self._early and now >= self._early_since + EARLY_MAX_S:
             self._refuse_early()
         if self._snapshot_sender.active:
-            self._snapshot_sender.end_overdue(now)
+            self._snapshot_sender.tick(now)
             self.core.tick(now)
             self.drain_ready()
         elif self.core.tick(now) or self._early:
@@ -572,6 +574,11 @@ class Replica(Actor):
         self.record = self.host.store.record(self.partition)
 
     # -- snapshots --------------------------------------------------------------------------------------------
+
+    def received_by(self, peer: NodeId) -> tuple[int, int]:
+        """Return two numbers that change whenever a peer takes entries or a part of a snapshot from this leader."""
+        match = next((each.match for each in self.core.status().peers if each.node == peer), 0)
+        return match, self._snapshot_sender.acknowledged[peer]
 
     def _on_installed(self, message: Installed) -> None:
         self._snapshot_receiver.installing = False

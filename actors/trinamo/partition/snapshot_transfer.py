@@ -1,15 +1,18 @@
 """The transfer of a snapshot from the leader to a follower: chunk by chunk, each acknowledged (`trinamo.lsm.snapshot`).
 
 The leader reads a consistent snapshot of its data. The follower writes it into a new keyspace, and switches to that
-keyspace when it is complete and durable. If the follower does not answer for `SILENCE_MAX_S`, the leader ends the
-transfer, and the core tries again later.
+keyspace when it is complete and durable.
 
 1. Each chunk has the term in which its sender leads. The sender stops when it loses leadership.
 2. It takes long to make a large snapshot durable. Meanwhile the follower regularly reports that it is still installing.
 3. The entries after the snapshot stay in the leader's log until the follower has had time to receive them. Otherwise a follower
    would need one snapshot after another while there are many writes.
+4. A transfer has no time limit. Chunks that are not acknowledged are sent again. Only after `SILENCE_MAX_S` without progress do
+   both sides end it and free what it holds, and the core tries again later.
 """
 
+import math
+from collections import Counter, deque
 from typing import TYPE_CHECKING
 
 import attrs
@@ -26,7 +29,8 @@ if TYPE_CHECKING:
 
 SILENCE_MAX_S = 5.0  # a chunk takes milliseconds
 INSTALLING_S = 1.0  # how often a follower reports that it is still installing
-SNAPSHOT_LIFE_S = 120.0  # a snapshot keeps old versions in the store, so its life is limited
+RESEND_S = 1.0  # without an acknowledgement, the chunks under way count as lost
+CHUNKS_IN_FLIGHT_MAX = 4  # as many bytes as one append
 CATCH_UP_S = 5.0  # how long a follower has to receive the entries after its snapshot
 INSTALLED = -1  # in place of a chunk number: the whole snapshot is installed
 
@@ -38,9 +42,12 @@ class _Sending:
     snapshot: ReplicaSnapshot
     leader_term: Term
     membership: Membership
-    number: int
-    last: bool
     deadline: float
+    resend_at: float
+    number: int = -1
+    """That of the chunk that was read last."""
+    last: bool = False
+    in_flight: deque[SnapshotChunk] = attrs.Factory(deque)
 
 
 class SnapshotSender:
@@ -50,6 +57,8 @@ class SnapshotSender:
         self._replica = replica
         self._sending: dict[NodeId, _Sending] = {}
         self._installed: dict[NodeId, tuple[Index, float]] = {}  # and until when its follower may catch up
+        self.acknowledged: Counter[NodeId] = Counter()
+        """How often each peer has reported progress."""
 
     @property
     def active(self) -> bool:
@@ -65,10 +74,12 @@ class SnapshotSender:
     def begin(self, peer: NodeId, now: float) -> None:
         replica = self._replica
         self._end(peer)
-        snapshot = ReplicaSnapshot(replica.host.store, replica.partition, now + SNAPSHOT_LIFE_S)
+        snapshot = ReplicaSnapshot(replica.host.store, replica.partition, math.inf)
         membership = replica.core.membership_at(snapshot.applied.index)
-        self._sending[peer] = _Sending(snapshot, replica.core.term, membership, -1, False, 0.0)
-        self._send_next(peer, now)
+        self._sending[peer] = _Sending(
+            snapshot, replica.core.term, membership, now + SILENCE_MAX_S, now + RESEND_S
+        )
+        self._send_next(peer, now)  # only one: the follower may not need the snapshot
 
     def acknowledge(self, peer: NodeId, ack: SnapshotAck, now: float) -> None:
         sending = self._sending.get(peer)
@@ -79,22 +90,34 @@ class SnapshotSender:
             if ack.taken:
                 self._installed[peer] = ack.index, now + CATCH_UP_S
             self._replica.core.report_snapshot(peer, ack.taken, ack.index)
-        elif ack.number == sending.number:
-            if sending.last:
-                sending.deadline = now + SILENCE_MAX_S  # it is still installing
-            else:
+        elif sending.number - max(len(sending.in_flight), 1) < ack.number <= sending.number:
+            # The last chunk is acknowledged again and again while the follower installs.
+            self.acknowledged[peer] += 1
+            sending.deadline, sending.resend_at = now + SILENCE_MAX_S, now + RESEND_S
+            while sending.in_flight and sending.in_flight[0].number <= ack.number:
+                sending.in_flight.popleft()
+            while (
+                peer in self._sending and not sending.last and len(sending.in_flight) < CHUNKS_IN_FLIGHT_MAX
+            ):
                 self._send_next(peer, now)
 
-    def end_overdue(self, now: float) -> None:
-        for peer in [peer for peer, sending in self._sending.items() if sending.deadline <= now]:
-            index = self._sending[peer].snapshot.applied.index
-            self._end(peer)
-            self._replica.core.report_snapshot(peer, False, index)
+    def tick(self, now: float) -> None:
+        """End the transfers without progress and those to former members, and repeat lost chunks."""
+        replica = self._replica
+        for peer, sending in list(self._sending.items()):
+            if sending.deadline <= now or peer not in replica.core.membership.members:
+                self._end(peer)
+                replica.core.report_snapshot(peer, False, sending.snapshot.applied.index)
+            elif sending.resend_at <= now:
+                sending.resend_at = now + RESEND_S
+                for chunk in sending.in_flight:
+                    replica.host.tell(peer, replica.partition, chunk)
 
     def close(self) -> None:
         for peer in list(self._sending):
             self._end(peer)
         self._installed.clear()
+        self.acknowledged.clear()
 
     def _end(self, peer: NodeId) -> None:
         self._installed.pop(peer, None)
@@ -117,7 +140,6 @@ class SnapshotSender:
             return
         sending.number += 1
         sending.last = not rows
-        sending.deadline = now + SILENCE_MAX_S
         applied, membership = sending.snapshot.applied, sending.membership
         chunk = SnapshotChunk(
             replica.partition,
@@ -130,6 +152,7 @@ class SnapshotSender:
             rows,
             sending.last,
         )
+        sending.in_flight.append(chunk)
         replica.host.tell(peer, replica.partition, chunk)
 
 
@@ -143,6 +166,7 @@ class SnapshotReceiver:
         self._of: tuple[NodeId, Index, Term] | None = None
         self._next = 0
         self._told_at = 0.0
+        self._received_at = 0.0
 
     def receive(self, sender: NodeId, chunk: SnapshotChunk, now: float) -> None:
         if self.installing:
@@ -153,6 +177,9 @@ class SnapshotReceiver:
             held = chunk.leader_term >= core.term
             self._acknowledge(sender, chunk.index, INSTALLED if held else chunk.number, held)
             return
+        host = self._replica.host
+        if host.node in core.membership.learners and host.store.almost_full():
+            return  # the group does not need this replica, and the others of this node need the space
         if chunk.number == 0:
             self.abandon()
             self._install = SnapshotInstall(self._replica.host.store, self._replica.host.failpoints)
@@ -160,8 +187,12 @@ class SnapshotReceiver:
         if (
             self._install is None
             or self._of != (sender, chunk.index, chunk.term)
-            or chunk.number != self._next
+            or chunk.number > self._next
         ):
+            return
+        self._received_at = now
+        if chunk.number < self._next:  # its acknowledgement may be lost
+            self._acknowledge(sender, chunk.index, self._next - 1, True)
             return
         self._next += 1
         if chunk.rows:
@@ -173,7 +204,9 @@ class SnapshotReceiver:
             self._acknowledge(sender, chunk.index, chunk.number, True)
 
     def tick(self, now: float) -> None:
-        """Regularly report to the leader that the snapshot is being installed."""
+        """Regularly report to the leader that the snapshot is being installed, and end a transfer without progress."""
+        if self._install is not None and now >= self._received_at + SILENCE_MAX_S:
+            self.abandon()
         if self.installing and self._of is not None and now >= self._told_at + INSTALLING_S:
             self._told_at = now
             sender, index, _ = self._of

@@ -28,17 +28,19 @@ def rebalance(
     *,
     joining: Collection[NodeId] = (),
     silent: Collection[NodeId] = (),
+    avoided: Sequence[NodeId] = (),
 ) -> list[tuple[NodeId, ...]]:
     """Return the wanted nodes of each partition's replicas.
 
     `nodes` are all that may have replicas. Those in `joining` get their share, and those in `silent` keep what they have but get
-    nothing, because they do not answer at present.
+    nothing, because they do not answer at present. Those in `avoided` replace a replica only if no other node can, the
+    first of them first.
     """
     receiving = [node for node in nodes if node not in silent]
     replicas = min(replicas, len(nodes))
     if not receiving or not present:
         return [placed for _, placed in present]
-    return _Rebalancing(present, nodes, receiving, replicas).result(joining)
+    return _Rebalancing(present, nodes, receiving, replicas).result(joining, avoided)
 
 
 class _Rebalancing:
@@ -58,24 +60,26 @@ class _Rebalancing:
                 if node in self._loads:
                     self._loads[node] += 1
 
-    def result(self, joining: Collection[NodeId]) -> list[tuple[NodeId, ...]]:
+    def result(self, joining: Collection[NodeId], avoided: Sequence[NodeId]) -> list[tuple[NodeId, ...]]:
         for number, placed in enumerate(self._placed):
             if None in placed or len(placed) < self._replicas:
-                self._replace_missing(number, placed)
+                self._replace_missing(number, placed, avoided)
         needy = [node for node in self._ring.nodes if node in joining and self._loads[node] < self._average]
         for preferred in (True, False) if needy else ():
             self._fill(needy, preferred=preferred)
         return [tuple(node for node in placed if node is not None) for placed in self._placed]
 
-    def _replace_missing(self, number: int, placed: list[NodeId | None]) -> None:
+    def _replace_missing(self, number: int, placed: list[NodeId | None], avoided: Sequence[NodeId]) -> None:
         """Choose nodes for the replicas that a partition lacks."""
         placed += [None] * (self._replicas - len(placed))
         others = self._ring.preference_list(self._tokens[number], len(self._loads))
         candidates = [node for node in others if node not in placed]
         for at, node in enumerate(placed):
             if node is None and candidates:
-                with_room = (each for each in candidates if self._loads[each] < self._load_max)
-                chosen = next(with_room, None) or min(candidates, key=lambda each: self._loads[each])
+                usable = [each for each in candidates if each not in avoided]
+                usable = usable or [min(candidates, key=avoided.index)]
+                with_room = (each for each in usable if self._loads[each] < self._load_max)
+                chosen = next(with_room, None) or min(usable, key=lambda each: self._loads[each])
                 candidates.remove(chosen)
                 placed[at] = chosen
                 self._loads[chosen] += 1
