@@ -102,7 +102,9 @@ async def test_changes_that_an_index_has_yet_to_read_do_not_keep_those_of_other_
             partition = node(cluster, "n1").view.tables[HERE._replace(name=name)].partitions[0].partition
             return node(cluster, "n1").host.replicas[partition].state.feed.size
 
-        await until(cluster, lambda: size("other") < 1000)
+        await until(cluster, lambda: size("other") <= 10_000)  # the share of a node
+        await trio.sleep(10)
+        assert size("other") > 8_000, "the backlog of the first table does not count against the limit"
         assert size(HERE.name) > 30_000
         nursery.cancel_scope.cancel()
 

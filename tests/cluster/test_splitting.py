@@ -604,6 +604,7 @@ async def test_a_split_leaves_no_copies_in_the_feed_of_a_stream(autojump_clock: 
         old = await led(cluster, cluster.nodes[0].view.tables[HERE].partitions[0])
         before = old.state.feed.size
         await split(cluster)
+        await trio.sleep(0.1)  # the index must have passed them too
         assert old.state.feed.size == before
 
 

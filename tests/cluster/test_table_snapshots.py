@@ -22,6 +22,7 @@ from trinamo.model.tables.specs import IndexSpec, Projection, TableSpec, TableSt
 from trinamo.model.values.items import encode_item
 from trinamo.model.values.sizes import item_size
 from trinamo.node.cluster import Cluster
+from trinamo.node.config import Config
 from trinamo.node.snapshots import HOLD_S, requests_held
 from trinamo.node.splits import split_table
 from trinamo.partition.messages import CompareAndSwap, Read, Write
@@ -303,3 +304,29 @@ async def test_a_snapshot_fails_if_its_table_is_removed_meanwhile(autojump_clock
         await node(cluster, "n1").database.tables.create(HERE, spec())
         with pytest.raises(WrongEpoch, match="removed meanwhile"):
             await take(cluster, cluster.reset)
+
+
+async def test_a_kinesis_destination_gets_no_restored_items(autojump_clock):
+    received = []
+
+    class Sink:
+        async def problem(self, stream_arn):
+            return None
+
+        async def put(self, stream_arn, records):
+            received.extend(records)
+            return ()
+
+    cluster = Cluster(Config())
+    cluster.node_config = attrs.evolve(cluster.node_config, sink=lambda _: Sink())
+    async with trio.open_nursery() as nursery:
+        await nursery.start(cluster.run)
+        await node(cluster, "n1").database.tables.create(HERE, spec())
+        destination = {"TableName": "tab", "StreamArn": "arn:aws:kinesis:us-east-1:000000000000:stream/s"}
+        await put(cluster, "before the destination")
+        await cluster.ask("EnableKinesisStreamingDestination", destination)
+        await cluster.snapshots.restore(await cluster.snapshots.take())
+        await put(cluster, "after the restore")
+        await trio.sleep(5)
+        assert [b"after the restore" in record.data for record in received] == [True]
+        nursery.cancel_scope.cancel()

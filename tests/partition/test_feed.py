@@ -112,16 +112,23 @@ async def test_without_being_asked_for_there_is_no_feed(autojump_clock: MockCloc
 async def test_the_feed_outlives_its_leader_and_cursors_do_too(autojump_clock: MockClock) -> None:
     async with running() as cluster:
         route = await born(cluster)
+        consumers = tuple(FeedConsumer(name, required=True) for name in ("unread", "index", "stream"))
+        await ask(
+            cluster, route, Configure(route.epoch, encode_settings(Settings(consumers, version=1 << 31)))
+        )
         for number in range(5):
             await ask(cluster, route, Write(route.epoch, (put(b"a", number),)))
         before = await changes(cluster, route)
-        await ask(cluster, route, AdvanceCursors(route.epoch, {"index": 4}))
+        await ask(cluster, route, AdvanceCursors(route.epoch, {"index": 6}))
         await cluster.faults.crash("n1")
         assert await changes(cluster, route) == before
         await ask(cluster, route, Write(route.epoch, (put(b"a", 9),)))
-        await ask(cluster, route, AdvanceCursors(route.epoch, {"index": 3, "stream": 2}))  # never back
+        await ask(
+            cluster, route, AdvanceCursors(route.epoch, {"index": 5, "stream": 4, "gone": 4})
+        )  # never back
         positions = (await ask(cluster, route, ReadCursors(route.epoch))).positions
-        assert (positions["index"], positions["stream"]) == (4, 2)
+        assert (positions["index"], positions["stream"]) == (6, 4)
+        assert "gone" not in positions
         await cluster.faults.restart("n1")
         await until(cluster, lambda: leads(cluster, "n1", route.partition))
         assert seen(await changes(cluster, route)) == [*seen(before), (b"a", "4", "9")]

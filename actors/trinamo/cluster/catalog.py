@@ -28,7 +28,7 @@ from trinamo.cluster.records import (
 )
 from trinamo.cluster.router import Router
 from trinamo.cluster.table_placement import TablePlacement
-from trinamo.cluster.transitions import replace_partitions, retire, update_streams
+from trinamo.cluster.transitions import replace_partitions, replace_split, retire, update_streams
 from trinamo.cluster.view import CatalogView
 from trinamo.model.requests.errors import resource_not_found, split_in_progress
 from trinamo.model.tables.specs import TableAddress, TableSpec, TableStatus, with_creation_time
@@ -256,6 +256,28 @@ class Catalog:
 
         await self.change(decide)
         return new
+
+    async def end_split(self, table_id: str, name: str, *, again: bool) -> bool:
+        """Remove a split with its new partition. With `again`, begin it anew. Returns False if it was over already."""
+
+        def decide(counters: Counters, _: Tables) -> Change | None:
+            routes = self.view.routes.get(table_id)
+            splits = () if routes is None else routes.record.all_splits
+            old = next((each for each in splits if each.consumer == name), None)
+            if routes is None or old is None:
+                return None
+            record, new = routes.record, None
+            if again:
+                source, others = (
+                    self.view.partitions[old.source],
+                    (record.index_of(old.source) or record).partitions,
+                )
+                new = self.placement.place_split(
+                    source, old.partition.start, PartitionId(counters.partition), others
+                )
+            return Change([replace_split(record, old, new)], [], int(again))
+
+        return await self.change(decide) is not None
 
     async def alter_table(self, alter: Callable[[Tables], TableRecord]) -> TableRecord:
         """Commit the changed table that `alter` returns, and return it. `alter` may raise an error."""

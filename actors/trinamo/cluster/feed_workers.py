@@ -10,7 +10,6 @@ from trinamo.base import PartitionId
 from trinamo.cluster.control_context import ControlContext, LedPartition
 from trinamo.cluster.partition_workers import PartitionWorker, PartitionWorkers, WorkerKey
 from trinamo.cluster.records import PartitionRecord, TableRecord
-from trinamo.partition import Replica
 from trinamo.partition.feed import Change, decode_change
 from trinamo.partition.feed_progress import FeedProgress
 from trinamo.partition.messages import ReadCursors, ReadFeed
@@ -51,12 +50,11 @@ class FeedWorker(PartitionWorker):
 
     def __init__(self, context: ControlContext, key: WorkerKey) -> None:
         super().__init__(context, key)
-        self._subscribed: FeedProgress | None = None
         self._earlier_changes_read = False
         self._started_at = context.clock.monotonic()
 
     async def step(self, led: LedPartition) -> float | None:
-        progress = self._subscribe(led.replica)
+        progress = self.follow_feed(led.replica)
         if not led.replica.state.settings.has_consumer(self.key.name):
             return None
         if not await self._has_all_earlier_changes(led):
@@ -83,27 +81,12 @@ class FeedWorker(PartitionWorker):
     async def has_read(self, led: LedPartition, source: PartitionRecord, up_to: int) -> bool:
         """Whether the consumer has read the changes of another partition of the table up to an entry."""
         cursors = await self.context.router.call(source, ReadCursors(source.epoch))
-        return cursors.positions.get(self.key.name, -1) >= up_to
+        # The last records up to that entry may be gone: backfill records do not wait for every consumer.
+        return cursors.positions.get(self.key.name, -1) >= min(up_to, cursors.recorded)
 
     @abstractmethod
     async def deliver_changes(self, led: LedPartition, progress: FeedProgress) -> float | None:
         """Deliver the next changes to the consumer. Returns in how many seconds there is more to do, as `step` does."""
-
-    def _subscribe(self, replica: Replica) -> FeedProgress:
-        """Make the replica notify this worker when its feed grows or its settings change."""
-        if replica.feed_progress is not self._subscribed:
-            self._unsubscribe()
-            self._subscribed = replica.feed_progress
-            self._subscribed.subscribe(self.notify)
-        return replica.feed_progress
-
-    def _unsubscribe(self) -> None:
-        if self._subscribed is not None:
-            self._subscribed.unsubscribe(self.notify)
-            self._subscribed = None
-
-    def release(self) -> None:
-        self._unsubscribe()
 
 
 @attrs.frozen

@@ -21,7 +21,7 @@ async def backfill_index(router: Router, table: TableRecord, index_id: str) -> N
         start: bytes | None = route.start
         batches = 0
         while start is not None:
-            start = (await router.call(route, Backfill(route.epoch, start))).rest
+            start = (await router.call(route, Backfill(route.epoch, start, index=index_id))).rest
             batches += 1
             if batches % BATCHES_AHEAD == 0:
                 await router.call(route, WaitForIndex(route.epoch, route.end, index_id))

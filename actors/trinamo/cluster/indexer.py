@@ -7,7 +7,8 @@ gets the same range of the log, with only the changes of its own entries.
 1. The partitions of an index store the position up to which they have applied the log. A new worker reads it from them.
 2. Two nodes that both believe they lead derive the same changes from the same log. An index partition applies each range once.
 3. A range contains whole log entries, so an index never has only a part of a write that was committed as one.
-4. The index's cursor in the partition of the table only allows trimming. So it is updated late, and in large steps.
+4. The index's cursor in the partition of the table only allows trimming. So it is updated late, and in large steps,
+   except among backfill records: an entry has a hundred of them.
 5. A worker that has just caught up collects the next changes for `COLLECTING_S`, unless a read waits for them or they are
    many. Each range costs a log entry of the index, so a range for each write would triple the cost of writes.
 """
@@ -82,7 +83,7 @@ class IndexWorker(FeedWorker):
             self._positions = await self._read_positions(index, self.key.partition)
         progress.index_applied(index.index_id, min(self._positions.values()))
         position = progress.position(index.index_id)
-        cursor_due_s = self._cursor_due_s(position)
+        cursor_due_s = self._cursor_due_s(position, led.replica.state.feed.last_backfill)
         if cursor_due_s == 0:
             await self._advance_cursor(led, position)
             return 0
@@ -160,14 +161,14 @@ class IndexWorker(FeedWorker):
 
     # -- the cursor -------------------------------------------------------------------------------------------
 
-    def _cursor_due_s(self, position: int) -> float | None:
+    def _cursor_due_s(self, position: int, last_backfill: int) -> float | None:
         """Return in how many seconds the cursor must be updated, None if it is at the position of the index."""
         if position <= self._cursor:
             return None
         now = self.context.clock.monotonic()
         if self._cursor_due is None:
             self._cursor_due = now + CURSOR_LAG_MAX_S
-        far_behind = position - self._cursor >= CURSOR_UPDATE_ENTRIES
+        far_behind = position - self._cursor >= CURSOR_UPDATE_ENTRIES or self._cursor < last_backfill
         if far_behind or self.context.failpoints.buggify("index: cursor advanced early"):
             return 0
         return max(0, self._cursor_due - now)
@@ -179,5 +180,4 @@ class IndexWorker(FeedWorker):
         self._cursor, self._cursor_due = position, None
 
     def release(self) -> None:
-        super().release()
         self._positions, self._cursor, self._cursor_due = {}, 0, None

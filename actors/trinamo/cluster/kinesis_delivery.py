@@ -130,7 +130,6 @@ class KinesisWorker(FeedWorker):
                 await clock.sleep_until(clock.monotonic() + pause_s * share)
 
     def release(self) -> None:
-        super().release()
         self._position = None
 
 

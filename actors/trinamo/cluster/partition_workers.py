@@ -13,6 +13,8 @@ from trinamo.base import PartitionId
 from trinamo.cluster.control_context import ControlContext, LedPartition
 from trinamo.cluster.records import TableRecord
 from trinamo.cluster.worker_set import Worker, WorkerSet
+from trinamo.partition import Replica
+from trinamo.partition.feed_progress import FeedProgress
 from trinamo.world import move_on_at
 
 
@@ -44,6 +46,7 @@ class PartitionWorker(Worker):
         super().__init__()
         self.context = context
         self.key = key
+        self._followed: FeedProgress | None = None
 
     async def run(self) -> None:
         clock = self.context.clock
@@ -56,6 +59,7 @@ class PartitionWorker(Worker):
                 elif wait_s > 0:
                     await move_on_at(clock, clock.monotonic() + wait_s, self._notified.wait)
         finally:
+            self._unsubscribe()
             self.release()
 
     @abstractmethod
@@ -64,6 +68,19 @@ class PartitionWorker(Worker):
 
         None means: after the next notification. After an operating error the worker starts again.
         """
+
+    def follow_feed(self, replica: Replica) -> FeedProgress:
+        """Make the replica notify this worker when its feed grows or its settings change."""
+        if replica.feed_progress is not self._followed:
+            self._unsubscribe()
+            self._followed = replica.feed_progress
+            self._followed.subscribe(self.notify)
+        return replica.feed_progress
+
+    def _unsubscribe(self) -> None:
+        if self._followed is not None:
+            self._followed.unsubscribe(self.notify)
+            self._followed = None
 
     def release(self) -> None:
         """Discard all state, because this node no longer leads the partition, or because a step has failed."""

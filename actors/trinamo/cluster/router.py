@@ -2,7 +2,8 @@
 
 1. A request is sent again until a deadline if it was certainly not executed, or if it may be executed twice.
 2. If the answer to any other request is lost, its outcome is unknown, and the caller gets `OutcomeUnknown`. So does the
-   caller of a write that was sent again, if an earlier attempt may have been executed.
+   caller of a write that was sent again, if an earlier attempt may have been executed. Only `WrongEpoch` is passed on
+   then: the caller must ask the partition what it has done.
 """
 
 from collections.abc import Callable
@@ -15,7 +16,6 @@ from trinamo.base import (
     OperatingError,
     OutcomeUnknown,
     PartitionId,
-    StorageFull,
     WrongEpoch,
 )
 from trinamo.cluster.records import SYSTEM_PARTITION, PartitionRecord
@@ -126,7 +126,7 @@ class Router:
             except OperatingError as error:
                 self.forget_leader(route.partition)
                 if not self._may_repeat(route, request, error):
-                    if unknown is not None and isinstance(error, StorageFull):
+                    if unknown is not None and not isinstance(error, WrongEpoch):
                         raise unknown from error  # only this attempt certainly had no effect
                     raise
                 if not error.outcome_known and type(request) in EVALUATORS:

@@ -10,45 +10,66 @@ one, which first gets a record of every item.
 
 1. Each step can be repeated by another node. So a worker runs on the node that leads the old partition, and the next
    leader begins again. The copy continues where it was.
-2. The range of the old partition ends only after all items were copied once. After that, the split can only go forward.
+2. The range of the old partition ends only after all items were copied once. Until then the split can be cancelled. After
+   that it can only be completed, if necessary with another new partition (`split_cancellation`).
 3. No consumer of the feed gets changes of the new partition before all earlier ones of the old partition
    (`feed_workers`).
+4. A worker may have an old catalog. Its requests name the split, and the partition refuses them when that is over.
 """
 
 from collections.abc import Iterator
-from typing import Final
+from contextlib import suppress
+from typing import Final, TypeVar
 
 import attrs
 import trio
 
-from trinamo.base import NotLeader
+from trinamo.actor import Request
+from trinamo.base import NotLeader, OperatingError, StorageFull, WorkIsOver
 from trinamo.cluster.control_context import ControlContext, LedPartition
 from trinamo.cluster.feed_workers import BYTES_AT_ONCE, is_source_cursor, read_entries, source_cursor
-from trinamo.cluster.partition_settings import configure
+from trinamo.cluster.partition_settings import configure, settings_of
 from trinamo.cluster.partition_workers import PartitionWorker, WorkerKey
 from trinamo.cluster.records import PartitionOrigin, PartitionRecord, SplitRecord, TableRecord
+from trinamo.cluster.split_cancellation import BacklogGuard, give_up
 from trinamo.cluster.transitions import complete_split
 from trinamo.cluster.worker_set import WorkerSet
 from trinamo.model.tables.specs import TableStatus
 from trinamo.model.values.items import decode_item
 from trinamo.model.values.sizes import item_size
+from trinamo.partition.consumers import is_cancelled
 from trinamo.partition.global_indexes import EntryChange
 from trinamo.partition.messages import (
     AdvanceCursors,
     ApplyIndexChanges,
     Backfill,
+    Configure,
     CountItems,
     ReadCursors,
     ReadShards,
 )
 from trinamo.partition.reads import ROWS_PER_SLICE
+from trinamo.partition.registry import EVALUATORS
+from trinamo.partition.settings import encode_settings
 from trinamo.partition.split_messages import EndRange, InheritCursors, Purge, SubtractMoved
+from trinamo.wire import Message
 
 RETRY_S: Final = 0.002  # a transaction has its locks for some milliseconds
+REFUSAL_MIN_S: Final = 0.05
+REFUSAL_MAX_S: Final = 2.0  # a transaction gives up after five seconds
+"""How long new locks are refused at a time, so that the old ones end."""
+PAUSED_S: Final = 0.1  # between two copies of the changes while no items can be copied
+INDEX_BACKLOG_SHARE: Final = 0.25
+"""Of the backlog at which an index throttles writes. Indexes must pass the records of a split, so it pauses at this share."""
+STALL_S: Final = 8.0  # two requests, each of which waits for ten elections
+"""A split is given up when its new partition has failed all requests for so long."""
 RECORDS_AT_ONCE: Final = 2_000
 """Of the feed, for one request to the new partition. The request and the move of the cursor take two commits. The copy catches
 up only if it takes more records than all clients write in that time, and a single slice is too small for that."""
 _PURGE: Final = "purge"  # the name of workers that purge
+_GUARD: Final = "backlog guard"
+
+R = TypeVar("R", bound=Message)
 
 
 class SplitWorkers(WorkerSet[WorkerKey]):
@@ -59,13 +80,13 @@ class SplitWorkers(WorkerSet[WorkerKey]):
             for split in table.all_splits:
                 if self.context.leads(split.source):
                     yield WorkerKey(split.source, split.consumer)
+                    yield WorkerKey(split.source, _GUARD)
         for led in self.context.led_with_indexes(table):
-            state = led.replica.state
-            if led.route.end == state.end and state.has_moved_items():
+            if led.route.end and led.replica.state.has_moved_items(led.route.end):
                 yield WorkerKey(led.route.partition, _PURGE)
 
     def make_worker(self, key: WorkerKey) -> PartitionWorker:
-        return _PurgeWorker(self.context, key) if key.name == _PURGE else SplitWorker(self.context, key)
+        return {_PURGE: _PurgeWorker, _GUARD: BacklogGuard}.get(key.name, SplitWorker)(self.context, key)
 
 
 class SplitWorker(PartitionWorker):
@@ -75,60 +96,107 @@ class SplitWorker(PartitionWorker):
         super().__init__(context, key)
         self._copied = 0  # the last entry of the old partition that the new one has applied
         self._rest: bytes | None = b""  # the key from which on items have no record in the feed yet
+        self._failing_since: float | None = (
+            None  # the first of the requests that the new partition has failed
+        )
+        self._is_stalled = False
 
     async def step(self, led: LedPartition) -> float | None:
         split = next((each for each in led.table.all_splits if each.consumer == self.key.name), None)
         if split is None:
             return None
+        if self._is_stalled or is_cancelled(split.consumer, led.replica.state):
+            await give_up(self.context, led, split)
+            return PAUSED_S
         router, failpoints = self.context.router, self.context.failpoints
         source, target = led.route, split.partition
         await configure(router, led.table, source)  # the feed has records for this split from now on
-        cursors = await router.call(target, ReadCursors(target.epoch))
+        cursors = await self._ask_new(target, ReadCursors(target.epoch))
         self._copied = cursors.positions.get(source_cursor(source.partition), 0)
-        if led.replica.state.end == target.start:
-            self._rest = None  # the range has ended, so another worker had copied all items before
         while self._rest is not None:  # after an error, the copy continues here
-            start = max(self._rest, target.start)
-            self._rest = (await router.call(source, Backfill(source.epoch, start, split.consumer))).rest
+            await self._record_items(led, split, max(self._rest, target.start))
             await self._copy(led, split)
         failpoints.crash_point("split: copied")
-        while not (await router.call(source, EndRange(source.epoch, target.start))).done:
-            # A transaction may have its locks for seconds. Otherwise much would be left to copy after that.
-            await self._copy(led, split)
-            await self.context.clock.sleep_until(self.context.clock.monotonic() + RETRY_S)
+        await self._end_range(led, split)
         failpoints.crash_point("split: range ended")
         await self._copy(led, split)
         await self._inherit_cursors(led, target)
-        moved = (await router.call(target, CountItems(target.epoch, target.end))).counts
-        await router.call(source, SubtractMoved(source.epoch, target.start, moved))
+        moved = (await self._ask_new(target, CountItems(target.epoch, target.end))).counts
+        await router.call(source, SubtractMoved(source.epoch, target.start, moved, split.consumer))
         origin = await self._origin(led, target)
         finished = complete_split(led.table, split, origin)
-        await configure(router, finished, attrs.evolve(target, origin=origin))
+        settings = settings_of(finished, attrs.evolve(target, origin=origin))
+        await self._ask_new(target, Configure(target.epoch, encode_settings(settings)))
         failpoints.crash_point("split: not in the catalog")
         await self.context.catalog.replace(led.table, finished)
         return 0
 
-    async def _copy(self, led: LedPartition, split: SplitRecord) -> None:
-        """Apply all changes that are committed now to the new partition, and trim the feed."""
-        router, source, target = self.context.router, led.route, split.partition
-        committed = (await router.call(source, ReadCursors(source.epoch))).committed
-        position = max(self._copied, led.replica.state.feed.position(split.consumer))
-        while position < committed:
-            up_to, changes = await self._read(led, target, position, committed)
-            request = ApplyIndexChanges(
-                target.epoch, target.end, source_cursor(source.partition), self._copied, up_to, changes
+    async def _ask_new(self, target: PartitionRecord, request: Request[R]) -> R:
+        """Return the answer of the new partition, and note since when it has given none."""
+        clock = self.context.clock
+        since = clock.monotonic() if self._failing_since is None else self._failing_since
+        try:
+            answer = await self.context.router.call(target, request)
+        except OperatingError:
+            self._failing_since, self._is_stalled = since, clock.monotonic() >= since + STALL_S
+            raise
+        if type(request) in EVALUATORS:  # a partition may answer reads, and fail to write
+            self._failing_since = None
+        return answer
+
+    async def _record_items(self, led: LedPartition, split: SplitRecord, start: bytes) -> None:
+        """Add records of the next items to the feed, or pause if the disk is almost full or an index lags.
+
+        The caller copies the changes in any case. Otherwise they would fill the feed, and writes would be refused.
+        """
+        source, target, replica = led.route, split.partition, led.replica
+        has_ended = replica.state.end == target.start
+        indexes = [name for name in replica.state.settings.required if name != split.consumer]
+        if has_ended or replica.feed_progress.find_overloaded_index(indexes, INDEX_BACKLOG_SHARE) is None:
+            request = Backfill(
+                source.epoch, start, split.consumer, moved_end=target.end if has_ended else None
             )
-            applied, first = await router.call(target, request), position + 1
+            with suppress(StorageFull):
+                self._rest = (await self.context.router.call(source, request)).rest
+                return
+        await self.context.clock.sleep_until(self.context.clock.monotonic() + PAUSED_S)
+
+    async def _end_range(self, led: LedPartition, split: SplitRecord) -> None:
+        """End the range of the old partition, as soon as no transaction has locked an item beyond the end.
+
+        New locks are refused for some time, and then allowed for half as long: an abandoned transaction keeps its locks for
+        seconds, and must not hold up all others. The time doubles until it is enough for the transactions of this cluster.
+        """
+        clock, source, refusal_s = self.context.clock, led.route, REFUSAL_MIN_S
+        until = clock.monotonic() + refusal_s
+        while True:
+            refuse_s = max(0.0, until - clock.monotonic())
+            request = EndRange(source.epoch, split.partition.start, split.consumer, refuse_s)
+            if (await self.context.router.call(source, request)).done:
+                return
+            await self._copy(led, split)  # otherwise much would be left to copy after the end
+            await clock.sleep_until(clock.monotonic() + RETRY_S)
+            if clock.monotonic() >= until + refusal_s / 2:
+                refusal_s = min(2 * refusal_s, REFUSAL_MAX_S)
+                until = clock.monotonic() + refusal_s
+
+    async def _copy(self, led: LedPartition, split: SplitRecord) -> None:
+        """Apply all changes that are committed now to the new partition, and move the split's cursor."""
+        router, source, target = self.context.router, led.route, split.partition
+        last = (await router.call(source, ReadCursors(source.epoch))).recorded
+        position = max(self._copied, led.replica.state.feed.position(split.consumer))
+        while position < last:
+            up_to, changes = await self._read(led, target, position, last)
+            request = ApplyIndexChanges(
+                target.epoch, target.end, source_cursor(source.partition), self._copied, up_to, changes, True
+            )
+            applied = await self._ask_new(target, request)
             self._copied, position = applied.position, max(position, applied.position)
             led.replica.feed_progress.index_applied(split.consumer, position)
-            # Streams keep their records for a day. The backfill records of all items would take their space.
-            cursors = {split.consumer: position}
-            await router.call(
-                source, AdvanceCursors(source.epoch, cursors, position + 1, backfilled_from=first)
-            )
+            await router.call(source, AdvanceCursors(source.epoch, {split.consumer: position}, position + 1))
 
     async def _read(
-        self, led: LedPartition, target: PartitionRecord, position: int, committed: int
+        self, led: LedPartition, target: PartitionRecord, position: int, last: int
     ) -> tuple[int, tuple[EntryChange, ...]]:
         """Read slices of the feed after `position`. Returns the last entry read, and the last change of each item that moves."""
         changes: dict[bytes, EntryChange] = {}
@@ -136,6 +204,8 @@ class SplitWorker(PartitionWorker):
         while True:
             if not self.context.leads(led.route.partition):
                 raise NotLeader  # this replica may lack entries that are committed
+            if not led.replica.state.settings.has_consumer(self.key.name):
+                raise WorkIsOver(f"{self.key.name} is over")  # the feed no longer keeps its records
             read = read_entries(led, position, ROWS_PER_SLICE)
             for _, _, change in read.changes:
                 if change.key >= target.start and (not target.end or change.key < target.end):
@@ -149,7 +219,7 @@ class SplitWorker(PartitionWorker):
             full = records >= RECORDS_AT_ONCE or size >= BYTES_AT_ONCE
             if (
                 full
-                or position >= committed
+                or position >= last
                 or not read.changes
                 or self.context.failpoints.buggify("split: short read")
             ):
@@ -164,7 +234,7 @@ class SplitWorker(PartitionWorker):
         router, source = self.context.router, led.route
         cursors = await router.call(source, ReadCursors(source.epoch))
         inherited = {name: each for name, each in cursors.positions.items() if is_source_cursor(name)}
-        await router.call(target, InheritCursors(target.epoch, inherited))
+        await self._ask_new(target, InheritCursors(target.epoch, inherited))
 
     async def _origin(self, led: LedPartition, target: PartitionRecord) -> PartitionOrigin:
         """Return what the new partition must know about the old one."""
@@ -176,7 +246,7 @@ class SplitWorker(PartitionWorker):
             found = await router.call(source, ReadShards(source.epoch, None, label))
             shard = found.shards[-1].parent if found.shards else None
         offset = source.log_offset + cursors.committed
-        copied = (await router.call(target, ReadCursors(target.epoch))).committed
+        copied = (await self._ask_new(target, ReadCursors(target.epoch))).committed
         return PartitionOrigin(source.partition, cursors.recorded, offset, label, shard, copied)
 
 
@@ -184,7 +254,7 @@ class _PurgeWorker(PartitionWorker):
     """Deletes the items that another partition has taken over."""
 
     async def step(self, led: LedPartition) -> float | None:
-        progress = await self.context.router.call(led.route, Purge(led.route.epoch))
+        progress = await self.context.router.call(led.route, Purge(led.route.epoch, led.route.end))
         return None if progress.done else 0
 
 

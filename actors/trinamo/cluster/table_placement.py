@@ -1,7 +1,7 @@
 """Divides new tables and global indexes into partitions, and places their replicas on nodes."""
 
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 
 import attrs
 
@@ -22,23 +22,36 @@ from trinamo.world import Random
 class TablePlacement:
     """Chooses the ids and partitions of tables and indexes."""
 
-    def __init__(self, random: Random, view: CatalogView, partitions: int) -> None:
+    def __init__(
+        self,
+        random: Random,
+        view: CatalogView,
+        partitions: int,
+        is_silent: Callable[[NodeId], bool] = lambda _: False,
+    ) -> None:
         """`partitions` is the initial number of partitions of each table or index."""
+        self.is_silent = is_silent
+        """Whether a node has stopped answering."""
         self._random = random
         self._view = view
         self._partitions = partitions
 
     @property
     def _nodes(self) -> tuple[NodeId, ...]:
-        """The nodes that get replicas of new partitions: the active ones, and joining ones if those are too few.
+        """The nodes that get replicas of new partitions: the active ones that answer.
 
-        A partition that began with two replicas would have no quorum after one crash, and could not get a third.
+        If those are too few, joining ones are added, and then as many silent ones as are still missing. A partition that
+        began with two replicas would have no quorum after one crash, and could not get a third.
         """
         topology = self._view.topology
-        nodes = tuple(record.node for record in topology.nodes if record.state is NodeState.ACTIVE)
+        active = [record.node for record in topology.nodes if record.state is NodeState.ACTIVE]
+        joining = [record.node for record in topology.nodes if record.state is NodeState.JOINING]
+        nodes = [node for node in active if not self.is_silent(node)]
         if len(nodes) < topology.replication_factor:
-            nodes += tuple(record.node for record in topology.nodes if record.state is NodeState.JOINING)
-        return nodes or topology.node_ids
+            nodes += [node for node in joining if not self.is_silent(node)]
+        silent = [node for node in (*active, *joining) if self.is_silent(node)]
+        nodes += silent[: max(0, topology.replication_factor - len(nodes))]
+        return tuple(nodes) or topology.node_ids
 
     def draw_id(self) -> str:
         """Draw a random UUID."""

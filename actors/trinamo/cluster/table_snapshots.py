@@ -166,7 +166,7 @@ class _Restore:
         try:
             hidden = await self._catalog.add([self._hidden(copy.record) for copy in self._copies])
             await self._fill(hidden)
-            await self._begin_streams()
+            await self._begin_consumers(hidden)
             await self._exchange({record.table_id for record in hidden})
         except BaseException:
             await self._remove_unfinished_tables()
@@ -175,9 +175,9 @@ class _Restore:
     def _hidden(self, record: TableRecord) -> TableRecord:
         """Return the record of an empty table like the copied one.
 
-        Its stream is added later, so that the stream does not contain the restored items.
+        Its stream and its Kinesis destinations are added later, so that they do not get the restored items.
         """
-        spec = record.target_spec
+        spec = attrs.evolve(record.target_spec, destinations=())
         if spec.stream_view is not None:
             spec = attrs.evolve(spec, stream_label=stream_label(self._now, spec.stream_label))
         return attrs.evolve(
@@ -236,13 +236,16 @@ class _Restore:
                 return
             await self._router.call(route, WaitForIndex(route.epoch, route.end, lagging[0]))
 
-    async def _begin_streams(self) -> None:
+    async def _begin_consumers(self, hidden: Sequence[TableRecord]) -> None:
+        """Give the filled tables their streams and Kinesis destinations."""
+        copied = {new.table_id: copy.record for new, copy in zip(hidden, self._copies, strict=True)}
+
+        def begin(record: TableRecord) -> TableRecord:
+            spec = attrs.evolve(record.spec, destinations=copied[record.table_id].target_spec.destinations)
+            return update_streams(attrs.evolve(record, spec=spec), self._now)
+
         def decide(_: Counters, tables: Tables) -> Change | None:
-            begun = [
-                with_streams
-                for record in self._find_hidden(tables)
-                if (with_streams := update_streams(record, self._now)) != record
-            ]
+            begun = [new for record in self._find_hidden(tables) if (new := begin(record)) != record]
             return Change(begun, []) if begun else None
 
         change = await self._catalog.change(decide)

@@ -8,22 +8,29 @@ client's token.
 1. A request to prepare is sent once. If its answer is lost, the transaction is aborted.
 2. The ledger decides. If the coordinator fails, any node finishes the transaction (`transaction_recovery`).
 3. The caller gets the results of a committed transaction only after every partition has applied it.
+4. A transaction that has locks waits for nothing. If a split refuses it further locks, it is aborted and begins again.
 """
 
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import partial
-from typing import NamedTuple, TypeVar
+from typing import Final, NamedTuple, TypeVar
 
 import attrs
 
 from trinamo.actor import Request
-from trinamo.base import OperatingError, OutcomeUnknown, PartitionId, StorageFull, WrongEpoch
+from trinamo.base import LocksRefused, OperatingError, OutcomeUnknown, PartitionId, StorageFull, WrongEpoch
 from trinamo.cluster.catalog import Catalog
 from trinamo.cluster.records import PartitionRecord
-from trinamo.cluster.router import Router, Unroutable
+from trinamo.cluster.router import LEADERLESS_MAX_S, Router, Unroutable
 from trinamo.cluster.tasks import for_each
-from trinamo.cluster.transaction_ledger import TRANSACTIONS_PREFIX, Ledger, LedgerEntry, TransactionRecord
+from trinamo.cluster.transaction_ledger import (
+    ABANDONED_AFTER_S,
+    TRANSACTIONS_PREFIX,
+    Ledger,
+    LedgerEntry,
+    TransactionRecord,
+)
 from trinamo.model.requests.errors import (
     token_reused,
     transaction_in_progress,
@@ -46,6 +53,12 @@ from trinamo.wire import Message
 from trinamo.world import Clock, Failpoints, Random
 
 R = TypeVar("R", bound=Message)
+
+REPEAT_MIN_S: Final = 0.002
+REPEAT_MAX_S: Final = 0.1
+"""The pause before a transaction that a split has refused begins again. Each is as long as the wait so far."""
+TOKEN_PATIENCE_S: Final = 1.0  # two elections
+"""How long a repeated call waits for the decision of an earlier one that seems abandoned."""
 
 
 class RoutedWrite(NamedTuple):
@@ -136,7 +149,7 @@ class TransactionCoordinator:
     ) -> Outcome:
         """Perform a transaction that has a record in the ledger, at `key`, because it has a token or several partitions."""
         partitions = tuple(part.route.partition for part in parts)
-        previous = LedgerEntry(key, None, None)
+        previous, began = LedgerEntry(key, None, None), self._clock.monotonic()
         while True:
             record = TransactionRecord(self._draw_id(), content, partitions, int(self._clock.wall() * 1e6))
             try:
@@ -146,7 +159,7 @@ class TransactionCoordinator:
             if entry is None:
                 previous = await self.ledger.read(key)
                 earlier = previous.record
-                if earlier is None or await self._is_over(earlier):
+                if earlier is None or await self._is_over(earlier, TOKEN_PATIENCE_S):
                     continue  # the record may be replaced
                 outcome = await self._find_outcome(earlier, content, partitions)
                 if outcome is not None:
@@ -156,7 +169,11 @@ class TransactionCoordinator:
                 entry = previous  # its partition knows whether it was performed
             self._failpoints.crash_point("transaction: recorded")
             if len(parts) > 1:
-                return await self._commit(parts, entry, record, count)
+                with suppress(LocksRefused):
+                    return await self._commit(parts, entry, record, count)
+                await self._wait_for_split(began)
+                previous = entry  # it is aborted, but its record may still be there
+                continue
             assert entry.record is not None
             answer = await self._execute(parts[0], entry.record.transaction)
             if answer.accepted:
@@ -165,6 +182,13 @@ class TransactionCoordinator:
                 await self.ledger.remove(entry)  # the client may use its token again
                 return _checked(Outcome(False, answer.results))
             previous = entry  # an earlier call was refused: this one is a new transaction
+
+    async def _wait_for_split(self, began: float) -> None:
+        """Pause before the next attempt of a transaction. Raises `Unroutable` if it has waited too long."""
+        now = self._clock.monotonic()
+        if now >= began + LEADERLESS_MAX_S:
+            raise Unroutable("the transaction was aborted: its items are moving to another partition")
+        await self._clock.sleep_until(now + min(max(now - began, REPEAT_MIN_S), REPEAT_MAX_S))
 
     async def _find_outcome(
         self, earlier: TransactionRecord, content: bytes, partitions: tuple[PartitionId, ...]
@@ -186,10 +210,11 @@ class TransactionCoordinator:
                 return Outcome(True, answer.results, True)
         return None
 
-    async def _is_over(self, record: TransactionRecord) -> bool:
+    async def _is_over(self, record: TransactionRecord, patience_s: float) -> bool:
         """Whether the record of an earlier transaction may be replaced. If it is committed, finishes the transaction first.
 
-        To replace the record of a transaction that is not decided is to abort it.
+        To replace the record of a transaction that is not decided is to abort it. It may only seem old because the wall
+        clock was advanced. So its coordinator gets `patience_s` to decide, which changes the record.
         """
         if not self.seems_over(record):
             return False
@@ -198,19 +223,22 @@ class TransactionCoordinator:
             return False
         if record.committed:
             await self.finish(record, commit=True)
+        elif len(record.partitions) > 1 and not self._lacks_table(record):
+            await self._clock.sleep_until(self._clock.monotonic() + patience_s)
         return True
 
     def seems_over(self, record: TransactionRecord) -> bool:
         """Whether a transaction is too old, or one of its tables was deleted, as far as this node knows."""
-        now, tables_of = self._clock.wall(), self._catalog.view.tables_of
-        if record.has_expired(now) or record.is_abandoned(now):
-            return True
-        tables = [tables_of.get(partition) for partition in record.partitions]
+        now = self._clock.wall()
+        return record.has_expired(now) or record.is_abandoned(now) or self._lacks_table(record)
+
+    def _lacks_table(self, record: TransactionRecord) -> bool:
+        tables = [self._catalog.view.tables_of.get(partition) for partition in record.partitions]
         return any(table is None or table.is_retired for table in tables)
 
     async def remove_if_over(self, entry: LedgerEntry) -> None:
         """Remove the record of a transaction from the ledger if it is over. Raises operating errors."""
-        if entry.record is not None and await self._is_over(entry.record):
+        if entry.record is not None and await self._is_over(entry.record, ABANDONED_AFTER_S):
             await self.ledger.replace(entry, None)
 
     async def _refresh(self, record: TransactionRecord) -> None:
@@ -224,7 +252,10 @@ class TransactionCoordinator:
         try:
             return await self._router.call(part.route, request)
         except WrongEpoch:  # the partition was split, perhaps after an attempt whose answer was lost
-            earlier = await self._refuse(part.route.partition, transaction)
+            try:
+                earlier = await self._refuse(part.route.partition, transaction)
+            except OperatingError as error:
+                raise OutcomeUnknown(f"the partition may have performed the transaction: {error}") from error
             if earlier.accepted:
                 return earlier
             raise
@@ -265,7 +296,7 @@ class TransactionCoordinator:
                 return Outcome(True, results)
             failure = Unroutable("another node has aborted the transaction")
         await self._abort(pending, record, answers)
-        if isinstance(failure, WrongEpoch | StorageFull):
+        if isinstance(failure, WrongEpoch | StorageFull | LocksRefused):
             raise failure
         if failure is not None:
             raise Unroutable(f"the transaction was aborted: {failure}") from failure
@@ -286,7 +317,9 @@ class TransactionCoordinator:
 
         async def prepare(part: _Part) -> None:
             await self._buggify_delay("transaction: slow prepare", 0.3)
-            request = PrepareTransaction(part.route.epoch, transaction, tuple(part.writes), ledger_key)
+            request = PrepareTransaction(
+                part.route.epoch, transaction, tuple(part.writes), ledger_key, part is not first
+            )
             answers[part.route.partition] = await self._router.call(part.route, request)
 
         first, *others = sorted(parts, key=lambda part: part.route.partition)

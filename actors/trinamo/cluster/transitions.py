@@ -7,7 +7,7 @@
     global index            CREATING → ACTIVE                        `complete_index`
     streams                 follow the spec                          `update_streams`
                             a day after they were disabled           `remove_ended_streams`
-    partitions              one is split into two                    `complete_split`
+    partitions              one is split into two                    `complete_split`, or `replace_split`
                             a replica moves                          `begin_move` → `complete_move`
 
 `trinamo.cluster.table_lifecycle` runs them.
@@ -124,6 +124,16 @@ def _complete_split(owner: Divided, split: SplitRecord, origin: PartitionOrigin)
             partitions.append(partition)
     splits = tuple(each for each in owner.splits if each != split)
     return attrs.evolve(owner, partitions=tuple(partitions), splits=splits)
+
+
+def replace_split(table: TableRecord, old: SplitRecord, new: SplitRecord | None) -> TableRecord:
+    """Return the table with another split in the place of one in progress, or without it."""
+
+    def replace(owner: Divided) -> Divided:
+        splits = (new if split == old else split for split in owner.splits)
+        return attrs.evolve(owner, splits=tuple(split for split in splits if split is not None))
+
+    return attrs.evolve(replace(table), indexes=tuple(map(replace, table.indexes)))
 
 
 def begin_move(route: PartitionRecord, target: Sequence[NodeId]) -> PartitionRecord:

@@ -92,7 +92,7 @@ class Node:
         self.system = ActorSystem(world, self.view.topology.node_ids, CLUSTER_ID)
         self.host = Host(world, self.system, self.store, self.commit, config.bounds)
         self.router = Router(world.clock, world.random, self.system, self.host, self.view)
-        placement = TablePlacement(world.random, self.view, config.partitions)
+        placement = TablePlacement(world.random, self.view, config.partitions, self.system.is_silent)
         self.catalog = Catalog(self.system, self.router, self.view, placement)
         self.view.subscribe(lambda _: self.system.set_peers(self.view.topology.node_ids))
         self.follower = CatalogFollower(world.clock, self.catalog)

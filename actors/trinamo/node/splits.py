@@ -1,10 +1,9 @@
 """Splits a partition of a table or of a global index when the user asks for it."""
 
 from collections.abc import Sequence
-from itertools import pairwise
 from typing import Any, Final
 
-from trinamo.base import OperatingError, PartitionId
+from trinamo.base import OperatingError
 from trinamo.cluster import PartitionRecord
 from trinamo.cluster.split_points import find_split_key
 from trinamo.gateway.control import BadControlRequest
@@ -51,36 +50,38 @@ async def split_table(
             start = _encode_index_key(make_partitioned_index(record.spec.keys, spec).key, key)
         else:
             start = _encode(record.spec.keys, key, whole_collections=whole_collections)
-        partition = await node.catalog.begin_split(record.table_id, start, index)
+        await node.catalog.begin_split(record.table_id, start, index)
     except OperatingError as error:
         raise BadControlRequest(f"the partition was not split: {error}") from error
     except ApiError as error:
         raise BadControlRequest(f"the partition was not split: {error.message}") from error
-    return await _wait_until_in_force(cluster, record.table_id, partition, index)
+    return await _wait_until_in_force(cluster, record.table_id, start, index, node.view.version)
 
 
 async def _wait_until_in_force(
-    cluster: LiveCluster, table_id: str, partition: PartitionId, index: str | None
+    cluster: LiveCluster, table_id: str, start: bytes, index: str | None, version: int
 ) -> list[PartitionRecord]:
-    """Return a new partition and the one before it when the split is complete. Raises `BadControlRequest`.
+    """Return the partitions on both sides of the key `start` when the split is complete. Raises `BadControlRequest`.
 
-    Nodes may crash meanwhile, and a crashed one learns nothing more. So a live one is asked every `CHECK_S`.
+    The split began in this `version` of the catalog. Nodes may crash meanwhile, and a crashed one learns nothing more. So a
+    live one is asked every `CHECK_S`.
     """
     while True:
         view = live_node(cluster).view
-        routes = view.routes.get(table_id)
-        if routes is not None and routes.record.is_visible:
+        if view.version >= version:  # a node that has just started does not know the catalog yet
+            routes = view.routes.get(table_id)
+            if routes is None or not routes.record.is_visible:
+                raise BadControlRequest("the table was deleted before the split was complete")
             owner = routes.record if index is None else routes.record.index(index)
             if owner is None:
                 raise BadControlRequest("the index was deleted before the split was complete")
-            partitions = owner.partitions
-            for old, new in pairwise(partitions):
-                if new.partition == partition:
-                    return [old, new]
-            if partitions[0].partition == partition:
-                return [partitions[0]]
-        elif view.version >= 0:  # a node that has just started does not know the catalog yet
-            raise BadControlRequest("the table was deleted before the split was complete")
+            for at, new in enumerate(owner.partitions):
+                if new.start == start:
+                    return list(owner.partitions[max(0, at - 1) : at + 1])
+            if not any(split.partition.start == start for split in owner.splits):
+                raise BadControlRequest(
+                    "the split was cancelled: its new partition did not answer, or was slower than the writes"
+                )
         await view.wait_change_until(cluster.clock, cluster.clock.monotonic() + CHECK_S)
 
 

@@ -12,10 +12,12 @@ from collections.abc import Callable
 from typing import Any, Final
 
 from trinamo.actor import Reply
+from trinamo.base import WorkIsOver
 from trinamo.lsm.layout import LOCK, Kind
 from trinamo.partition.command import Command
 from trinamo.partition.item_decoder import ItemDecoder
 from trinamo.partition.pending import PendingView
+from trinamo.partition.settings import Settings, decode_settings
 from trinamo.partition.state_machine import StateMachine
 from trinamo.partition.stored import Value
 
@@ -38,6 +40,7 @@ class Evaluation:
         "decoder",
         "lagging_index",
         "log_bytes",
+        "now",
         "pending",
         "range_end",
         "reply",
@@ -56,6 +59,7 @@ class Evaluation:
         rows_max: int,
         lagging_index: str | None,
         decoder: ItemDecoder,
+        now: float = 0.0,
     ) -> None:
         """`propose` proposes a log entry with the commands. If it raises an operating error, they are discarded."""
         self.state = state
@@ -68,6 +72,8 @@ class Evaluation:
         """The id of a global index that lags so much that writes of users are refused."""
         self.decoder = decoder
         """Decodes and evaluates large items. It raises `Postponed`, so a request may use it only before its first command."""
+        self.now = now
+        """The monotonic clock of this node."""
         self.commands: list[Command] = []
         self.log_bytes = 0
         self.work = 0
@@ -83,6 +89,24 @@ class Evaluation:
         if value is not None:
             self.work += len(value.data)
         return value
+
+    @property
+    def end(self) -> bytes:
+        """The end of the partition's key range as this request must see it, b"" for no end."""
+        return self.range_end or self.state.end
+
+    def settings(self) -> Settings:
+        """Return the settings as this request must see them."""
+        held = self.get(Kind.SETTINGS, b"")
+        return decode_settings(None if held is None else held.data)
+
+    def require_consumer(self, name: str) -> None:
+        """Raise `WorkIsOver` if a request names a split or an index that is no consumer of the feed.
+
+        A consumer that is only proposed does not count: it will not read the entry that adds it.
+        """
+        if name and not (self.state.settings.has_consumer(name) and self.settings().has_consumer(name)):
+            raise WorkIsOver(f"the partition has no consumer {name}")
 
     def is_locked(self, key: bytes) -> bool:
         """Whether a prepared transaction has locked an item. Only the transaction may write it then."""

@@ -27,7 +27,6 @@ from trinamo.model.values.items import decode_item
 from trinamo.partition.evaluation import Evaluation
 from trinamo.partition.item_commands import ExpireItem
 from trinamo.partition.messages import DeleteExpired, DeleteExpiredResult
-from trinamo.partition.settings import decode_settings
 from trinamo.partition.state_machine import StateMachine
 from trinamo.partition.stored import item_of
 from trinamo.partition.writes import change_index_entries
@@ -145,15 +144,14 @@ def delete_expired(request: DeleteExpired, evaluation: Evaluation) -> Message:
     """Delete the items that have expired, and return the keys of the others. A locked item is not deleted."""
     if evaluation.lagging_index is not None:
         return DeleteExpiredResult(request.keys, evaluation.lagging_index)
-    held = evaluation.get(Kind.SETTINGS, b"")
-    attribute = decode_settings(None if held is None else held.data).expiry
+    attribute = evaluation.settings().expiry
     if attribute is None:
         return DeleteExpiredResult(request.keys)
-    now = evaluation.timestamp()
+    now, end = evaluation.timestamp(), evaluation.end
     kept: list[bytes] = []
     for key in request.keys:
         current = evaluation.get(Kind.ITEM, key)
-        if current is None:
+        if current is None or (end and key >= end):
             continue
         if evaluation.is_locked(key) or not has_expired(decode_item(current.data), attribute, now):
             kept.append(key)

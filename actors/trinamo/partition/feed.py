@@ -16,6 +16,7 @@ consumer.
 3. Positions are log indexes: a consumer at 7 has read the records of all entries up to 7. They never decrease.
 4. The feed is trimmed by commands of the log, so it is the same on all replicas. The log can be truncated independently of it.
 5. A new global index gets the existing items as backfill records. These are images of unchanged items, in the order of the log.
+6. Backfill records are removed as soon as all required consumers have read them, and no earlier.
 """
 
 import struct
@@ -140,6 +141,8 @@ class ChangeFeed:
         self._prefix = len(state.keyspace.prefix(Kind.FEED))
         self.size = self.position(BYTES)
         """Bytes of all records, without their keys."""
+        self.last_backfill = self.last_entry()
+        """No later entry has a backfill record."""
 
     def __repr__(self) -> str:
         return f"<ChangeFeed {self.size} bytes from {self.first_kept}>"
@@ -198,6 +201,10 @@ class ChangeFeed:
         for key, _ in self._reader.scan(Kind.FEED, reverse=True):
             return decode_record_key(key[self._prefix :])[0]
         return 0
+
+    def size_after(self, position: int) -> int:
+        """Return the bytes of the records that a consumer at this position has yet to read. Reads them all."""
+        return sum(len(record) for _, _, record in self.records((position + 1, 0)))
 
     # -- the changes in streams -------------------------------------------------------------------------------
 

@@ -12,7 +12,7 @@ moved from time to time, so that the feed can be trimmed.
 
 from bisect import bisect_left
 from collections import deque
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from typing import Any, Final, NamedTuple
 
 import attrs
@@ -180,16 +180,17 @@ class FeedProgress:
             self._collecting.unpark_all()
 
     def find_overloaded_index(self, indexes: Iterable[str], share: float = 1.0) -> str | None:
-        """Return the slowest index if its backlog exceeds the bounds, else None. `share` scales the bounds."""
+        """Return the slowest of these consumers if its backlog exceeds the bounds, else None. `share` scales the bounds."""
         slowest = min(indexes, key=self.position, default=None)
         if slowest is None:
             return None
-        position = self.position(slowest)
-        self.trimmed(position + 1)
-        entries = len(self._entries) + max(0, self._last_at_start - position)
-        if (
-            entries > BACKLOG_ENTRIES_MAX * share
-            or self._bytes - self._bytes_applied > BACKLOG_BYTES_MAX * share
-        ):
-            return slowest
-        return None
+        position, recorded = self.position(slowest), self._entries
+        applied = bisect_left(recorded, (position + 1,)) if recorded and recorded[0].entry <= position else 0
+        entries = len(recorded) - applied + max(0, self._last_at_start - position)
+        size = self._bytes - (recorded[applied - 1].bytes if applied else self._bytes_applied)
+        return slowest if entries > BACKLOG_ENTRIES_MAX * share or size > BACKLOG_BYTES_MAX * share else None
+
+    def find_lagging(self, required: Sequence[str]) -> str | None:
+        """Return the consumer because of which writes are refused, if any. `required` are all required consumers."""
+        self.trimmed(min(map(self.position, required)) + 1)
+        return self.find_overloaded_index(required)

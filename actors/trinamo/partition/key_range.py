@@ -3,7 +3,7 @@
 
     RANGE  (no key)    the end of the range, once it differs from the end in the replica's record
     RANGE  "counted"   the end of the range when moved items were last subtracted from the item counts
-    RANGE  "split/ID"  the key up to which the items were copied for a split (`SetBackfilled`)
+    RANGE  "split/ID"  the key up to which the items have records for a split, or its last state (`SetBackfilled`)
 
 1. After the log entry that ends the range, no request for a key beyond it is evaluated or answered, on any replica that
    has applied it. Writes evaluated after it on the leader are refused at once.
@@ -22,7 +22,7 @@ from trinamo.lsm.layout import Kind
 from trinamo.partition.command import Command
 from trinamo.partition.evaluation import Evaluation
 from trinamo.partition.feed import PURGED
-from trinamo.partition.feed_commands import AdvanceCursor
+from trinamo.partition.feed_commands import ALL_RECORDED, AdvanceCursor, split_state
 from trinamo.partition.messages import Done
 from trinamo.partition.split_messages import (
     EndRange,
@@ -42,8 +42,6 @@ if TYPE_CHECKING:
 
 
 COUNTED: Final = b"counted"
-LOCKS_REFUSED_US: Final = 50_000
-"""How long new locks beyond the end are refused while there are old ones. The split asks again every 2 ms."""
 
 
 @attrs.frozen
@@ -96,12 +94,15 @@ class PurgeItem(Command):
 
 def end_range(request: EndRange, evaluation: Evaluation) -> Message:
     """End the range of keys, unless a transaction has locked an item beyond the end. The end never moves back."""
+    evaluation.require_consumer(request.split)
     state, end = evaluation.state, request.end
-    present = evaluation.range_end or state.end
-    if present and present <= end:
+    if evaluation.end and evaluation.end <= end:
         return RangeEnded(True)
+    assert not request.split or split_state(request.split, evaluation) == ALL_RECORDED, (
+        "a worker backfills first"
+    )
     if evaluation.pending.has_lock_from(end) or any(key >= end for key in state.locks):
-        state.locks.refuse_from(end, evaluation.timestamp() + LOCKS_REFUSED_US)
+        state.locks.refuse_from(end, evaluation.now + request.refuse_s)
         return RangeEnded(False)
     evaluation.add(SetRangeEnd(end))
     evaluation.range_end = end
@@ -118,18 +119,19 @@ def inherit_cursors(request: InheritCursors, evaluation: Evaluation) -> Message:
 
 def subtract_moved(request: SubtractMoved, evaluation: Evaluation) -> Message:
     """Subtract moved items from the item counts."""
+    evaluation.require_consumer(request.split)
     evaluation.add(SubtractMovedItems(request.end, list(request.counts)))
     return Done()
 
 
-def purge(_: Purge, evaluation: Evaluation) -> Message:
+def purge(request: Purge, evaluation: Evaluation) -> Message:
     """Delete the next items beyond the end of the range, with their entries in local indexes."""
     state = evaluation.state
     keyspace = state.keyspace
     if not state.end:
         return PurgeProgress(True)
     prefix, done = len(keyspace.prefix(Kind.ITEM)), True
-    for found, _stored in islice(keyspace.scan(Kind.ITEM, state.end), evaluation.rows_max):
+    for found, _stored in islice(keyspace.scan(Kind.ITEM, max(state.end, request.end)), evaluation.rows_max):
         done = False
         key = found[prefix:]
         current = evaluation.get(Kind.ITEM, key)

@@ -11,7 +11,7 @@ consistent reads return the old value, and every other write of the item is refu
 4. Before the partition's key range ends earlier, all locks beyond the end must go. So the leader refuses new ones there.
 """
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 import attrs
@@ -65,7 +65,7 @@ class Locks:
         self.transactions: dict[bytes, PreparedTransaction] = {}
         self._holders: dict[bytes, bytes] = {}  # the transaction of each key
         self._refused_from = b""
-        self._refused_until = 0  # a hybrid timestamp
+        self._refused_until = float("-inf")  # by the monotonic clock
 
     def __repr__(self) -> str:
         return f"<Locks {len(self._holders)} items, {len(self.transactions)} transactions>"
@@ -93,13 +93,13 @@ class Locks:
         prepared = self.transactions.get(transaction)
         return () if prepared is None else tuple(prepared.keys)
 
-    def refuse_from(self, start: bytes, until: int) -> None:
-        """Refuse new locks of keys from `start` on, until a hybrid timestamp. Only the leader evaluates requests for them."""
+    def refuse_from(self, start: bytes, until: float) -> None:
+        """Refuse new locks of keys from `start` on, for some time. Only the leader evaluates requests for them."""
         self._refused_from, self._refused_until = start, until
 
-    def refuses(self, key: bytes, timestamp: Callable[[], int]) -> bool:
-        """Whether a key cannot be locked now. `timestamp` returns the present hybrid timestamp."""
-        return self._refused_until > 0 and key >= self._refused_from and timestamp() < self._refused_until
+    def refuses(self, key: bytes, now: float) -> bool:
+        """Whether a key cannot be locked now."""
+        return now < self._refused_until and key >= self._refused_from
 
     def add(self, key: bytes, lock: Lock) -> None:
         assert key not in self._holders, "an item has at most one lock"

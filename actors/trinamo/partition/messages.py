@@ -375,15 +375,14 @@ class Cursors(Message):
 class AdvanceCursors(PartitionRequest[Done]):
     """Move cursors forward, and trim the records of entries before `trim_below` that no consumer needs.
 
-    `shards` are the shards to delete. Each is identified by the last entry before it. If `backfilled_from` is not 0,
-    backfill records are removed from the entries from there to `trim_below`, whatever other consumers need.
+    Cursors of consumers that the partition no longer has stay where they are. `shards` are the shards to delete. Each is
+    identified by the last entry before it.
     """
 
     WIRE = "partition.advance_cursors"
     positions: dict[str, int]
     trim_below: int = 0
     shards: tuple[int, ...] = ()
-    backfilled_from: int = 0
 
 
 @immutable
@@ -477,7 +476,7 @@ class ApplyIndexChanges(WholePartitionRequest[IndexChangesApplied]):
 
     `changes` are derived from the source's log entries after `after` and up to `up_to`, as (key, size, entry bytes or
     None). There may be none. The request has no effect if the last applied range did not end at `after`, or if a split
-    copies the partition too slowly.
+    copies the partition too slowly. If the source is `splitting` into this partition, the changes are copies of its items.
     """
 
     WIRE = "partition.apply_index_changes"
@@ -485,6 +484,7 @@ class ApplyIndexChanges(WholePartitionRequest[IndexChangesApplied]):
     after: int
     up_to: int
     changes: tuple[tuple[bytes, int, bytes | None], ...]
+    splitting: bool = False
 
 
 @immutable
@@ -499,15 +499,19 @@ class BackfillProgress(Message):
 class Backfill(PartitionRequest[BackfillProgress]):
     """Add backfill records of the next items from `start` on to the feed, as these are when the records are committed.
 
-    With `split`, the name of a split as a consumer, the partition remembers which items have a record for it, and skips them.
+    The records are for a `split` or for an `index`, by its name as a consumer. The partition remembers which items have a
+    record for a split, and skips them. With `moved_end`, the items are those up to that key which are beyond the end of the
+    partition's range already.
     """
 
     WIRE = "partition.backfill"
     start: bytes
     split: str = ""
+    index: str = ""
+    moved_end: bytes | None = None
 
     def adds_data(self) -> bool:
-        return True
+        return self.moved_end is None  # nobody serves moved items until they are copied
 
 
 @immutable
@@ -522,13 +526,13 @@ class DeleteExpiredResult(Message):
 
 @immutable
 class DeleteExpired(PartitionRequest[DeleteExpiredResult]):
-    """Delete those of the items in `keys` that have expired (`trinamo.partition.expiry`)."""
+    """Delete those of the items in `keys` that have expired (`trinamo.partition.expiry`).
+
+    Keys that another partition has taken over are ignored.
+    """
 
     WIRE = "partition.expire"
     keys: tuple[bytes, ...]
-
-    def fits_range(self, start: bytes, end: bytes) -> bool:
-        return are_in_range(self.keys, start, end)
 
 
 @immutable

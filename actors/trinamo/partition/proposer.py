@@ -13,7 +13,7 @@ from typing import Any
 import attrs
 
 from trinamo.actor import Envelope, Reply
-from trinamo.base import OperatingError, OutcomeUnknown, ProposalDropped, Term
+from trinamo.base import LocksRefused, OperatingError, OutcomeUnknown, ProposalDropped, Term, WorkIsOver
 from trinamo.partition.command import Command
 from trinamo.partition.evaluation import ENTRY_BYTES_MAX, WORK_MAX, Evaluation
 from trinamo.partition.item_decoder import ItemDecoder, Postponed
@@ -58,7 +58,7 @@ class Proposer:
     # -- proposing --------------------------------------------------------------------------------------------
 
     def evaluate(
-        self, envelopes: list[Envelope], rows_max: int, lagging_index: str | None
+        self, envelopes: list[Envelope], rows_max: int, lagging_index: str | None, now: float
     ) -> tuple[list[Answer], list[Envelope]]:
         """Evaluate requests in order, and propose their commands.
 
@@ -75,6 +75,7 @@ class Proposer:
             rows_max,
             lagging_index,
             self.decoder,
+            now,
         )
         left: list[Envelope] = []
         postponed = False
@@ -90,7 +91,7 @@ class Proposer:
                 continue
             try:
                 answer = EVALUATORS[type(message)](message, evaluation)  # type: ignore[index]  # it is a request
-            except ProposalDropped as error:
+            except (ProposalDropped, LocksRefused, WorkIsOver) as error:
                 self._refuse(reply, error)
                 continue
             except Postponed:
@@ -134,7 +135,7 @@ class Proposer:
         self.pending.propose(entry.index)
         self._waiting.append(_Waiting(entry.index, entry.term, answers))
 
-    def _refuse(self, reply: Reply[Any], error: ProposalDropped) -> None:
+    def _refuse(self, reply: Reply[Any], error: OperatingError) -> None:
         """Fail a request of which no part, or only a part, was proposed."""
         is_partial = reply is self._partly_proposed
         reply.fail(OutcomeUnknown(f"performed only in part: {error}") if is_partial else error)

@@ -11,6 +11,7 @@ import attrs
 import cbor2
 
 from trinamo.partition import (
+    consumers,
     expiry,
     feed_commands,
     item_commands,
@@ -34,7 +35,7 @@ from trinamo.partition.messages import (
     Roll,
     Write,
 )
-from trinamo.partition.split_messages import EndRange, InheritCursors, Purge, SubtractMoved
+from trinamo.partition.split_messages import CancelSplit, EndRange, InheritCursors, Purge, SubtractMoved
 from trinamo.partition.transaction_messages import (
     ExecuteTransaction,
     FinishTransaction,
@@ -71,7 +72,7 @@ EVALUATORS: Final[dict[type[PartitionRequest[Any]], Callable[[Any, Evaluation], 
     Write: writes.write,
     CompareAndSwap: writes.compare_and_swap,
     DeleteExpired: expiry.delete_expired,
-    Configure: settings.configure,
+    Configure: consumers.configure,
     AdvanceCursors: feed_commands.advance_cursors,
     Roll: feed_commands.roll,
     Backfill: feed_commands.backfill,
@@ -81,6 +82,7 @@ EVALUATORS: Final[dict[type[PartitionRequest[Any]], Callable[[Any, Evaluation], 
     RefuseTransaction: transactions.refuse,
     FinishTransaction: transactions.finish,
     EndRange: key_range.end_range,
+    CancelSplit: consumers.cancel_split,
     InheritCursors: key_range.inherit_cursors,
     SubtractMoved: key_range.subtract_moved,
     Purge: key_range.purge,

@@ -358,8 +358,8 @@ class Replica(Actor):
         if self.host.store.almost_full():
             envelopes = self._refuse_data(envelopes)
         required = self.state.settings.required
-        lagging = self.feed_progress.find_overloaded_index(required) if required else None
-        answers, left = self.proposer.evaluate(envelopes, self.reads.rows_max(), lagging)
+        lagging = self.feed_progress.find_lagging(required) if required else None
+        answers, left = self.proposer.evaluate(envelopes, self.reads.rows_max(), lagging, now)
         if self.load is not None:
             for envelope in envelopes[: len(envelopes) - len(left)]:
                 self.load.count(envelope.message)

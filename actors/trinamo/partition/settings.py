@@ -15,12 +15,10 @@ import cbor2
 
 from trinamo.lsm.layout import Kind
 from trinamo.partition.command import Command, PendingValue
-from trinamo.partition.messages import Configure, Done
 from trinamo.partition.stored import Value
 from trinamo.wire import Message, from_wire, to_wire
 
 if TYPE_CHECKING:
-    from trinamo.partition.evaluation import Evaluation
     from trinamo.partition.state_update import StateUpdate
 
 
@@ -111,12 +109,3 @@ class ChangeSettings(Command):
 
     def pending(self) -> list[PendingValue]:
         return [(Kind.SETTINGS, b"", Value(0, self.settings))]
-
-
-def configure(request: Configure, evaluation: "Evaluation") -> Message:
-    """Set the settings of the partition, unless it has the same or newer ones."""
-    held = evaluation.get(Kind.SETTINGS, b"")
-    newer = decode_settings(request.settings).version
-    if held is None or (held.data != request.settings and newer >= decode_settings(held.data).version):
-        evaluation.add(ChangeSettings(request.settings))
-    return Done()

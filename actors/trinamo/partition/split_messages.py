@@ -1,4 +1,8 @@
-"""Requests to a partition that is being split, and their answers."""
+"""Requests to a partition that is being split, and their answers.
+
+`split` is the name of the split as a consumer of the feed. The partition refuses the request when that split is over
+(docs/design/splits.md, rule 13). Nodes of an earlier version name none.
+"""
 
 import attrs
 
@@ -16,10 +20,32 @@ class RangeEnded(Message):
 
 @attrs.frozen
 class EndRange(PartitionRequest[RangeEnded]):
-    """Stop serving the keys from `end` on. Their items stay until they are purged."""
+    """Stop serving the keys from `end` on. Their items stay until they are purged.
+
+    If transactions have locked some of them, refuse new locks there for `refuse_s` seconds.
+    """
 
     WIRE = "split.end_range"
     end: bytes
+    split: str = ""
+    refuse_s: float = 0.05
+
+
+@attrs.frozen
+class SplitCancelled(Message):
+    """Whether the split is cancelled. If not, the range has ended before, and the split can only be completed."""
+
+    WIRE = "split.cancelled"
+    done: bool
+
+
+@attrs.frozen
+class CancelSplit(PartitionRequest[SplitCancelled]):
+    """Stop recording changes for a split at the key `end`, and never end the range for it."""
+
+    WIRE = "split.cancel"
+    end: bytes
+    split: str
 
 
 @attrs.frozen
@@ -41,6 +67,7 @@ class SubtractMoved(PartitionRequest[Done]):
     WIRE = "split.subtract_moved"
     end: bytes
     counts: tuple[int, ...]
+    split: str = ""
 
 
 @attrs.frozen
@@ -53,6 +80,10 @@ class PurgeProgress(Message):
 
 @attrs.frozen
 class Purge(PartitionRequest[PurgeProgress]):
-    """Delete some of the items that are beyond the end of the partition's range."""
+    """Delete some of the items from `end` on, where the partition's range ends according to the catalog.
+
+    Moved items before that key stay: their split is not complete, and may have to copy them again.
+    """
 
     WIRE = "split.purge"
+    end: bytes = b""

@@ -25,6 +25,7 @@ from trinamo.partition.feed import ChangeFeed
 from trinamo.partition.item_counts import empty_counts
 from trinamo.partition.local_indexes import LocalIndexes
 from trinamo.partition.locks import Locks
+from trinamo.partition.old_entries import OldEntries
 from trinamo.partition.settings import decode_settings, first_needed_entry
 from trinamo.partition.shards import Shards
 from trinamo.partition.state_update import StateUpdate
@@ -58,6 +59,8 @@ class StateMachine:
         self.settings = decode_settings(None if stored is None else item_of(stored))
         self.shards = Shards.read(keyspace)
         self.locks = Locks.read(keyspace)
+        self.old_entries = OldEntries()
+        """Only for the evaluation of requests."""
         self.feed = ChangeFeed(self)
         moved = keyspace.get(RANGE, b"")
         self.end = keyspace.record.end if moved is None else item_of(moved)
@@ -81,16 +84,23 @@ class StateMachine:
             return None  # every write asks for a lock, and few items have one
         return self.keyspace.get(kind, key)
 
-    def scan_items(self, start: bytes) -> Iterator[tuple[bytes, bytes]]:
-        """Iterate over the keys and stored values of the partition's items, from the key `start` on."""
-        record = self.keyspace.record
+    def scan_items(self, start: bytes, end: bytes | None = None) -> Iterator[tuple[bytes, bytes]]:
+        """Iterate over the keys and stored values of items from the key `start` on, up to `end` or the end of the range."""
+        record, end = self.keyspace.record, self.end if end is None else end
         prefix = len(self.keyspace.prefix(ITEM))
-        for key, stored in self.keyspace.scan(ITEM, max(start, record.start), self.end):
+        for key, stored in self.keyspace.scan(ITEM, max(start, record.start), end):
             yield key[prefix:], stored
 
-    def has_moved_items(self) -> bool:
-        """Whether there are items beyond the end of the key range, which another partition has taken over."""
-        return bool(self.end) and next(self.keyspace.scan(ITEM, self.end), None) is not None
+    def has_moved_items(self, start: bytes = b"") -> bool:
+        """Whether there are items beyond the end of the key range, and from the key `start` on."""
+        return bool(self.end) and next(self.keyspace.scan(ITEM, max(start, self.end)), None) is not None
+
+    @property
+    def streamed_size(self) -> int:
+        """The bytes that the feed keeps only for consumers that are not required. Reads the rest."""
+        if not self.settings.required:
+            return self.feed.size
+        return self.feed.size - self.feed.size_after(min(map(self.feed.position, self.settings.required)))
 
     @property
     def first_needed_entry(self) -> int:

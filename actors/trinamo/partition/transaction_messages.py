@@ -59,6 +59,8 @@ class PrepareTransaction(_TransactionWrites):
     WIRE = "transaction.prepare"
     IDEMPOTENT = False
     ledger_key: bytes
+    has_locks: bool = False
+    """Whether the transaction has locks in another partition. Then it must not wait: a split may be waiting for those."""
 
 
 @immutable

@@ -18,14 +18,14 @@ from typing import TYPE_CHECKING, Final
 import attrs
 import cbor2
 
-from trinamo.base import ProposalDropped
+from trinamo.base import LocksRefused, ProposalDropped
 from trinamo.lsm.layout import Kind
 from trinamo.model.requests.limits import TRANSACTION_SIZE_MAX
 from trinamo.partition.command import Command, PendingValue
 from trinamo.partition.evaluation import Evaluation
 from trinamo.partition.locks import Lock, LockItem, UnlockItem
 from trinamo.partition.messages import Done, ItemWrite, WriteError, WriteKind, WriteResult
-from trinamo.partition.stored import Value
+from trinamo.partition.stored import Value, version_of
 from trinamo.partition.transaction_messages import (
     ExecuteTransaction,
     FinishTransaction,
@@ -116,10 +116,12 @@ def _repeated(known: Value) -> TransactionResults:
 def prepare(request: PrepareTransaction, evaluation: Evaluation) -> Message:
     """Lock the items of a transaction, if all its writes in this partition can be performed.
 
-    Raises `ProposalDropped` while a split waits for locks of other transactions. The sender asks again.
+    While a split waits for locks of other transactions, raises `ProposalDropped`, so that the sender asks again, or
+    `LocksRefused` if it has locks elsewhere.
     """
-    if any(evaluation.state.locks.refuses(write.key, evaluation.timestamp) for write in request.writes):
-        raise ProposalDropped("another partition will take over the items when they have no locks")
+    if any(evaluation.state.locks.refuses(write.key, evaluation.now) for write in request.writes):
+        refusal = LocksRefused if request.has_locks else ProposalDropped
+        raise refusal("another partition will take over the items when they have no locks")
     evaluated = _evaluate(request.writes, evaluation)
     results = tuple(each.result for each in evaluated)
     if not _are_accepted(evaluated):
@@ -203,11 +205,14 @@ def total_size(results: Iterable[WriteResult]) -> int:
 def _forget_old_transactions(transaction: bytes, evaluation: Evaluation) -> None:
     """Remove the oldest decisions if they are much older than this transaction. Transaction ids begin with their time.
 
-    The partition's own timestamps could be hours ahead, because they do not go back when the clock does.
+    The partition's own timestamps could be hours ahead, because they do not go back when the clock does. And a
+    decision may only seem old because the clock was advanced, while its request is still being repeated. So it must also
+    have been applied some time ago.
     """
-    keyspace = evaluation.state.keyspace
+    state, keyspace = evaluation.state, evaluation.state.keyspace
+    last_old = state.old_entries.last(state.applied.index, evaluation.now)
     oldest_kept = max(0, int.from_bytes(transaction[:8]) - REMEMBERED_US).to_bytes(8)
     prefix = len(keyspace.prefix(Kind.EXECUTED))
-    for key, _ in islice(keyspace.scan(Kind.EXECUTED, b"", oldest_kept), FORGOTTEN_AT_ONCE):
-        if evaluation.get(Kind.EXECUTED, key[prefix:]) is not None:
+    for key, stored in islice(keyspace.scan(Kind.EXECUTED, b"", oldest_kept), FORGOTTEN_AT_ONCE):
+        if version_of(stored)[1] <= last_old and evaluation.get(Kind.EXECUTED, key[prefix:]) is not None:
             evaluation.add(ForgetExecuted(key[prefix:]))

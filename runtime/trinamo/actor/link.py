@@ -33,6 +33,7 @@ from trinamo.actor.reply import Reply
 from trinamo.base import (
     DeadlineExceeded,
     LinkDown,
+    LocksRefused,
     MailboxFull,
     NodeId,
     NotLeader,
@@ -44,6 +45,7 @@ from trinamo.base import (
     StorageError,
     StorageFull,
     WireError,
+    WorkIsOver,
     WrongEpoch,
 )
 from trinamo.wire import (
@@ -70,7 +72,7 @@ _errors: dict[str, type[OperatingError]] = {
     cls.__name__: cls
     for cls in (
         DeadlineExceeded, LinkDown, MailboxFull, OutcomeUnknown, ProposalDropped, Stopped, StorageDamaged, StorageError, StorageFull,
-        WireError, WrongEpoch,
+        LocksRefused, WireError, WorkIsOver, WrongEpoch,
     )
 }  # fmt: skip
 _log = structlog.get_logger("trinamo.actor")

@@ -12,6 +12,7 @@ from collections.abc import Callable, Iterable
 from typing import Any, TypeVar
 
 from trinamo.actor.actor import Actor
+from trinamo.actor.failure_detector import SILENCE_MAX_S
 from trinamo.actor.link import Name
 from trinamo.actor.mailbox import Envelope
 from trinamo.actor.peers import Peers
@@ -40,6 +41,7 @@ class ActorSystem:
         self.outbox = self._peers.outbox
         self._links = self._peers.links
         self._local: list[Reply[Any]] = []
+        self._began = world.clock.monotonic()
         self.set_peers(peers)
 
     def set_peers(self, nodes: Iterable[NodeId]) -> None:
@@ -74,6 +76,11 @@ class ActorSystem:
     def suspects(self, peer: NodeId, now: float) -> bool:
         """Return whether a peer has sent nothing for so long that it is probably down."""
         return peer != self.node and self._peers.suspects(peer, now)
+
+    def is_silent(self, peer: NodeId) -> bool:
+        """Return whether a peer is suspected, and not only because this node has just started."""
+        now = self.world.clock.monotonic()
+        return now > self._began + SILENCE_MAX_S and self.suspects(peer, now)
 
     # -- sending ----------------------------------------------------------------------------------------------
 

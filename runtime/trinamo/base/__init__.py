@@ -3,6 +3,7 @@
 from trinamo.base.errors import (
     DeadlineExceeded,
     LinkDown,
+    LocksRefused,
     MailboxFull,
     NotLeader,
     OperatingError,
@@ -13,6 +14,7 @@ from trinamo.base.errors import (
     StorageError,
     StorageFull,
     WireError,
+    WorkIsOver,
     WrongEpoch,
 )
 from trinamo.base.ids import Index, KeyspaceId, NodeId, PartitionId, Term
@@ -23,6 +25,7 @@ __all__ = [
     "Index",
     "KeyspaceId",
     "LinkDown",
+    "LocksRefused",
     "MailboxFull",
     "NodeId",
     "NotLeader",
@@ -36,6 +39,7 @@ __all__ = [
     "StorageFull",
     "Term",
     "WireError",
+    "WorkIsOver",
     "WrongEpoch",
     "immutable",
 ]

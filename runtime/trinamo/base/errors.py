@@ -90,3 +90,11 @@ class StorageDamaged(StorageError):
 
 class StorageFull(OperatingError):
     """The disk is almost full, so new data is refused. The request had no effect."""
+
+
+class WorkIsOver(OperatingError):
+    """The split or index that a worker named is complete, cancelled or unknown to the partition. The request had no effect."""
+
+
+class LocksRefused(OperatingError):
+    """A split waits until the items have no locks, so they get no new ones. The request had no effect."""

@@ -16,7 +16,7 @@ from trinamo.gateway.database import Table
 from trinamo.lsm import Kind
 from trinamo.model.requests.errors import service_unavailable
 from trinamo.model.tables.specs import TableAddress
-from trinamo.partition import item_counts, registry, settings, state_update
+from trinamo.partition import consumers, item_counts, registry, settings, state_update
 from trinamo.partition.evaluation import Evaluation
 from trinamo.partition.feed_commands import RecordItem
 from trinamo.partition.messages import Backfill, BackfillProgress, Configure, Done
@@ -124,7 +124,7 @@ def _first_settings(patch: pytest.MonkeyPatch) -> None:
         held = evaluation.get(Kind.SETTINGS, b"")
         if held is not None and settings.decode_settings(held.data).feed:
             return Done()
-        return settings.configure(request, evaluation)
+        return consumers.configure(request, evaluation)
 
     patch.setitem(registry.EVALUATORS, Configure, configure)
 

@@ -1,0 +1,19 @@
+"""Which log entries are old by the monotonic clock. Their timestamps do not tell: users advance the wall clock."""
+
+from typing import Final
+
+OLD_AFTER_S: Final = 30.0  # a request is repeated for 10 s at most
+
+
+class OldEntries:
+    """The last entry that this replica had applied `OLD_AFTER_S` ago or earlier. It is only in memory."""
+
+    def __init__(self) -> None:
+        self._old = self._next = 0
+        self._next_is_old_at = float("-inf")
+
+    def last(self, applied: int, now: float) -> int:
+        """Return the last entry that is known to be old. `applied` is the last one that is applied `now`."""
+        if now >= self._next_is_old_at:
+            self._old, self._next, self._next_is_old_at = self._next, applied, now + OLD_AFTER_S
+        return self._old

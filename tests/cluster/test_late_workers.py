@@ -1,0 +1,168 @@
+"""A worker with an old catalog, or a request that arrives late, does no harm (docs/design/splits.md, rule 13)."""
+
+from contextlib import suppress
+
+import pytest
+import trio
+
+from cluster.clusters import running, until
+from cluster.splits import (
+    STREAM,
+    HeldRequests,
+    add_index,
+    begin_split,
+    contents,
+    create,
+    fill,
+    key_of,
+    names,
+    record,
+    splits_end,
+)
+from cluster.test_splitting import led
+from trinamo.base import OperatingError
+from trinamo.cluster.control_context import LedPartition
+from trinamo.cluster.partition_workers import WorkerKey
+from trinamo.cluster.splitting import SplitWorker, SplitWorkers
+from trinamo.model.tables.specs import TableStatus
+from trinamo.partition.feed import BACKFILLED, decode_change
+from trinamo.partition.messages import ApplyIndexChanges, Backfill, PartitionRequest
+from trinamo.partition.split_messages import EndRange, Purge, SubtractMoved
+
+
+def backfill_records(replica):
+    return sum(decode_change(row).reason == BACKFILLED for _, _, row in replica.state.feed.records((0, 0)))
+
+
+async def test_the_worker_of_a_complete_split_takes_no_records_from_the_next_one(autojump_clock, monkeypatch):
+    async with running() as cluster:
+        await create(cluster, StreamSpecification=STREAM)
+        pks = names(300)
+        await fill(cluster, pks)
+        first, old_table = await begin_split(cluster, pks[280]), record(cluster)
+        await splits_end(cluster)
+        held = HeldRequests(
+            monkeypatch, ApplyIndexChanges, lambda route, _: route.end == first.partition.start
+        )
+        await begin_split(cluster, pks[10])
+        await until(cluster, lambda: held.seen)
+        source = await led(cluster, old_table.partitions[0])
+        waiting = backfill_records(source)
+        assert waiting == 100
+
+        context = next(one for one in cluster.nodes if one.host is source.host).loop(SplitWorkers).context
+        worker = SplitWorker(context, WorkerKey(first.source, first.consumer))
+        with suppress(OperatingError):
+            await worker.step(LedPartition(source, old_table.partitions[0], old_table))
+        assert backfill_records(source) == waiting
+        held.release()
+        await splits_end(cluster)
+        assert await contents(cluster) == sorted((pk, "old") for pk in pks)
+
+
+@pytest.mark.parametrize("settings_are_old", [False, True])
+async def test_all_requests_of_a_split_may_arrive_again_after_it(
+    autojump_clock, monkeypatch, settings_are_old
+):
+    async with running() as cluster:
+        await create(cluster, StreamSpecification=STREAM)
+        await add_index(cluster)
+        pks = names(250)
+        await fill(cluster, pks)
+        await until(cluster, lambda: record(cluster).indexes[0].status is TableStatus.ACTIVE)
+        HeldRequests(monkeypatch, Purge)  # the old partition keeps the moved items
+        with monkeypatch.context() as patch:
+            sent = HeldRequests(patch, PartitionRequest, lambda route, _: route.partition > 1)
+            sent.release()
+            if settings_are_old:
+                monkeypatch.setattr("trinamo.cluster.retention.is_outdated", lambda *_: False)
+            await begin_split(cluster, pks[20])
+            await splits_end(cluster)
+        await fill(cluster, pks, "new")
+        for route, request in sent.seen:
+            with suppress(OperatingError), trio.move_on_after(0.1):
+                await cluster.nodes[0].router.call(route, request)
+        await trio.sleep(2)
+        wanted = sorted((pk, "new") for pk in pks)
+        assert await contents(cluster) == wanted
+        assert await contents(cluster, IndexName="by-g") == wanted
+        assert (await cluster.ask("DescribeTable", {"TableName": "tab"}))["Table"]["ItemCount"] == len(pks)
+
+
+async def test_a_partition_refuses_requests_for_a_split_or_an_index_that_it_does_not_have(autojump_clock):
+    async with running() as cluster:
+        await create(cluster, StreamSpecification=STREAM)
+        await fill(cluster, names(5))
+        route = record(cluster).partitions[0]
+        for request in (
+            Backfill(route.epoch, b"", "split/9"),
+            Backfill(route.epoch, b"", index="deleted"),
+            EndRange(route.epoch, b"\x80", "split/9"),
+            SubtractMoved(route.epoch, b"\x80", (1, 1), "split/9"),
+        ):
+            with pytest.raises(OperatingError, match="has no consumer"):
+                await cluster.nodes[1].router.call(route, request)
+        replica = await led(cluster, route)
+        assert (replica.state.end, backfill_records(replica)) == (b"", 0)
+
+
+async def test_a_new_partition_waits_until_the_index_has_the_backfill_of_the_old_one(
+    autojump_clock, monkeypatch
+):
+    async with running() as cluster:
+        await create(cluster)
+        await fill(cluster, ["k"])
+        old = f"p{record(cluster).partitions[0].partition}"
+
+        def goes_to_index(route, request):
+            return request.source == old and record(cluster).index_of(route.partition) is not None
+
+        held = HeldRequests(monkeypatch, ApplyIndexChanges, goes_to_index)
+        backfill = HeldRequests(monkeypatch, Backfill, lambda _, request: not request.split)
+        await add_index(cluster)
+        await until(cluster, lambda: backfill.seen)
+        await begin_split(cluster, "k")  # the index gets the record that the split makes
+        await splits_end(cluster)
+        assert held.seen
+        await fill(cluster, ["k"], "new")
+        await trio.sleep(1)
+        held.release()
+        backfill.release()
+        await until(cluster, lambda: record(cluster).indexes[0].status is TableStatus.ACTIVE)
+        assert await contents(cluster, IndexName="by-g") == [("k", "new")]
+
+
+@pytest.mark.parametrize("deleted", [False, True])
+async def test_a_stream_does_not_keep_the_backfill_records_of_an_index(autojump_clock, monkeypatch, deleted):
+    async with running() as cluster:
+        await create(cluster, StreamSpecification=STREAM)
+        await fill(cluster, names(250))
+        replica = await led(cluster, record(cluster).partitions[0])
+        size = replica.state.feed.size
+        held = HeldRequests(monkeypatch, ApplyIndexChanges)
+        await add_index(cluster)
+        await until(cluster, lambda: backfill_records(replica) == 250)
+        if deleted:
+            update = {"GlobalSecondaryIndexUpdates": [{"Delete": {"IndexName": "by-g"}}]}
+            await cluster.ask("UpdateTable", {"TableName": "tab", **update})
+        else:
+            held.release()
+        await trio.sleep(5)
+        assert replica.state.feed.size == size
+
+
+async def test_the_purge_after_one_split_keeps_the_items_of_the_next(autojump_clock, monkeypatch):
+    async with running() as cluster:
+        await create(cluster)
+        pks = names(30)
+        await fill(cluster, pks)
+        purges = HeldRequests(monkeypatch, Purge)
+        await begin_split(cluster, pks[20])
+        await splits_end(cluster)
+        ended = HeldRequests(monkeypatch, SubtractMoved)
+        await begin_split(cluster, pks[10])
+        await until(cluster, lambda: ended.seen)
+        purges.release()
+        await trio.sleep(1)
+        state = (await led(cluster, record(cluster).partitions[0])).state
+        assert [key for key, _ in state.scan_items(b"", b"")] == [key_of(pk) for pk in pks[:20]]
