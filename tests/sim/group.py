@@ -152,7 +152,9 @@ class SimulatedGroup:
         ]
         return max(led)[1] if led else None
 
-    async def perform(self, node: NodeId, operation: str, parameters: dict[str, Any]) -> bytes:
+    async def perform(
+        self, node: NodeId, operation: str, parameters: dict[str, Any], region: str = ""
+    ) -> bytes:
         if operation == "CreateTable":
             return b"{}"
         if operation == "GetItem":

@@ -31,7 +31,7 @@ def test_a_seed_that_passes() -> None:
     result = run("--seed", "1")
     assert result.exit_code == 0
     assert re.fullmatch(
-        r"seed 1 passed: trace [0-9a-f]{32}, \d nodes, \w+: \d+ operations, .*\n", result.output
+        r"seed 1 passed: trace [0-9a-f]{32}, \d nodes, [\w+]+: \d+ operations, .*\n", result.output
     )
 
 
@@ -57,7 +57,8 @@ def test_many_seeds_are_summed_up() -> None:
     assert re.fullmatch(r"operations: [\d,]+, \d+ of unknown outcome, \d+ refused", lines[1])
     assert lines[2].startswith("faults: ")
     assert lines[3].startswith("rare branches: ")
-    assert re.fullmatch(r"elections: [1-9]\d*", lines[4])
+    assert lines[4].startswith("rare states: ")
+    assert re.fullmatch(r"elections: [1-9]\d*", lines[5])
     assert re.search(r"\d\.\d\d virtual hours in \d+ s: \d+ seeds a minute", lines[-1])
 
 

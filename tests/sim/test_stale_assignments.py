@@ -43,7 +43,7 @@ def test_a_cancelled_move_is_not_continued(begun: bool) -> None:
         )
         async with trio.open_nursery() as nursery:
             await nursery.start(cluster.run)
-            first, *others = (cluster._running[node].node for node in NODES)
+            first, *others = (cluster.node(node) for node in NODES)
             await until(lambda: cluster.leader() == N1 and all(each.view.version >= 0 for each in others))
 
             async def change(transition: Callable[[PartitionRecord], PartitionRecord]) -> None:

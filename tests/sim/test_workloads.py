@@ -16,6 +16,7 @@ from trinamo.sim.knobs import Knobs
 from trinamo.sim.machine import Machine
 from trinamo.sim.run import Report, Settings, run_seed
 from trinamo.sim.workloads.registry import WORKLOADS
+from trinamo.sim.workloads.requests import REGION
 
 Answer = dict[str, Any]
 Lie = Callable[[str, Answer], int]
@@ -33,8 +34,10 @@ class Liar(SimulatedCluster):
         self._lie = lie
         self._rng = random.Random(1)
 
-    async def perform(self, node: NodeId, operation: str, parameters: dict[str, Any]) -> bytes:
-        answer: Answer = orjson.loads(await super().perform(node, operation, parameters))
+    async def perform(
+        self, node: NodeId, operation: str, parameters: dict[str, Any], region: str = REGION
+    ) -> bytes:
+        answer: Answer = orjson.loads(await super().perform(node, operation, parameters, region))
         if self._rng.random() < RATE or self._lie in ALWAYS:
             self.told += self._lie(self._shown(operation, parameters), answer)
         return orjson.dumps(answer)
@@ -210,12 +213,14 @@ LIES: dict[str, Sequence[Lie]] = {
     "batch": (batch_lacks_one, nothing_there),
     "counter": (one_less, nothing_there),
     "eventual": (nothing_there,),
+    "funds": (money_missing,),
     "index": (invented, entry_missing),
     "kinesis": (nothing_there_at_all,),
     "query": (one_missing, one_twice, invented),
     "queue": (one_missing, one_twice, backwards, other_content),
     "register": (nothing_there,),
     "scan": (one_missing, one_twice, backwards, invented),
+    "stock": (one_missing, one_twice, entry_missing),
     "stream": (record_missing, record_twice, records_exchanged),
     "tables": (one_missing,),
     "transact": (end_not_seen, end_forgotten),

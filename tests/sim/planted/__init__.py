@@ -18,6 +18,7 @@ from sim.planted import (
     tables,
     transactions,
     triggers,
+    undirected,
 )
 from sim.planted.planting import PLANTED, Planted
 
@@ -37,4 +38,5 @@ __all__ = [
     "tables",
     "transactions",
     "triggers",
+    "undirected",
 ]

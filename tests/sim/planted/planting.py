@@ -1,7 +1,10 @@
 """Planted bugs, and the simulated runs in which they are looked for."""
 
+import inspect
+import textwrap
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
+from types import CodeType
 from typing import Any, Final
 
 import attrs
@@ -12,7 +15,7 @@ from trinamo.lsm.layout import Kind
 from trinamo.partition.state_update import StateUpdate
 from trinamo.partition.stored import item_of
 from trinamo.sim.cluster import SimulatedCluster
-from trinamo.sim.run import Report, Settings, run_seed
+from trinamo.sim.run import WHOLE_S, Report, Settings, run_seed
 
 Plant = Callable[[pytest.MonkeyPatch], None]
 Run = Callable[[int], Report]
@@ -93,6 +96,20 @@ def run_partition(seed: int) -> Report:
 def whole_cluster(workload: str, **settings: Any) -> Run:
     """Run whole clusters with this workload, and the faults of `trinamo sim` unless `settings` say otherwise."""
     return lambda seed: run_seed(Settings(seed, workload=workload, **settings), SimulatedCluster)
+
+
+def run_plain(seed: int) -> Report:
+    """Run what `trinamo sim --seed` runs."""
+    return run_seed(Settings(seed, chaos_s=WHOLE_S), SimulatedCluster)
+
+
+def rewrite(patch: pytest.MonkeyPatch, function: Callable[..., Any], old: str, new: str) -> None:
+    """Replace a text in the source of a function, for a bug in the middle of one."""
+    source = textwrap.dedent(inspect.getsource(function))
+    assert source.count(old) == 1, f"{function.__qualname__} has {old!r} {source.count(old)} times"
+    module = compile(source.replace(old, new), f"<planted in {function.__qualname__}>", "exec")
+    [code] = [each for each in module.co_consts if isinstance(each, CodeType)]
+    patch.setattr(function, "__code__", code)
 
 
 LEADERSHIP_MOVES: Final[Mapping[str, Any]] = {

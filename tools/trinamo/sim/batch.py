@@ -19,10 +19,11 @@ from typing import Final
 import attrs
 
 from trinamo.sim.cluster import SimulatedCluster
+from trinamo.sim.rare_states import RARE_STATES
 from trinamo.sim.run import Report, Settings, run_seed
 from trinamo.sim.workloads.metrics import Metrics
 
-SEEDS_A_TASK: Final = 4  # that a process gets at once
+SEEDS_A_TASK: Final = 2  # that a process gets at once
 
 
 def run_one(settings: Settings) -> Report:
@@ -86,6 +87,7 @@ class Summary:
     elections: int = 0
     faults: dict[str, int] = attrs.field(factory=dict)
     buggified: dict[str, int] = attrs.field(factory=dict)
+    reached: dict[str, int] = attrs.field(factory=dict)
     workloads: dict[str, int] = attrs.field(factory=dict)
     metrics: Metrics = Metrics()
 
@@ -95,8 +97,12 @@ class Summary:
         self.virtual_s += report.virtual_s
         self.elections += report.elections
         self.metrics += report.metrics
-        self.workloads[report.workload] = self.workloads.get(report.workload, 0) + 1
-        for counts, more in ((self.faults, report.faults), (self.buggified, report.buggified)):
+        for counts, more in (
+            (self.workloads, dict.fromkeys(report.workload.split("+"), 1)),
+            (self.faults, report.faults),
+            (self.buggified, report.buggified),
+            (self.reached, report.reached),
+        ):
             for name, count in more.items():
                 counts[name] = counts.get(name, 0) + count
 
@@ -108,6 +114,7 @@ class Summary:
         yield f"operations: {metrics.operations:,}, {metrics.unknown:,} of unknown outcome, {metrics.refused:,} refused"
         yield "faults: " + _counts(self.faults)
         yield "rare branches: " + _counts(self.buggified)
+        yield "rare states: " + _counts(dict.fromkeys(RARE_STATES, 0) | self.reached)
         yield f"elections: {self.elections:,}"
         if self.compared:
             yield f"run twice: {self.compared:,}, of which {self.differing:,} differ"

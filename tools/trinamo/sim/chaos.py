@@ -98,6 +98,8 @@ class Chaos:
     failpoints: FailpointPlan
     machine_crashes: bool
     faults: Sequence[str] = FAULTS
+    first: str | None = None
+    """The fault that comes before all others."""
     pause_mean_s: float = PAUSE_MEAN_S
     counts: dict[str, int] = attrs.Factory(dict)
     """How often each fault was injected."""
@@ -108,9 +110,8 @@ class Chaos:
     rng: random.Random = attrs.Factory(lambda self: random.Random(self.seed), takes_self=True)
     """The random numbers of the present fault. They do not depend on those of other faults."""
 
-    async def inject_faults(self, until: float) -> None:
-        """Inject faults until the virtual time `until`, then repair everything."""
-        faults: dict[str, Callable[[], Awaitable[None]]] = {
+    def _faults(self) -> dict[str, Callable[[], Awaitable[None]]]:
+        return {
             "crash": self._crash,
             "restart all": self._restart_all,
             "crash two": self._crash_two,
@@ -132,12 +133,16 @@ class Chaos:
             "node leaves": self._remove_node,
             "stale assignments": self._move_with_stale_assignments,
         }
+
+    async def inject_faults(self, until: float) -> None:
+        """Inject faults until the virtual time `until`, then repair everything."""
+        faults = self._faults()
         self.failpoints.disabled = False
         while trio.current_time() < until:
             number = len(self.injected)
             self.rng = random.Random(f"{self.seed}/{number}")
             await trio.sleep(self.rng.expovariate(1 / self.pause_mean_s))
-            name = self.rng.choice(self.faults)
+            name = self.first if self.first and not number else self.rng.choice(self.faults)
             self.injected.append(name)
             if number in self.without:
                 continue

@@ -1,11 +1,12 @@
-"""A whole database on simulated machines: `trinamo.node.node.Node`s in simulated Worlds.
+"""The `Cluster` and the control API that users run, on simulated machines.
 
-Listeners, signals and data directories are left out. A request goes directly to the gateway of a node.
+Only listeners, signals and data directories are left out. A request to the first node goes where the cluster sends it, as
+with `trinamo dev`. One to another node begins at the gateway of that node, as with `--processes`.
 """
 
 import random
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from functools import partial
 from typing import Any, Final
 
@@ -13,78 +14,103 @@ import attrs
 import trio
 
 from trinamo.base import NodeId, OperatingError, PartitionId
-from trinamo.cluster.records import NodeRecord, NodeState, Topology
-from trinamo.cluster.topology import NodeRefused, with_leaving_node, with_new_node
-from trinamo.gateway.http.protocol import DEFAULT_ACCOUNT, DYNAMODB, STREAMS, TARGETS, ApiRequest
+from trinamo.cluster import CatalogView
+from trinamo.cluster.records import NodeState, Topology
+from trinamo.cluster.topology import NodeRefused
+from trinamo.gateway.connections import ServerStatistics
+from trinamo.gateway.control import BadControlRequest, ControlPolicy
+from trinamo.gateway.http.protocol import (
+    DEFAULT_ACCOUNT,
+    DYNAMODB,
+    FAST_OPERATIONS,
+    STREAMS,
+    TARGETS,
+    ApiRequest,
+)
 from trinamo.lsm import Kind
-from trinamo.model.requests.errors import internal_server_error
-from trinamo.node.node import Node, NodeConfig
+from trinamo.model.requests.errors import ApiError, internal_server_error
+from trinamo.node.cluster import Cluster
+from trinamo.node.config import Config
+from trinamo.node.control import make_router
+from trinamo.node.node import Node
 from trinamo.partition import Replica
-from trinamo.sim.control import SimulatedProcess
+from trinamo.sim.clock import SimulatedClock
+from trinamo.sim.delays import MessageDelays
 from trinamo.sim.invariants import Member
 from trinamo.sim.kinesis import SimulatedKinesis
 from trinamo.sim.knobs import Knobs
-from trinamo.sim.machine import Machine
-from trinamo.world import Crashed
+from trinamo.sim.machine import Machine, SimulatedDisk
+from trinamo.sim.workloads.requests import REGION
+from trinamo.world import Crashed, World
 
+REFUSED: Final = "ControlRequestRefused"
+"""The code of a refusal that says that nothing was done."""
 NODES_MAX: Final = 7
-FOLLOW_S: Final = 0.1
-CHANGE_MAX_S: Final = 1.0
+ATTEMPT_MAX_S: Final = 3.0  # to add or remove a node; a request whose node has crashed is never answered
+REPEAT_S: Final = 0.2
 
 
 @attrs.define(eq=False)
 class _NodeRun:
     node: Node
-    scope: trio.CancelScope = attrs.Factory(trio.CancelScope)
     ended: trio.Event = attrs.Factory(trio.Event)
 
 
 class SimulatedCluster:
-    """A `trinamo.sim.run.SystemUnderTest` of whole nodes."""
+    """A `trinamo.sim.run.SystemUnderTest` of whole nodes, and the `trinamo.node.machines.Machines` of their cluster."""
 
     def __init__(self, machines: Sequence[Machine], knobs: Knobs = Knobs()) -> None:
         self._machines = {machine.node: machine for machine in machines}
-        for machine in machines:
-            machine.crashed_itself = partial(self._crashed_itself, machine.node)
-        self._removed: set[NodeId] = set()
+        self.knobs = knobs
+        self.delays = MessageDelays(self.spawn)
+        self.dead: list[NodeId] = []
+        """The nodes that are not started again."""
+        self.clock_offset_s = 0.0
         self._running: dict[NodeId, _NodeRun] = {}
-        self._crashing: dict[NodeId, _NodeRun] = {}
+        self._last_runs: dict[NodeId, _NodeRun] = {}
         self._nursery: trio.Nursery | None = None
         self._changes = 0
         self._replicas_of_nodes: list[dict[PartitionId, Replica]] = []
+        self._leaving: set[NodeId] = set()
+        self._joining = False
+        self._requests = 0  # every second one is tried on the fast path
         self._kinesis = SimulatedKinesis(random.Random(f"{machines[0].seed}/kinesis"))
-        self._config = NodeConfig(
+        config = Config(
+            nodes=len(machines),
             partitions=knobs.partitions,
             spread_leaders=knobs.spread_leaders,
-            shard_s=knobs.shard_s,
-            settled=knobs.settled,
+            mode="settled" if knobs.settled else "realistic",
+            seed=random.Random(f"{machines[0].seed}/process").getrandbits(32),
+            shard_hours=knobs.shard_s / 3600,
             split_bytes=knobs.split_bytes,
             split_heat=knobs.split_heat,
             replace_after_s=knobs.replace_after_s,
-            bounds=knobs.bounds,
-            sink=lambda _: self._kinesis,
         )
-        self._topology = Topology.of_new_cluster(map(NodeRecord, self._machines))
-        """The latest that is known, for nodes without data."""
-        self._process = SimulatedProcess(
-            lambda: [run.node for run in self._running.values()], settled=self._config.settled
-        )
+        cluster = self._cluster = Cluster(config, bounds=knobs.bounds, clock=SimulatedClock(), machines=self)
+        cluster.node_config = attrs.evolve(cluster.node_config, sink=lambda _: self._kinesis)
+        self._control = make_router(cluster, ControlPolicy(), lambda: ServerStatistics(0, 0, 0, 0, 0, 0))
+        self.catalog = CatalogView(Topology.of_new_cluster(()))
+        """The newest copy of the catalog that any node has had."""
 
     def __repr__(self) -> str:
         return f"<SimulatedCluster {[running.node for running in self._running.values()]}>"
 
     @property
     def nodes(self) -> Sequence[NodeId]:
-        return [node for node in self._machines if node not in self._removed]
+        return [node for node in self._cluster.node_ids if node not in self.dead]
 
     @property
     def live(self) -> Sequence[NodeId]:
-        return [node for node in self._machines if node in self._running]
+        return [node for node in self.nodes if node in self._running]
 
     @property
     def gateways(self) -> Sequence[NodeId]:
-        staying = [record.node for record in self._topology.nodes if record.state is not NodeState.LEAVING]
-        return [node for node in self.live if node in staying] or self.live
+        live = [node.id for node in self._cluster.nodes]
+        return [node for node in live if node not in self._leaving] or live
+
+    def node(self, name: NodeId) -> Node:
+        """Return a node that runs."""
+        return self._running[name].node
 
     def leader(self) -> NodeId | None:
         """The node that leads most partitions, the first of several."""
@@ -92,98 +118,116 @@ class SimulatedCluster:
         return max(counts, key=lambda node: counts[node]) if any(counts.values()) else None
 
     def _led_by(self, node: NodeId) -> int:
-        return sum(replica.core.leads for replica in self._replicas(node).values())
-
-    def _replicas(self, node: NodeId) -> dict[PartitionId, Replica]:
-        return self._running[node].node.host.replicas
-
-    # Nodes
+        return sum(replica.core.leads for replica in self.node(node).host.replicas.values())
 
     async def run(self, task_status: trio.TaskStatus[None]) -> None:
         async with trio.open_nursery() as nursery:
             self._nursery = nursery
-            for node in self._machines:
-                await self.restart(node)
+            await nursery.start(self._cluster.run)
             task_status.started()
-            while True:
-                await trio.sleep(FOLLOW_S)
-                await self._follow_topology()
 
-    async def _follow_topology(self) -> None:
-        """Start a machine for each node that has joined, and end those of nodes that were removed."""
-        self._learn_topology()
-        for node in self._topology.node_ids:
-            if node not in self._machines:
-                machine = self._machines[node] = next(iter(self._machines.values())).build_another(node)
-                machine.crashed_itself = partial(self._crashed_itself, node)
-                await self.restart(node)
-        for node in self.nodes:
-            running_node = self._running.get(node)
-            if node in self._topology.node_ids or (running_node and running_node.node.store.records()):
-                continue
-            self._removed.add(node)
-            if running_node is not None:
-                await self.crash(node, machine=False)
+    def spawn(self, work: Callable[..., Any], *arguments: Any) -> None:
+        """Start a task that ends with the cluster, or if a node crashes within it."""
 
-    def _learn_topology(self) -> None:
-        for running in self._running.values():
-            topology = running.node.view.topology
-            if topology.version > self._topology.version:
-                self._topology = topology
+        async def guarded() -> None:
+            with suppress(ApiError), _unknown_after_crash():
+                await work(*arguments)
 
-    async def add_node(self) -> None:
-        if len(self.nodes) < NODES_MAX:
-            await self._change_topology(with_new_node)
+        assert self._nursery is not None, "the cluster runs"
+        self._nursery.start_soon(guarded)
 
-    async def remove_node(self, node: NodeId) -> None:
-        await self._change_topology(partial(with_leaving_node, node=node))
-        self._learn_topology()  # clients must not use the node from now on
+    # Machines
 
-    async def _change_topology(self, alter: Callable[[Topology], Topology]) -> None:
-        """Change the topology, if a node can do that soon."""
-        for running_node in list(self._running.values())[:1]:
-            with trio.move_on_after(CHANGE_MAX_S), suppress(OperatingError, NodeRefused, Crashed):
-                await running_node.node.catalog.change_topology(alter)
+    def disk(self, node: NodeId) -> SimulatedDisk:
+        if node not in self._machines:
+            self._machines[node] = next(iter(self._machines.values())).build_another(node)
+        self._machines[node].crashed_itself = partial(self._on_crash, node)
+        return self._machines[node].disk
 
-    async def restart(self, node: NodeId) -> None:
-        if node in self._running or node in self._removed:
-            return
-        if node in self._crashing:
-            await self._crashing.pop(node).ended.wait()
-        assert self._nursery is not None
-        running_node = self._running[node] = _NodeRun(
-            Node(self._machines[node].boot(), self._config, self._topology)
-        )
+    def boot(self, node: NodeId) -> World:
+        return self._machines[node].boot()
+
+    async def run_node(self, node: Node, task_status: trio.TaskStatus[None]) -> None:
+        running = self._running[node.id] = self._last_runs[node.id] = _NodeRun(node)
         self._on_node_change()
-        await self._nursery.start(self._run_node, running_node)
-
-    async def _run_node(self, running_node: _NodeRun, task_status: trio.TaskStatus[None]) -> None:
+        self.delays.intercept(node.system)
+        node.view.subscribe(lambda _: self._learn_catalog(node.view))
         try:
-            with running_node.scope:
-                await running_node.node.run(task_status=task_status)
+            await node.run(task_status=task_status)
         except BaseExceptionGroup as group:
             _, others = group.split(Crashed)
             if others is not None:
-                raise others from None
+                self.spawn(_raise, others)  # the cluster would only log it, and start the node again
         finally:
-            running_node.ended.set()
+            if self._running.get(node.id) is running:  # it was removed, or the cluster ends
+                self._machines[node.id].crash()
+                self._on_crash(node.id)
+            running.ended.set()
             with suppress(RuntimeError):  # it started long ago
                 task_status.started()
 
-    def _crashed_itself(self, node: NodeId) -> None:
-        """A node has crashed at a crash point."""
-        running_node = self._crashing[node] = self._running.pop(node)
-        self._on_node_change()
-        running_node.node.crash()
-        running_node.scope.cancel()
+    def _learn_catalog(self, view: CatalogView) -> None:
+        if view.counters is not None and view.version > self.catalog.version:
+            self.catalog.replace(view.counters, view.tables)
+            self.catalog.learn_topology(view.topology)
+            self.clock_offset_s = view.clock_offset_s
+
+    # Nodes
+
+    async def add_node(self) -> None:
+        if len(self._cluster.node_ids) < NODES_MAX and not self._joining:
+            self._joining = True
+            self.spawn(self._add_node)
+
+    async def _add_node(self) -> None:
+        known = len(self._machines)
+        await self._insist("POST", "nodes", lambda: len(self._machines) > known)
+        self._joining = False
+
+    async def remove_node(self, node: NodeId) -> None:
+        if node not in self._leaving:
+            self._leaving.add(node)
+            self.spawn(self._remove_node, node)
+
+    async def _remove_node(self, node: NodeId) -> None:
+        await self._insist("DELETE", f"nodes/{node}", lambda: node not in self._cluster.node_ids)
+        self._leaving.remove(node)
+
+    async def _insist(self, method: str, name: str, is_done: Callable[[], bool]) -> None:
+        """Repeat a change of the nodes until it is done or refused, as its user must after an unknown outcome."""
+        while not is_done():
+            try:
+                with trio.move_on_after(ATTEMPT_MAX_S), _unknown_after_crash():
+                    await self._control.perform(method, name, {})
+            except (BadControlRequest, ApiError) as error:
+                if isinstance(error.__cause__, NodeRefused):
+                    return
+                await trio.sleep(REPEAT_S)
+
+    @property
+    def nodes_change(self) -> bool:
+        """Whether a node is being added or removed."""
+        return self._joining or bool(self._leaving)
+
+    async def restart(self, node: NodeId) -> None:
+        if node in self._running:
+            return
+        await self._last_runs[node].ended.wait()
+        if node in self.nodes and node not in self._running:
+            await self._control.perform("POST", "faults", {"verb": "restart", "node": node})
 
     async def crash(self, node: NodeId, *, machine: bool) -> None:
-        running_node = self._running.pop(node)
+        running = self._running.get(node)
+        if running is not None:
+            self._machines[node].crash(machine=machine)
+            self._on_crash(node)
+            await running.ended.wait()
+
+    def _on_crash(self, node: NodeId) -> None:
+        """The machine of a node has crashed, perhaps at a crash point within the node."""
+        running = self._running.pop(node)
         self._on_node_change()
-        self._machines[node].crash(machine=machine)
-        running_node.node.crash()
-        running_node.scope.cancel()
-        await running_node.ended.wait()
+        running.node.crash()
 
     def fail_disk(self, node: NodeId, *, writes: float = 0.0, syncs: float = 0.0) -> None:
         self._machines[node].fail_disk(writes=writes, syncs=syncs)
@@ -197,7 +241,7 @@ class SimulatedCluster:
     async def lose_disk(self, node: NodeId) -> bool:
         if self.live != self.nodes or not self._complete():
             return False
-        stores = [running_node.node.store for other, running_node in self._running.items() if other != node]
+        stores = [running.node.store for other, running in self._running.items() if other != node]
         last = max(record.partition for store in stores for record in store.records())
         await self.crash(node, machine=True)
         self._machines[node].replace_disk(last)
@@ -205,9 +249,9 @@ class SimulatedCluster:
 
     def _complete(self) -> bool:
         """Whether every replica is a voter of its group."""
-        for running_node in self._running.values():
-            host = running_node.node.host
-            for record in running_node.node.store.records():
+        for running in self._running.values():
+            host = running.node.host
+            for record in running.node.store.records():
                 replica = host.replicas.get(record.partition)
                 voters = () if replica is None else replica.core.membership.voters
                 if set(voters) != set(host.members(record.partition)):
@@ -219,26 +263,37 @@ class SimulatedCluster:
 
     # Requests
 
-    async def perform(self, node: NodeId, operation: str, parameters: dict[str, Any]) -> bytes:
-        """Perform an operation as a process does: if the gateway ends without an answer, the outcome is unknown."""
+    async def perform(
+        self, node: NodeId, operation: str, parameters: dict[str, Any], region: str = REGION
+    ) -> bytes:
+        """Perform an operation as the HTTP server does: if the gateway crashes, the outcome is unknown."""
         service = STREAMS if f"{STREAMS}.{operation}".encode() in TARGETS else DYNAMODB
-        request = ApiRequest(operation, service, parameters, DEFAULT_ACCOUNT, "us-east-1")
-        try:
-            return await self._process.perform(self._running[node].node, request)
-        except (OperatingError, Crashed) as error:
-            raise internal_server_error() from error
-        except BaseExceptionGroup as group:  # it may have crashed in one of several tasks
-            _, others = group.split(Crashed)
-            if others is not None:
-                raise
-            raise internal_server_error() from group
+        request = ApiRequest(operation, service, parameters, DEFAULT_ACCOUNT, region)
+        gateway = None if node == self.live[0] else self.node(node)
+        self._requests += 1
+        with _unknown_after_crash():
+            is_fast = self._requests % 2 == 0 and operation in FAST_OPERATIONS
+            answer = await self._try_fast_path(request, gateway) if is_fast else None
+            answer = answer or await self._cluster.answer(request, gateway)
+        if isinstance(answer, ApiError):
+            raise answer
+        return answer
+
+    async def _try_fast_path(self, request: ApiRequest, gateway: Node | None) -> bytes | ApiError | None:
+        sender, receiver = trio.open_memory_channel[bytes | ApiError | None](1)
+        self._cluster.start_fast([(request, sender.send_nowait)], gateway)
+        return await receiver.receive()
 
     async def control(self, name: str, body: dict[str, Any]) -> dict[str, Any]:
-        """Do what `POST /_trinamo/<name>` does. Raises `ApiError`."""
+        """Perform `POST /_trinamo/<name>`. Raises `ApiError`: `REFUSED`, or an internal error if the outcome is unknown."""
         try:
-            return await self._process.control(name, body)
-        except (OperatingError, Crashed) as error:
-            raise internal_server_error() from error
+            with _unknown_after_crash():
+                return await self._control.perform("POST", name, body)
+        except BadControlRequest as error:
+            cause = error.__cause__
+            if isinstance(cause, OperatingError) and not cause.outcome_known:
+                raise internal_server_error() from error
+            raise ApiError(REFUSED, str(error)) from error
 
     def delivered(self, stream_arn: str) -> Sequence[bytes]:
         return [record.data for record in self._kinesis.records(stream_arn)]
@@ -254,39 +309,65 @@ class SimulatedCluster:
         self._replicas_of_nodes = [running.node.host.replicas for running in self._running.values()]
 
     def members(self) -> Iterator[Member]:
-        for name, running_node in self._running.items():
-            node = running_node.node
+        for name, running in self._running.items():
+            node = running.node
             yield Member(name, node.host, node.store, node.world.clock, self._machines[name].disks, node.view)
+
+    def groups(self) -> dict[PartitionId, dict[NodeId, Replica]]:
+        """Return the running replicas of each partition."""
+        held: dict[PartitionId, dict[NodeId, Replica]] = {}
+        for node in self.live:
+            for partition, replica in self.node(node).host.replicas.items():
+                held.setdefault(partition, {})[node] = replica
+        return dict(sorted(held.items()))
 
     def differences(self) -> list[str]:
         if self.live != self.nodes:
             return [f"only {self.live} live"]
-        if any(record.state is not NodeState.ACTIVE for record in self._topology.nodes):
-            return [f"nodes join or leave: {self._topology}"]
-        held: dict[PartitionId, dict[NodeId, Replica]] = {}
-        for node in self.nodes:
-            for partition, replica in self._replicas(node).items():
-                held.setdefault(partition, {})[node] = replica
-        found = [self._difference(partition, replicas) for partition, replicas in sorted(held.items())]
+        topology = self.catalog.topology
+        active = [record.node for record in topology.nodes if record.state is NodeState.ACTIVE]
+        if self.nodes_change or active != self.nodes:
+            return [f"nodes join or leave: {topology}"]
+        found = [_difference(partition, replicas) for partition, replicas in self.groups().items()]
         return [difference for difference in found if difference is not None]
 
-    def _difference(self, partition: PartitionId, replicas: Mapping[NodeId, Replica]) -> str | None:
-        voters = {node: sorted(replica.core.membership.voters) for node, replica in replicas.items()}
-        if any(each != sorted(replicas) for each in voters.values()):
-            return f"p{partition} is held by {sorted(replicas)}, its voters are {voters}"
-        applied = {node: replica.state.applied for node, replica in replicas.items()}
-        if len(set(applied.values())) > 1:
-            return f"p{partition} applied {applied}"
-        contents = [self._contents(node, partition) for node in replicas]
-        if any(rows != contents[0] for rows in contents):
-            return f"p{partition} holds {dict(zip(replicas, contents, strict=True))}"
-        return None
 
-    def _contents(self, node: NodeId, partition: PartitionId) -> list[tuple[int, bytes, bytes]]:
-        keyspace = self._running[node].node.store.keyspace(partition)
-        return [
-            (kind, key[len(keyspace.prefix(kind)) :], value)
-            for kind in Kind
-            if kind is not Kind.APPLIED
-            for key, value in keyspace.scan(kind, b"", b"")
-        ]
+def _difference(partition: PartitionId, replicas: Mapping[NodeId, Replica]) -> str | None:
+    voters = {node: sorted(replica.core.membership.voters) for node, replica in replicas.items()}
+    if any(each != sorted(replicas) for each in voters.values()):
+        return f"p{partition} is held by {sorted(replicas)}, its voters are {voters}"
+    applied = {node: replica.state.applied for node, replica in replicas.items()}
+    if len(set(applied.values())) > 1:
+        return f"p{partition} applied {applied}"
+    contents = [_contents(replica) for replica in replicas.values()]
+    if any(rows != contents[0] for rows in contents):
+        return f"p{partition} holds {dict(zip(replicas, contents, strict=True))}"
+    return None
+
+
+def _contents(replica: Replica) -> list[tuple[int, bytes, bytes]]:
+    keyspace = replica.host.store.keyspace(replica.partition)
+    return [
+        (kind, key[len(keyspace.prefix(kind)) :], value)
+        for kind in Kind
+        if kind is not Kind.APPLIED
+        for key, value in keyspace.scan(kind, b"", b"")
+    ]
+
+
+@contextmanager
+def _unknown_after_crash() -> Iterator[None]:
+    """Raise an internal server error if a node crashes within the block, or within one of its tasks."""
+    try:
+        yield
+    except (OperatingError, Crashed) as error:
+        raise internal_server_error() from error
+    except BaseExceptionGroup as group:
+        crashes, others = group.split(Crashed)
+        if others is not None:
+            raise (others if crashes else group) from None
+        raise internal_server_error() from group
+
+
+async def _raise(error: BaseException) -> None:
+    raise error

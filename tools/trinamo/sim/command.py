@@ -70,7 +70,7 @@ class _Numbers(click.ParamType[frozenset[int]]):
 @click.option(
     "--workload",
     type=click.Choice(sorted(WORKLOADS)),
-    help="What clients do; by default drawn from the seed.",
+    help="Run this workload alone; by default the seed mixes several.",
 )
 @click.option(
     "--operations",
@@ -196,8 +196,7 @@ def _leave_trace(report: Report) -> None:
 
 
 def _shrink(report: Report) -> None:
-    settings = attrs.evolve(report.settings, workload=report.workload)
-    shrinker = Shrinker(fails, report, settings)
+    shrinker = Shrinker(fails, report, report.settings)
     for smaller in shrinker.shrink():
         left = len(smaller.injected) - len(smaller.settings.without)
         users = smaller.settings.clients - len(smaller.settings.muted)

@@ -19,18 +19,19 @@ request and draws no random number, so a run is the same with and without it.
 """
 
 import zlib
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Final, NamedTuple, Protocol
 
 import attrs
 import trio
 
-from trinamo.base import NodeId, PartitionId, StorageError
+from trinamo.base import Index, NodeId, PartitionId, StorageError
 from trinamo.cluster import CatalogView
 from trinamo.lsm import AppliedState, Kind
 from trinamo.lsm.crashable import CrashableEngine
 from trinamo.lsm.store import Store
 from trinamo.partition import Replica
+from trinamo.partition.command import Command
 from trinamo.partition.host import Host
 from trinamo.partition.item_commands import (
     DeleteIndexEntry,
@@ -74,6 +75,19 @@ class ObservedCluster(Protocol):
         """The nodes that run now."""
 
 
+class Observer(Protocol):
+    """Is shown what the checker sees, and yields what is wrong with it."""
+
+    def on_commands(self, partition: PartitionId, index: int, commands: Sequence[Command]) -> Iterable[str]:
+        """An entry with these commands is committed."""
+
+    def on_membership(self, partition: PartitionId, before: Membership, after: Membership) -> Iterable[str]:
+        """A change of a group's members is committed."""
+
+    def on_leader(self, replica: Replica) -> Iterable[str]:
+        """A replica leads. This is called at every check, but only once while it hibernates."""
+
+
 @attrs.frozen
 class Committed:
     """An entry as it was when it was first seen committed."""
@@ -107,6 +121,7 @@ class _Seen:
     commit: int
     last: int = 0
     truncated: int = 0
+    hibernating: bool = False
     shrunk: bool = False
     """True if the log was truncated at its end, and the copy on disk was not compared since."""
     led: tuple[int, int] | None = None
@@ -116,8 +131,18 @@ class _Seen:
 class InvariantChecker(trio.abc.Instrument):
     """Checks the replicas of a cluster, and records violations."""
 
-    def __init__(self, cluster: ObservedCluster) -> None:
+    def __init__(
+        self,
+        cluster: ObservedCluster,
+        observers: Sequence[Observer] = (),
+        on_violation: Callable[[], None] = lambda: None,
+    ) -> None:
         self._cluster = cluster
+        self._observers = observers
+        self._on_violation = on_violation
+        self._promising: dict[
+            NodeId, set[PartitionId]
+        ] = {}  # the groups in which a node has promised something
         self.groups: dict[PartitionId, Group] = {}
         self.violations: list[str] = []
         self._seen: dict[int, tuple[Replica, _Seen]] = {}  # by the replica's identity
@@ -147,6 +172,12 @@ class InvariantChecker(trio.abc.Instrument):
     def _wrong(self, fault: str) -> None:
         if len(self.violations) < 20:  # later ones follow from these
             self.violations.append(f"{trio.current_time():.3f} {fault}")
+        self._on_violation()
+
+    def _observe(self, show: Callable[[Observer], Iterable[str]]) -> None:
+        for observer in self._observers:
+            for fault in show(observer):
+                self._wrong(fault)
 
     def _group(self, partition: PartitionId) -> Group:
         if partition not in self.groups:
@@ -175,9 +206,12 @@ class InvariantChecker(trio.abc.Instrument):
 
     def _forget_removed(self, member: Member) -> None:
         """Remove the votes and acknowledgements of replicas that were deleted. They can only return as new members."""
-        for partition, group in self.groups.items():
-            if member.node in group.promised and member.store.find_record(partition) is None:
-                del group.promised[member.node]
+        promising = self._promising.get(member.node, set())
+        for partition in promising.difference(member.host.replicas):
+            if member.store.find_record(partition) is None:
+                promising.remove(partition)
+                group = self.groups[partition]
+                group.promised.pop(member.node, None)
                 group.acknowledged.pop(member.node, None)
                 group.votes = {key: vote for key, vote in group.votes.items() if key[0] != member.node}
 
@@ -197,6 +231,7 @@ class InvariantChecker(trio.abc.Instrument):
         if message.term < before:
             self._wrong(f"{node} speaks of term {message.term} in p{partition}, after it was in {before}")
         promised[node] = max(before, message.term)
+        self._promising.setdefault(node, set()).add(partition)
 
     def _vote(self, node: NodeId, partition: PartitionId, term: int, candidate: NodeId) -> None:
         before = self._group(partition).votes.setdefault((node, term), candidate)
@@ -222,15 +257,20 @@ class InvariantChecker(trio.abc.Instrument):
                     known = replica, _Seen(commit=replica.core.log.truncated_index)
                     self._begin(member.node, replica)
                 seen[id(replica)] = known
-                self._check_replica(member.node, replica, known[1])
-                self._check_disk(member, replica, known[1])
-                if replica.core.log.truncated_index > known[1].truncated:
-                    self._check_truncation(member, replica, known[1])
-                if replica.core.leads:
+                core, progress = replica.core, known[1]
+                if core.leads:
                     leading.setdefault(partition, []).append((replica, member))
+                was_hibernating, progress.hibernating = progress.hibernating, core.hibernating
+                if was_hibernating and progress.hibernating and core.log.commit == progress.commit:
+                    continue
+                self._check_replica(member.node, replica, progress)
+                self._check_disk(member, replica, progress)
+                if core.log.truncated_index > progress.truncated:
+                    self._check_truncation(member, replica, progress)
         self._seen = seen
         for partition, leaders in leading.items():
-            self._compare_leases(partition, leaders)
+            if len(leaders) > 1:
+                self._compare_leases(partition, leaders)
 
     def _begin(self, node: NodeId, replica: Replica) -> None:
         """Check that a replica that has started still has its votes and acknowledged entries."""
@@ -268,6 +308,8 @@ class InvariantChecker(trio.abc.Instrument):
             for entry in log.slice(first, log.commit + 1):
                 self._committed(node, replica, group, entry)
             seen.commit = log.commit
+        if core.leads:
+            self._observe(lambda observer: observer.on_leader(replica))
         applied = replica.state.applied
         known = group.committed.get(applied.index)
         if known is not None and known.term != applied.term:
@@ -314,6 +356,11 @@ class InvariantChecker(trio.abc.Instrument):
             self._count(node, replica, group, entry)
             if entry.kind is EntryKind.CONFIG:
                 self._check_members(node, group.partition, replica.core.membership_at(replica.core.commit))
+                before, after = map(replica.core.membership_at, (Index(entry.index - 1), entry.index))
+                self._observe(lambda observer: observer.on_membership(group.partition, before, after))
+            elif entry.kind is EntryKind.DATA and self._observers:
+                _, commands = decode_payload(entry.payload)
+                self._observe(lambda observer: observer.on_commands(group.partition, entry.index, commands))
         known = group.committed.setdefault(entry.index, Committed(entry.term, checksum, entry))
         if (known.term, known.checksum) != (entry.term, checksum):
             self._wrong(

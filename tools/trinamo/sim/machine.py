@@ -38,6 +38,13 @@ class SimulatedDisk(SimulatedStorage):
         syncs.finish()
         return result
 
+    def close(self) -> None:
+        """Do nothing: the engine has no resources."""
+
+    def discard(self) -> None:
+        """Delete all data."""
+        self.lose()
+
     async def _delay(self, engine: CrashableEngine) -> None:
         await trio.sleep(self._delays.random() * self._delay_max / 2)
         if self.open() is not engine:
@@ -99,6 +106,10 @@ class Machine:
             drift_max=self._drift_max,
             failpoints=self._failpoints,
         )
+
+    @property
+    def disk(self) -> SimulatedDisk:
+        return self._storage
 
     @property
     def running(self) -> bool:

@@ -245,6 +245,7 @@ class Hub:
         self._serving: dict[NodeId, SimulatedNetwork] = {}
         self._channels: dict[SimulatedChannel, None] = {}
         self._cuts: dict[tuple[NodeId, NodeId], None] = {}
+        self._slow: dict[tuple[NodeId, NodeId], float] = {}
         self._sent: dict[tuple[NodeId, NodeId], trio.Event] = {}
         self.frames = 0
         """How many frames were sent."""
@@ -274,6 +275,10 @@ class Hub:
     def isolate(self, node: NodeId, peers: list[NodeId]) -> None:
         """Drop all frames between `node` and its peers."""
         self.partition([node], [peer for peer in peers if peer != node])
+
+    def slow_down(self, one: NodeId, other: NodeId, seconds: float) -> None:
+        """Delay all frames between two nodes by so much more; 0 ends that."""
+        self._slow[one, other] = self._slow[other, one] = seconds
 
     def heal(self) -> None:
         """End all partitions."""
@@ -344,6 +349,8 @@ class Hub:
         """Let the other end process a frame at once. Returns False if the frame must be posted."""
         if not self.direct or self.network_faults != NO_FAULTS or (pipe.source, pipe.target) in self._cuts:
             return False
+        if self._slow.get((pipe.source, pipe.target)):
+            return False
         if pipe.on_way or pipe.receiver is None or pipe.consume is None:
             return False
         self._trace.note(f"{self._count(channel, pipe, frame)} at once", frame)
@@ -379,7 +386,7 @@ class Hub:
         _virtual_clock().call_at(arrival, lambda: self._arrive_end(channel.peer, pipe))
 
     def _arrival(self, pipe: _Pipe) -> float:
-        arrival = trio.current_time() + self._delay()
+        arrival = trio.current_time() + self._delay() + self._slow.get((pipe.source, pipe.target), 0.0)
         if self._random.random() >= self.network_faults.reordering_rate:
             arrival = pipe.last_arrival = max(arrival, pipe.last_arrival)
         return arrival

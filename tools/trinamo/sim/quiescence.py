@@ -5,6 +5,9 @@
 3. The counts of items and the size of the change feed that a replica keeps are those of the rows that it holds.
 4. Replicas of a partition are equal, row by row.
 5. No item is locked by a transaction, and a minute later none is undecided.
+6. Nothing is unfinished: no split, move, backfill, restore or other change of a table.
+7. Nodes hold nothing that belongs to nobody: no replica that the catalog lacks, no keyspace without a replica, no items that
+   a split has moved.
 """
 
 from collections.abc import Iterable, Iterator
@@ -13,17 +16,20 @@ from typing import Final
 import trio
 
 from trinamo.base import PartitionId
-from trinamo.cluster import SYSTEM_PARTITION
+from trinamo.cluster import SYSTEM_PARTITION, CatalogView
 from trinamo.cluster.records import decode_record
 from trinamo.cluster.transaction_ledger import TRANSACTIONS_END, TRANSACTIONS_PREFIX, TransactionRecord
 from trinamo.lsm import Kind
+from trinamo.lsm.layout import KEYSPACE_END, U64, keyspace_prefix
 from trinamo.lsm.store import Store
+from trinamo.model.tables.specs import TableStatus
 from trinamo.partition import Replica
 from trinamo.partition.feed import BYTES
 from trinamo.partition.key_range import COUNTED
 from trinamo.partition.stored import item_of, size_of
 from trinamo.sim.invariants import Member
 from trinamo.sim.network import Hub
+from trinamo.world import Family
 
 SETTLE_S: Final = 3.0  # longer than any request waits for an index
 MEASURED_S: Final = 1.0
@@ -73,6 +79,40 @@ def undecided(members: Iterable[Member]) -> set[bytes]:
             if len(record.partitions) > 1 and not record.committed:
                 found.add(record.transaction)
     return found
+
+
+def unfinished(catalog: CatalogView, members: Iterable[Member]) -> Iterator[str]:
+    """Yield the work that the catalog or a node has begun and not ended."""
+    for route in catalog.moving:
+        yield f"p{route.partition} on {route.replicas} has the unfinished {route.move}"
+    for table in catalog.tables.values():
+        name = table.spec.name
+        for split in table.all_splits:
+            yield f"p{split.source} of {name} is being split into p{split.partition.partition} on {split.partition.replicas}"
+        if table.status is not TableStatus.ACTIVE or table.time_to_live_is_changing:
+            yield f"{name} of {table.account} is {table.status.value}, with the time to live {table.expiry}"
+        for index in table.indexes:
+            if index.status is not TableStatus.ACTIVE and table.is_visible:
+                yield f"the index {index.name} of {name} is {index.status.value}"
+    for member in members:
+        for partition, replica in sorted(member.host.replicas.items()):
+            found = catalog.find_partition(partition)
+            if found is None or member.node not in found[0].replicas:
+                yield f"{member.node} has a replica of p{partition} that the catalog does not name"
+            elif replica.state.has_moved_items() and catalog.tables_of[partition].is_visible:
+                yield f"{member.node}/p{partition} still has items that a split has moved"
+        for keyspace in _orphaned(member.store):
+            yield f"{member.node} has rows in the keyspace {keyspace}, which no replica uses"
+
+
+def _orphaned(store: Store) -> Iterator[int]:
+    """Yield one keyspace with rows from each gap between those of the replicas."""
+    low = 0
+    for used in [*sorted(record.keyspace for record in store.records()), KEYSPACE_END]:
+        found = next(store.engine.scan(Family.DATA, keyspace_prefix(low), keyspace_prefix(used)), None)
+        if found is not None:
+            yield U64.unpack_from(found[0])[0]
+        low = used + 1
 
 
 def violations(frames: int, members: Iterable[Member]) -> Iterator[str]:

@@ -1,13 +1,14 @@
-"""Running one seed: a simulated cluster, a workload with its clients, faults, and checks.
+"""Running one seed: a simulated cluster, workloads with their clients, faults, and checks.
 
-    set up the workload → clients act while faults are injected → repair → the cluster answers → replicas are equal
-    → the workload checks what it saw → the idle cluster is checked
+    set up the workloads → clients act while faults are injected → repair → the cluster answers → replicas are equal
+    → the workloads check what they saw → all work ends → the idle cluster is checked
 
 1. Everything that a run does follows from its seed: the same seed gives the same trace hash, whatever PYTHONHASHSEED
    is.
 2. An exception that leaves the cluster fails the seed, and so does a logged error, but for those of a node whose disk
    was made to fail.
 3. A run that hangs fails too (`trinamo.sim.watchdog`).
+4. A run ends at its first failure.
 """
 
 import random
@@ -20,35 +21,43 @@ import orjson
 import trio
 
 from trinamo.base import NodeId
-from trinamo.sim.chaos import FAULTS, JOINS_AND_LEAVES, PAUSE_MEAN_S, Chaos, CrashableCluster
+from trinamo.sim.chaos import FAULTS, PAUSE_MEAN_S, Chaos, CrashableCluster
 from trinamo.sim.clock import EPOCH
+from trinamo.sim.cluster import SimulatedCluster
+from trinamo.sim.cluster_chaos import STAY_DEAD, ClusterChaos
 from trinamo.sim.deterministic import run_deterministically
 from trinamo.sim.failpoints import FailpointPlan
-from trinamo.sim.invariants import InvariantChecker, Member, ObservedCluster
+from trinamo.sim.invariants import InvariantChecker, Member, ObservedCluster, Observer
 from trinamo.sim.knobs import Knobs
 from trinamo.sim.logs import logs_to
 from trinamo.sim.machine import Machine
+from trinamo.sim.mix import FaultMix, draw_workloads
 from trinamo.sim.network import Hub
-from trinamo.sim.quiescence import frames_when_idle, locked, undecided, violations
+from trinamo.sim.partition_invariants import PartitionInvariants
+from trinamo.sim.quiescence import frames_when_idle, locked, undecided, unfinished, violations
+from trinamo.sim.rare_states import RareStates
 from trinamo.sim.rng import TaskRandom
 from trinamo.sim.trace import Trace
 from trinamo.sim.watchdog import Watchdog
 from trinamo.sim.workloads.metrics import Metrics
 from trinamo.sim.workloads.registry import WORKLOADS
-from trinamo.sim.workloads.requests import WorkloadContext
+from trinamo.sim.workloads.requests import REGION, WorkloadContext
+from trinamo.sim.workloads.workload import Workload
 from trinamo.world import Durability
 
 RECOVERY_S: Final = 15.0
 """Virtual seconds for a repaired cluster to answer every request, and for its replicas to become equal."""
 CHECK_S: Final = 60.0
 """Virtual seconds for the final checks of a workload, which limits its own waits."""
-HANG_S: Final = 300.0
-"""Virtual seconds after the faults until a run counts as hanging. The limits of all its phases together are 150 s."""
+FINISH_S: Final = 60.0
+"""Virtual seconds for all work in progress to end. The tables of an abandoned restore are removed after 30 s."""
+HANG_S: Final = 600.0
+"""Virtual seconds after the faults until a run counts as hanging: more than the limits of all its phases together."""
 POLL_S: Final = 0.1
 WHOLE_S: Final = 60.0  # of chaos: a whole seed (docs/design/simulation.md, rule 9)
-NODES: Final = (3, 3, 3, 3, 4, 5, 7)
+NODES: Final = (3, 3, 3, 4, 5, 5, 7)
 OPERATIONS_MAX: Final = 2_000
-NODES_CHANGE_RATE: Final = 0.4  # of the seeds have nodes that join and leave
+REPLACE_AFTER_S: Final = 2.0  # in the seeds with nodes that stay dead
 REALISTIC_RATE: Final = 0.5  # of the seeds whose workload judges clusters in realistic mode
 DRIFT_MAX: Final = 0.05  # RaftConfig.drift_max, the bound that leases count on
 
@@ -66,9 +75,10 @@ class Settings:
     operations_max: int = OPERATIONS_MAX
     think_mean_s: float = 0.07
     faults: Sequence[str] = FAULTS
+    """With the default, a whole cluster gets the faults that the seed mixes."""
     pause_mean_s: float = PAUSE_MEAN_S
     workload: str | None = None
-    """One of `WORKLOADS`; None: drawn from the seed."""
+    """One of `WORKLOADS`; None: those that the seed mixes."""
     without: frozenset[int] = frozenset()
     """Numbers of the faults to leave out."""
     muted: frozenset[int] = frozenset()
@@ -81,6 +91,7 @@ class Report:
 
     seed: int
     workload: str
+    """The names of the workloads, with a + between them."""
     digest: str
     metrics: Metrics
     faults: dict[str, int]
@@ -95,6 +106,8 @@ class Report:
     nodes: int = 3
     buggified: dict[str, int] = attrs.Factory(dict)
     """How many times each rare branch was taken."""
+    reached: dict[str, int] = attrs.Factory(dict)
+    """How many times each rare state was reached."""
 
     def __str__(self) -> str:
         faults = " ".join(f"{name}={count}" for name, count in sorted(self.faults.items()))
@@ -108,7 +121,9 @@ class Report:
     def reproducing(self) -> str:
         """The command that reproduces the run."""
         settings = self.settings
-        parts = [f"python -m trinamo.sim --seed {self.seed} --workload {self.workload}"]
+        parts = [f"python -m trinamo.sim --seed {self.seed}"]
+        if settings.workload is not None:
+            parts.append(f"--workload {settings.workload}")
         if settings.chaos_s != WHOLE_S:
             parts.append(f"--minutes {settings.chaos_s / 60:.6g}")
         for option, numbers in (("--without", settings.without), ("--mute", settings.muted)):
@@ -129,7 +144,9 @@ class SystemUnderTest(CrashableCluster, ObservedCluster, Protocol):
     async def run(self, task_status: trio.TaskStatus[None]) -> None:
         """Start the nodes, report that, and run until cancelled. Exceptions of a node are raised here."""
 
-    async def perform(self, node: NodeId, operation: str, parameters: dict[str, Any]) -> bytes:
+    async def perform(
+        self, node: NodeId, operation: str, parameters: dict[str, Any], region: str = REGION
+    ) -> bytes:
         """Perform an operation of the API on a node. Raises `ApiError`."""
 
     async def control(self, name: str, body: dict[str, Any]) -> dict[str, Any]:
@@ -177,53 +194,70 @@ class _Run:
             )
             for number in range(1, nodes + 1)
         ]
-        chosen = traits.choice(sorted(WORKLOADS))  # drawn even if named: what else is drawn stays the same
-        self._name = settings.workload or chosen
-        workload = WORKLOADS[self._name]
-        realistic = traits.random() < REALISTIC_RATE and workload.judges_realistic
+        self._names = [settings.workload] if settings.workload else draw_workloads(settings.seed)
+        kinds = [WORKLOADS[name] for name in self._names]
+        realistic = traits.random() < REALISTIC_RATE and all(kind.judges_realistic for kind in kinds)
         knobs = attrs.evolve(Knobs.draw(random.Random(f"{seed}/knobs")), settled=not realistic)
-        nodes_change = (
-            settings.faults == FAULTS and random.Random(f"{seed}/joins").random() < NODES_CHANGE_RATE
-        )
-        self._cluster = build(machines, knobs)
-        self._invariants = InvariantChecker(self._cluster)
-        self._workload = workload(
-            WorkloadContext(
-                perform=self._perform,
-                control=self._cluster.control,
-                live=lambda: self._cluster.gateways,
-                rng=TaskRandom(f"{seed}/clients"),
-                now=trio.current_time,
-                sleep=trio.sleep,
-                wall=lambda: EPOCH + trio.current_time(),
-                note=self._trace.note,
-                clients=settings.clients,
-                keys=settings.keys,
-                operations_max=settings.operations_max,
-                think_mean_s=settings.think_mean_s,
-                delivered=self._cluster.delivered,
-                muted=settings.muted,
-                settled=knobs.settled,
-                wall_error_s=0.5 + (settings.chaos_s + 60) * DRIFT_MAX / 2,
-            )
-        )
-        self._chaos = Chaos(
-            cluster=self._cluster,
-            hub=self._hub,
-            seed=f"{seed}/chaos",
-            trace=self._trace,
-            failpoints=self._failpoints,
-            machine_crashes=durability is Durability.FSYNC,
-            faults=(*settings.faults, *(JOINS_AND_LEAVES if nodes_change else ())),
-            without=settings.without,
-            pause_mean_s=settings.pause_mean_s,
-        )
+        mix = FaultMix(settings.faults)
+        if settings.faults == FAULTS:
+            mix = FaultMix.draw(random.Random(f"{seed}/faults"), nodes)
+        if STAY_DEAD in mix.faults:
+            knobs = attrs.evolve(knobs, replace_after_s=REPLACE_AFTER_S)
+        cluster = self._cluster = build(machines, knobs)
+        self._whole = cluster if isinstance(cluster, SimulatedCluster) else None
+        self._workloads = [self._make_workload(kind, kinds, knobs) for kind in kinds]
         self._failures: list[str] = []
+        self._rare_states: RareStates | None = None
+        self._stop: Callable[[], None] = lambda: None
         self._ended = 0.0
+        chaos: dict[str, Any] = {
+            "hub": self._hub,
+            "seed": f"{seed}/chaos",
+            "trace": self._trace,
+            "failpoints": self._failpoints,
+            "machine_crashes": durability is Durability.FSYNC,
+            "without": settings.without,
+            "pause_mean_s": settings.pause_mean_s,
+        }
+        observers: Sequence[Observer] = ()
+        if self._whole is None:
+            self._chaos = Chaos(cluster=cluster, faults=settings.faults, **chaos)
+        else:
+            self._chaos = ClusterChaos(
+                cluster=self._whole, faults=mix.faults, first=mix.first, failed=self._fail, **chaos
+            )
+            self._rare_states = RareStates(self._whole, self._failpoints)
+            observers = PartitionInvariants(self._whole.catalog), self._rare_states
+        self._invariants = InvariantChecker(cluster, observers, lambda: self._stop())  # it is set later
+
+    def _make_workload(self, kind: type[Workload], kinds: Sequence[type[Workload]], knobs: Knobs) -> Workload:
+        """Return one of the run's workloads, which share its requests."""
+        settings, position = self._settings, kinds.index(kind)
+        context = WorkloadContext(
+            perform=partial(self._perform, kind.region),
+            control=self._cluster.control,
+            live=lambda: self._cluster.gateways,
+            rng=TaskRandom(f"trinamo/{settings.seed}/clients" + "+" * position),
+            now=trio.current_time,
+            sleep=trio.sleep,
+            wall=lambda: EPOCH + trio.current_time() + (self._whole.clock_offset_s if self._whole else 0.0),
+            note=self._note,
+            clients=settings.clients,
+            keys=settings.keys,
+            operations_max=settings.operations_max // len(kinds),
+            think_mean_s=settings.think_mean_s * (2 * len(kinds) - 1),
+            delivered=self._cluster.delivered,
+            muted=settings.muted,
+            settled=knobs.settled,
+            wall_error_s=0.5 + (settings.chaos_s + 60) * DRIFT_MAX / 2,
+            clock_may_jump=not any(each.needs_steady_clock for each in kinds),
+        )
+        return kind(context)
 
     async def play(self) -> Report:
         trio.lowlevel.add_instrument(self._invariants)
         watchdog = Watchdog(self._settings.chaos_s + HANG_S)
+        self._stop = watchdog.stop
         try:
             with logs_to(self._trace, self._on_error_logged), watchdog.watching():
                 await self._run_cluster()
@@ -237,12 +271,22 @@ class _Run:
         self._ended = trio.current_time()
         return self._report()
 
+    def _fail(self, *failures: str) -> None:
+        self._failures += [failure for failure in failures if failure not in self._failures]
+        if failures:
+            self._stop()
+
+    def _note(self, event: str) -> None:
+        self._trace.note(event)
+        for workload in self._workloads:
+            self._fail(*workload.violations)
+
     def _on_error_logged(self, line: str) -> None:
         """An error is a failure of the seed, unless it is logged by a node whose disk was made to fail."""
         for node in self._cluster.nodes:
             if self._cluster.disk_failed(node) and (f"node={node} " in line or f"{node}/p" in line):
                 return
-        self._failures.append(f"logged an error: {line}")
+        self._fail(f"logged an error: {line}")
 
     async def _run_cluster(self) -> None:
         async with trio.open_nursery() as nursery:
@@ -251,37 +295,49 @@ class _Run:
             nursery.cancel_scope.cancel()
 
     async def _run_phases(self) -> None:
-        workload = self._workload
-        if not await self._within(RECOVERY_S, "no table could be created", workload.setup):
-            return
+        for workload in self._workloads:
+            await self._within(RECOVERY_S, "no table could be created", workload.setup)
         until = trio.current_time() + self._settings.chaos_s
         async with trio.open_nursery() as nursery:
             nursery.start_soon(self._chaos.inject_faults, until)
-            workload.start(nursery, until)
-        await self._within(RECOVERY_S, "a repaired cluster does not answer", workload.responds)
+            for workload in self._workloads:
+                workload.start(nursery, until)
+        for workload in self._workloads:
+            await self._within(RECOVERY_S, "a repaired cluster does not answer", workload.responds)
         await self._within(RECOVERY_S, "replicas differ", self._equal)
-        await self._within(CHECK_S, f"the {self._name} workload cannot be checked", self._check)
+        for name, workload in zip(self._names, self._workloads, strict=True):
+            await self._within(
+                CHECK_S, f"the {name} workload cannot be checked", partial(self._check, workload)
+            )
         await self._within(RECOVERY_S, "items are locked", partial(self._until_empty, locked))
         await self._within(RECOVERY_S, "transactions are undecided", self._until_decided)
+        await self._within(FINISH_S, "work is unfinished", partial(self._until_empty, self._unfinished))
         frames = await frames_when_idle(self._hub, len(self._cluster.nodes))
-        self._failures += violations(frames, self._cluster.members())
+        self._fail(*violations(frames, self._cluster.members()))
         await self._within(RECOVERY_S, "replicas differ in an idle cluster", self._equal)
         self._invariants.check_at_end()
 
-    async def _perform(self, node: NodeId, operation: str, parameters: dict[str, Any]) -> dict[str, Any]:
-        tree: dict[str, Any] = orjson.loads(await self._cluster.perform(node, operation, parameters))
+    async def _perform(
+        self, region: str, node: NodeId, operation: str, parameters: dict[str, Any]
+    ) -> dict[str, Any]:
+        tree: dict[str, Any] = orjson.loads(await self._cluster.perform(node, operation, parameters, region))
         return tree
 
-    async def _check(self) -> None:
-        self._failures += await self._workload.check()
+    async def _check(self, workload: Workload) -> None:
+        self._fail(*await workload.check())
 
-    async def _within(self, seconds: float, failure: str, work: Callable[[], Awaitable[None]]) -> bool:
+    def _unfinished(self, members: Iterable[Member]) -> list[str]:
+        return [] if self._whole is None else list(unfinished(self._whole.catalog, members))
+
+    async def _within(self, seconds: float, failure: str, work: Callable[[], Awaitable[None]]) -> None:
         with trio.move_on_after(seconds) as scope:
             await work()
         if scope.cancelled_caught:
-            details = "; ".join(self._cluster.differences())
-            self._failures.append(f"{failure} within {seconds:g} s {details}")
-        return not scope.cancelled_caught
+            members = list(self._cluster.members())
+            details = "; ".join([*self._cluster.differences(), *locked(members), *self._unfinished(members)])
+            self._fail(f"{failure} within {seconds:g} s {details}")
+        if self._failures:
+            await trio.sleep_forever()  # until the watchdog has stopped the run
 
     async def _until_empty(self, find: Callable[[Iterable[Member]], Collection[Any]]) -> None:
         """Wait until `find` finds nothing in the nodes."""
@@ -305,9 +361,9 @@ class _Run:
     def _report(self) -> Report:
         return Report(
             seed=self._settings.seed,
-            workload=self._name,
+            workload="+".join(self._names),
             digest=self._trace.digest(),
-            metrics=self._workload.metrics(),
+            metrics=sum((workload.metrics() for workload in self._workloads), Metrics()),
             faults=self._chaos.counts,
             failures=tuple(self._failures),
             recent=tuple(self._trace.recent),
@@ -317,6 +373,7 @@ class _Run:
             injected=tuple(self._chaos.injected),
             nodes=len(self._cluster.nodes),
             buggified=self._failpoints.buggified,
+            reached={} if self._rare_states is None else self._rare_states.counts(),
         )
 
 

@@ -38,7 +38,7 @@ class Watchdog(trio.abc.Instrument):
         self._passes_max = passes_max
         self._task = trio.lowlevel.current_task()
         self._scope = trio.CancelScope()
-        self._ended = False
+        self._ended = self._stopped = False
         self._moment = clock.current_time()
         self._passes = 0
 
@@ -62,13 +62,19 @@ class Watchdog(trio.abc.Instrument):
         elif self._passes > self._passes_max:
             self._cancel(f"virtual time stands still at {now:.3f}")
 
+    def stop(self) -> None:
+        """End the block now, although it does not hang."""
+        if not self._stopped:
+            self._stopped = True
+            self._clock.call_at(self._clock.current_time(), self._on_overdue)
+
     def _on_overdue(self) -> None:
         if not self._ended:
             self._cancel(f"the run has not ended after {self._seconds:g} virtual seconds")
             self._clock.call_at(self._clock.current_time() + REPEAT_S, self._on_overdue)
 
     def _cancel(self, reason: str) -> None:
-        if self.failure is None:
+        if self.failure is None and not self._stopped:
             places = sorted({_place(task) for task in _descendants(self._task)})
             self.failure = "\n    ".join([f"{reason}; tasks wait in", *places])
         self._scope.cancel()

@@ -8,12 +8,14 @@ from trinamo.sim.workloads.bank import Bank
 from trinamo.sim.workloads.batch import Batch
 from trinamo.sim.workloads.counter import Counter
 from trinamo.sim.workloads.eventual import Eventual
+from trinamo.sim.workloads.funds import Funds
 from trinamo.sim.workloads.index import Index
 from trinamo.sim.workloads.kinesis import Kinesis
 from trinamo.sim.workloads.query import Query
 from trinamo.sim.workloads.queue import Queue
 from trinamo.sim.workloads.register import Register
 from trinamo.sim.workloads.scan import Scan
+from trinamo.sim.workloads.stock import Stock
 from trinamo.sim.workloads.stream import Stream
 from trinamo.sim.workloads.tables import Tables
 from trinamo.sim.workloads.transact import Transact
@@ -28,12 +30,14 @@ WORKLOADS: Final[Mapping[str, type[Workload]]] = {
     "batch": Batch,
     "counter": Counter,
     "eventual": Eventual,
+    "funds": Funds,
     "index": Index,
     "kinesis": Kinesis,
     "query": Query,
     "queue": Queue,
     "register": Register,
     "scan": Scan,
+    "stock": Stock,
     "stream": Stream,
     "tables": Tables,
     "transact": Transact,

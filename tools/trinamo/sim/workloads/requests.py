@@ -27,6 +27,7 @@ PATIENCES_S: Final = (0.5, 8.0, 8.0, 8.0)
 """How long clients wait. The router gives up after 5 s. If all clients waited longer, they would soon all wait for a
 partitioned node, and none would see the answers of a deposed leader."""
 POLL_S: Final = 0.1
+REGION: Final = "us-east-1"
 _UNKNOWN: Final = "InternalServerError"
 _CONDITION_FAILED: Final = ("ConditionalCheckFailedException", "DuplicateItemException")
 
@@ -59,6 +60,8 @@ class WorkloadContext:
     """Numbers of the clients that do nothing."""
     settled: bool = True
     """False in realistic mode, where eventually consistent reads may be stale (docs/design/routing.md)."""
+    clock_may_jump: bool = True
+    """False if a workload beside this one needs a steady wall clock."""
 
 
 @attrs.frozen

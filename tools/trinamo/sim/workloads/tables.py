@@ -74,6 +74,7 @@ class Tables(Workload):
     """Tables that are created, changed and deleted."""
 
     tables: ClassVar = ()
+    needs_whole_cluster: ClassVar = True  # it resets the cluster
 
     def __init__(self, context: WorkloadContext) -> None:
         super().__init__(context)

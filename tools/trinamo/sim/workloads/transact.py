@@ -51,6 +51,7 @@ class Transact(Workload):
     """Lists of unique values, and the transactions that made them."""
 
     tables: ClassVar = (declare(TABLE, "k"),)
+    needs_steady_clock: ClassVar = True  # a token is valid for ten minutes
 
     def __init__(self, context: WorkloadContext) -> None:
         super().__init__(context)

@@ -15,7 +15,14 @@ import trio
 from trinamo.base import NodeId
 from trinamo.model.requests.errors import ApiError
 from trinamo.sim.workloads.metrics import Metrics
-from trinamo.sim.workloads.requests import PATIENCES_S, POLL_S, Outcome, RequestSender, WorkloadContext
+from trinamo.sim.workloads.requests import (
+    PATIENCES_S,
+    POLL_S,
+    REGION,
+    Outcome,
+    RequestSender,
+    WorkloadContext,
+)
 
 
 class Workload(ABC):
@@ -25,6 +32,11 @@ class Workload(ABC):
     """The parameters of CreateTable."""
     judges_realistic: ClassVar[bool] = False
     """True if it also judges clusters in realistic mode."""
+    region: ClassVar[str] = REGION
+    needs_whole_cluster: ClassVar[bool] = False
+    """True if no other workload can run beside it."""
+    needs_steady_clock: ClassVar[bool] = False
+    """True if the wall clock must not jump while it runs."""
 
     def __init__(self, context: WorkloadContext) -> None:
         self.context = context

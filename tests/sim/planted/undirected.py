@@ -1,0 +1,87 @@
+"""Bugs that plain seeds must find: those of `trinamo sim`, without a chosen workload, chosen faults or small bounds."""
+
+import pytest
+
+from sim.planted.planting import plant, rewrite, run_plain
+from trinamo.cluster import TransactionCoordinator, table_snapshots
+from trinamo.cluster.feed_workers import FeedWorker
+from trinamo.cluster.transaction_recovery import TransactionRecovery
+from trinamo.cluster.ttl_worker import TtlWorker
+from trinamo.gateway.fast_path import FastPath
+from trinamo.partition import Host, Replica, membership_changes, transactions
+from trinamo.partition.pending import PendingView
+from trinamo.raft.leader import Leader
+
+
+@plant("recovery commits a transaction because another attempt with its token is committed", run_plain)
+def _commits_other_attempt(patch: pytest.MonkeyPatch) -> None:
+    rewrite(patch, TransactionRecovery._finish, "record.transaction == transaction and ", "")
+
+
+@plant("the record of a committed transaction is removed before it is finished", run_plain)
+def _removes_unfinished(patch: pytest.MonkeyPatch) -> None:
+    rewrite(patch, TransactionCoordinator._is_over, "if record.committed:", "if False:")
+
+
+@plant("the second round of a read ignores locks", run_plain)
+def _second_round_ignores_locks(patch: pytest.MonkeyPatch) -> None:
+    rewrite(patch, TransactionCoordinator.read, "in answer.locked)", "in answer.locked if not again)")
+
+
+@plant("a repeated finish takes the lock of the next transaction", run_plain)
+def _takes_foreign_lock(patch: pytest.MonkeyPatch) -> None:
+    rewrite(patch, transactions.finish, "lock.transaction != request.transaction", "False")
+
+
+@plant("a range ends over a lock that is proposed and not applied", run_plain)
+def _ends_over_proposed_lock(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(PendingView, "has_lock_from", lambda _self, _start: False)
+
+
+@plant("a consumer waits for the parent of its partition, and not for the grandparent", run_plain)
+def _ignores_grandparent(patch: pytest.MonkeyPatch) -> None:
+    rewrite(patch, FeedWorker._has_all_earlier_changes, "origin = parent.origin", "origin = None")
+
+
+@plant("the end of a range counts only when it is applied", run_plain)
+def _forgets_proposed_end(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(PendingView, "range_end", lambda _self: b"")
+
+
+@plant("a move removes the old voter before the new replica votes", run_plain)
+def _removes_before_promotion(patch: pytest.MonkeyPatch) -> None:
+    old = "all(node in membership.voters for node in target)"
+    rewrite(patch, membership_changes.next_membership, old, old.replace("voters", "members"))
+
+
+@plant("a dismissed replica keeps its data", run_plain)
+def _keeps_data(patch: pytest.MonkeyPatch) -> None:
+    rewrite(patch, Host.dismiss, "self.store.garbage.discard(keyspace)", "pass")
+
+
+@plant("a leader uses its lease again after a transfer has failed", run_plain)
+def _lease_after_transfer(patch: pytest.MonkeyPatch) -> None:
+    old = "self.transferee = None"
+    rewrite(patch, Leader.tick, old, f"{old}; self.rounds.lease_disabled = False")
+
+
+@plant("a group hibernates with locks", run_plain)
+def _hibernates_with_locks(patch: pytest.MonkeyPatch) -> None:
+    rewrite(patch, Replica._tick_leader, " or self.state.locks", "")
+
+
+@plant("the fast path leaves a write of unknown outcome to the general path", run_plain)
+def _repeats_unknown_write(patch: pytest.MonkeyPatch) -> None:
+    rewrite(
+        patch, FastPath._render_write, "None if answer.outcome_known else internal_server_error()", "None"
+    )
+
+
+@plant("a snapshot waits only once for prepared transactions", run_plain)
+def _waits_once(patch: pytest.MonkeyPatch) -> None:
+    rewrite(patch, table_snapshots._tables_without_transactions, "while (await", "if (await")
+
+
+@plant("expired items that were locked are forgotten", run_plain)
+def _forgets_kept_items(patch: pytest.MonkeyPatch) -> None:
+    rewrite(patch, TtlWorker._delete_expired, "self._kept += answer.kept", "pass")

@@ -1,0 +1,319 @@
+"""The faults of a whole cluster, besides those of `trinamo.sim.chaos`: late messages, old catalogs, splits, dead nodes.
+
+1. Messages are late for some seconds, while other faults happen.
+2. Requests to the system partition are only late for a node whose catalog lags, and only reads. So a change of the catalog
+   whose client has given up takes effect soon, or never.
+3. Nodes stay dead only as long as every partition in force has a majority without them, and enough nodes are left for all
+   replicas. The cluster must then replace them, and end all its splits and moves.
+"""
+
+import random
+from collections.abc import Awaitable, Callable, Collection, Iterable, Iterator
+from contextlib import suppress
+from functools import cache, partial
+from itertools import combinations
+from typing import Any, Final
+
+import attrs
+import trio
+
+from trinamo.base import NodeId, OperatingError, PartitionId
+from trinamo.cluster import SYSTEM_PARTITION, CatalogView
+from trinamo.cluster.records import CatalogChanged, NodeState, TableRecord
+from trinamo.model.requests.errors import ApiError
+from trinamo.model.tables.specs import TableStatus
+from trinamo.partition import Replica
+from trinamo.partition.messages import ApplyIndexChanges, CompareAndSwap, PartitionRequest
+from trinamo.raft.messages import Append
+from trinamo.sim.chaos import ALONE_MEAN_S, Chaos
+from trinamo.sim.cluster import SimulatedCluster
+from trinamo.sim.delays import Delay, Sent
+from trinamo.sim.quiescence import unfinished
+
+CLUSTER_FAULTS: Final = (
+    *("late requests", "late requests", "late requests", "late requests", "slow commits", "slow commits"),
+    *("stalled index", "stalled index", "splits", "splits", "stale leader", "stale leader", "slow link", "bridge"),
+)  # fmt: skip
+STAY_DEAD: Final = "nodes stay dead"
+LATE_MEAN_S: Final = 5.0  # how long messages are late
+KINDS_RATE: Final = 0.4  # of the types of requests are late together
+DELAYS_MAX_S: Final = (0.05, 0.3, 0.3, 2.0, 4.5)  # a commit, an election, the recovery of a transaction
+SLOW_COPY: Final = "read: slices of one"
+SPLIT_MAX_S: Final = 3.0
+PARTITIONS_MAX: Final = 6  # of a table or index that this splits; each costs processor time until the end
+STALE_S: Final = 3.0
+WHOLE_WITHIN_S: Final = 5.0
+REPLACED_WITHIN_S: Final = 60.0
+POLL_S: Final = 0.1
+
+
+@attrs.define(eq=False, kw_only=True)
+class ClusterChaos(Chaos):
+    """Injects faults into a whole cluster. `failed` is called if it does not survive nodes that stay dead."""
+
+    cluster: SimulatedCluster
+    failed: Callable[[str], None]
+
+    def _faults(self) -> dict[str, Callable[[], Awaitable[None]]]:
+        return super()._faults() | {
+            "late requests": self._delay_requests,
+            "slow commits": self._delay_commits,
+            "stalled index": self._stall_indexes,
+            "splits": self._split,
+            "stale leader": self._lead_with_old_catalog,
+            "slow link": self._slow_link,
+            "bridge": self._partition_with_bridge,
+            STAY_DEAD: self._kill_for_good,
+        }
+
+    async def repair(self) -> None:
+        self.cluster.delays.release()
+        self.failpoints.forced.clear()
+        await super().repair()
+
+    # Late messages
+
+    def _own_rng(self) -> random.Random:
+        """Return random numbers for what goes on after the present fault."""
+        return random.Random(self.rng.random())
+
+    def _add_rule(self, rule: Callable[[Sent], Delay | None]) -> None:
+        self.cluster.delays.add(rule, self.rng.uniform(0, 2 * LATE_MEAN_S))
+
+    async def _delay_requests(self) -> None:
+        """Requests of some types are often late. If their senders give up, they arrive after their repetitions."""
+        rng, max_s = self._own_rng(), self.rng.choice(DELAYS_MAX_S)
+        rate, given_up_rate = self.rng.choice((0.2, 0.5)), self.rng.choice((0.0, 0.3, 0.8))
+        is_late = cache(lambda _kind: rng.random() < KINDS_RATE)
+
+        def rule(sent: Sent) -> Delay | None:
+            if not isinstance(sent.message, PartitionRequest) or sent.name == SYSTEM_PARTITION:
+                return None
+            if not is_late(type(sent.message)) or rng.random() >= rate:
+                return None
+            return Delay(rng.random() * max_s, rng.random() < given_up_rate)
+
+        self._add_rule(rule)
+
+    async def _delay_commits(self) -> None:
+        """The entries of some groups reach the followers late, so leaders evaluate much on top of what is not applied."""
+        rng, delay = self._own_rng(), Delay(self.rng.uniform(0.03, 0.3))
+        is_slow = cache(lambda partition: partition != SYSTEM_PARTITION and rng.random() < 0.5)
+        self._add_rule(
+            lambda sent: delay if isinstance(sent.message, Append) and is_slow(sent.name) else None
+        )
+
+    async def _stall_indexes(self) -> None:
+        """The changes of some partitions take seconds to reach their global indexes."""
+        rng, catalog = self._own_rng(), self.cluster.catalog
+        is_stalled = cache(lambda _source: rng.random() < 0.5)
+
+        def rule(sent: Sent) -> Delay | None:
+            if not isinstance(sent.message, ApplyIndexChanges):
+                return None
+            partition = PartitionId(int(sent.name))
+            table = catalog.tables_of.get(partition)
+            is_index = table is not None and table.index_of(partition) is not None
+            return Delay(rng.uniform(0.5, 2.5)) if is_index and is_stalled(sent.message.source) else None
+
+        self._add_rule(rule)
+
+    # The network
+
+    async def _slow_link(self) -> None:
+        """Frames between two nodes take longer than an election. Often one hands its partitions to the other meanwhile."""
+        one = self._chosen(self.cluster.nodes)
+        other = self.rng.choice([node for node in self.cluster.nodes if node != one])
+        self.hub.slow_down(one, other, self.rng.uniform(0.3, 0.9))
+        if self.rng.random() < 0.7:
+            self._transfer(self.cluster.groups(), other)
+        await trio.sleep(self.rng.uniform(0, 2 * ALONE_MEAN_S))
+        self.hub.slow_down(one, other, 0.0)
+
+    async def _partition_with_bridge(self) -> None:
+        """Two groups of nodes cannot reach each other, and one node reaches both."""
+        _, *others = self.rng.sample(list(self.cluster.nodes), len(self.cluster.nodes))
+        middle = self.rng.randrange(1, len(others))
+        self.hub.partition(others[:middle], others[middle:])
+        await trio.sleep(self.rng.expovariate(1 / ALONE_MEAN_S))
+        self.hub.heal()
+
+    def _transfer(self, partitions: Iterable[PartitionId], target: NodeId) -> None:
+        async def transfer(replica: Replica) -> None:
+            node = replica.host.node
+            is_running = (
+                node in self.cluster.live and replica in self.cluster.node(node).host.replicas.values()
+            )
+            if is_running and replica.core.leads:
+                with suppress(OperatingError):
+                    replica.transfer(target)
+
+        groups = self.cluster.groups()
+        for partition in partitions:
+            for node, replica in groups.get(partition, {}).items():
+                if replica.core.leads and node != target:
+                    self.cluster.spawn(transfer, replica)
+
+    # Splits
+
+    async def _split(self) -> None:
+        """A table or an index is split several times in a row, often with a copy that takes one item at a time."""
+        found = self._splittable()
+        if found:
+            arguments = self.rng.choice(found), self.rng.randint(2, 4), self.rng.random() < 0.6
+            self.cluster.spawn(self._split_in_a_row, *arguments)
+
+    def _splittable(self) -> list[dict[str, Any]]:
+        """Return the requests that split the tables and indexes with few partitions."""
+        found: list[dict[str, Any]] = []
+        for table in self.cluster.catalog.tables.values():
+            if table.is_visible and table.status is TableStatus.ACTIVE:
+                request = {"table": table.spec.name}
+                found += [request] * 2 if len(table.partitions) < PARTITIONS_MAX else []
+                indexes = [each for each in table.indexes if len(each.partitions) < PARTITIONS_MAX]
+                found += [request | {"index": index.name} for index in indexes]
+        return found
+
+    async def _split_in_a_row(self, request: dict[str, Any], count: int, slow: bool) -> None:
+        forced = self.failpoints.forced
+        if slow:
+            forced[SLOW_COPY] = self.cluster.nodes
+        with trio.move_on_after(SPLIT_MAX_S), suppress(ApiError):
+            for _ in range(count):
+                await self.cluster.control("split", request)
+        forced.pop(SLOW_COPY, None)
+
+    # An old catalog
+
+    async def _lead_with_old_catalog(self) -> None:
+        """A node hears no more of the catalog while work is in progress. Whenever there is new work, it gets the partitions."""
+        cluster, candidates = self.cluster, self.cluster.live[1:]  # control requests use the first node
+        if not candidates:
+            return
+        stale = self.rng.choice(candidates)
+        view = cluster.node(stale).view
+        await self._split()
+        with trio.move_on_after(STALE_S):
+            while not any(_busy_tables(view)):
+                await view.wait_change()
+        until = trio.current_time() + STALE_S
+
+        def rule(sent: Sent) -> Delay | None:
+            is_read = sent.name == SYSTEM_PARTITION and isinstance(sent.message, PartitionRequest)
+            is_read = is_read and not isinstance(sent.message, CompareAndSwap) and sent.sender == stale
+            is_news = isinstance(sent.message, CatalogChanged) and sent.target == stale
+            return Delay(until - trio.current_time()) if is_read or is_news else None
+
+        cluster.delays.add(rule, STALE_S)
+        tables = {table.table_id for table in _busy_tables(view)}
+        with trio.move_on_at(until):
+            while tables:
+                await cluster.catalog.wait_change()
+                busy = [table for table in _busy_tables(cluster.catalog) if table.table_id in tables]
+                if busy:
+                    await trio.sleep(self.rng.uniform(0, 0.08))
+                    self._transfer([source for table in busy for source in _sources(table)], stale)
+
+    # Nodes that stay dead
+
+    async def _kill_for_good(self) -> None:
+        """As many nodes as the cluster can lose die and do not return, while partitions are split and nodes join."""
+        cluster = self.cluster
+        if len(cluster.nodes) <= cluster.catalog.topology.replication_factor:
+            return
+        await self.repair()
+        with trio.move_on_after(WHOLE_WITHIN_S):
+            while cluster.nodes_change:  # noqa: ASYNC110  # virtual time
+                await trio.sleep(POLL_S)
+        if self.rng.random() < 0.3:
+            await cluster.add_node()
+            await trio.sleep(self.rng.uniform(0, 0.3))
+        victims = self._victims()
+        if victims:
+            cluster.dead += victims
+            for node in victims:
+                await self._end(node)
+            for request in self._splittable():
+                cluster.spawn(self._split_in_a_row, request, 2, False)
+            await self._wait_replaced(victims)
+        self.failpoints.disabled = False
+
+    def _victims(self) -> tuple[NodeId, ...]:
+        """Return one of the largest sets of nodes that the cluster can lose."""
+        topology = self.cluster.catalog.topology
+        staying = [each.node for each in topology.nodes if each.state is not NodeState.LEAVING]
+        nodes = [node for node in self.cluster.live if node in staying]
+        for count in range(min(2, len(nodes) - topology.replication_factor), 0, -1):
+            possible = list(filter(self._survives, combinations(nodes, count)))
+            if possible:
+                return self.rng.choice(possible)
+        return ()
+
+    def _survives(self, dead: Collection[NodeId]) -> bool:
+        """Whether every partition in force has a majority without these nodes.
+
+        The new partition of a split is in force from the moment on at which the range of the old one ends.
+        """
+        catalog, groups = self.cluster.catalog, self.cluster.groups()
+        routes = {SYSTEM_PARTITION: catalog.topology.system, **catalog.partitions}
+        for table in catalog.tables.values():
+            for split in table.all_splits:
+                sources = groups.get(split.source, {}).values()
+                if all(replica.state.end != split.partition.start for replica in sources):
+                    del routes[split.partition.partition]
+        for partition, route in routes.items():
+            replicas = groups.get(partition, {})
+            newest = max(replicas.values(), key=lambda replica: replica.core.commit, default=None)
+            voters = route.replicas if newest is None else newest.core.membership.voters
+            rejoining = partial(self._is_rejoining, partition)
+            left = [
+                node for node in voters if node not in (*dead, *self.cluster.dead) and not rejoining(node)
+            ]
+            if 2 * len(left) <= len(voters):
+                return False
+        return True
+
+    def _is_rejoining(self, partition: PartitionId, node: NodeId) -> bool:
+        """Whether a node has lost its replica with its disk, so that it does not vote."""
+        if node not in self.cluster.live:
+            return False
+        store = self.cluster.node(node).store
+        record = store.find_record(partition)
+        return store.is_older(partition) if record is None else bool(record.rejoining)
+
+    async def _wait_replaced(self, dead: Collection[NodeId]) -> None:
+        """Return when the catalog needs these nodes no more. If the cluster cannot survive their loss after all, they return."""
+        cluster = self.cluster
+        with trio.move_on_after(REPLACED_WITHIN_S):
+            while self._survives(dead):
+                if not _needs(cluster.catalog, dead):
+                    self._count("nodes replaced")
+                    return
+                await trio.sleep(POLL_S)
+            for node in dead:
+                cluster.dead.remove(node)
+                await cluster.restart(node)
+            return
+        left = "; ".join([*unfinished(cluster.catalog, cluster.members()), *cluster.differences()])
+        self.failed(f"{', '.join(dead)} died {REPLACED_WITHIN_S:g} s ago, and are not replaced: {left}")
+
+
+def _needs(catalog: CatalogView, nodes: Collection[NodeId]) -> bool:
+    """Whether one of these nodes has a replica, or may get one."""
+    topology = catalog.topology
+    used = {node for route in (topology.system, *catalog.partitions.values()) for node in route.replicas}
+    used |= {record.node for record in topology.nodes if record.state is not NodeState.DOWN}
+    return not used.isdisjoint(nodes)
+
+
+def _busy_tables(catalog: CatalogView) -> Iterator[TableRecord]:
+    return (table for table in catalog.tables.values() if _sources(table))
+
+
+def _sources(table: TableRecord) -> list[PartitionId]:
+    """Return the partitions of a table whose leaders now work on a split, a move or a backfill."""
+    found = [split.source for split in table.all_splits]
+    found += [route.partition for route in table.all_partitions if route.move is not None]
+    if any(index.backfilling for index in table.indexes):
+        found += [route.partition for route in table.partitions]
+    return found

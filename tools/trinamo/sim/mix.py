@@ -1,0 +1,55 @@
+"""What a seed mixes: its workloads, and its faults.
+
+Each seed has only some of them, and many of each: what is always there hides what needs its absence (Groce et al., Swarm
+Testing, 2012). While nodes crash all the time, few transactions end, and each new leader repairs what the last one forgot.
+"""
+
+import random
+from collections.abc import Sequence
+from typing import Final
+
+import attrs
+
+from trinamo.sim.chaos import FAULTS, JOINS_AND_LEAVES
+from trinamo.sim.cluster_chaos import CLUSTER_FAULTS, STAY_DEAD
+from trinamo.sim.workloads.registry import WORKLOADS
+
+COMPANIONS: Final = ("funds", "stock")
+"""The workloads that run beside others. They bring transactions, splits, backfills, expiry, snapshots and restores."""
+COMPANION_RATE: Final = 0.65
+NODES_CHANGE_RATE: Final = 0.4  # of the seeds have nodes that join and leave
+DEATH_RATE: Final = 0.7  # of the seeds with more nodes than replicas have nodes that stay dead
+REPLICAS: Final = 3
+
+
+def draw_workloads(seed: int) -> list[str]:
+    """Return the names of a seed's workloads. Consecutive seeds take turns with the first one."""
+    first = sorted(WORKLOADS)[seed % len(WORKLOADS)]
+    if WORKLOADS[first].needs_whole_cluster:
+        return [first]
+    rng = random.Random(f"trinamo/{seed}/companions")
+    return [first, *(name for name in COMPANIONS if rng.random() < COMPANION_RATE and name != first)]
+
+
+@attrs.frozen
+class FaultMix:
+    """The faults of a seed. One that is listed twice is twice as likely."""
+
+    faults: Sequence[str]
+    first: str | None = None
+    """The fault that comes before all others."""
+
+    @staticmethod
+    def draw(rng: random.Random, nodes: int) -> "FaultMix":
+        """A quarter of the seeds have all faults of machines and networks, and a third almost none."""
+        share = rng.choice((1.0, 1.0, 1.0, 0.4, 0.4, 0.4, 0.4, 0.4, 0.0, 0.0, 0.0, 0.0))
+        kinds = [kind for kind in dict.fromkeys(FAULTS) if rng.random() < share]
+        faults = [fault for fault in FAULTS if fault in kinds]
+        faults += ["heal"] * 3 if 0 < share < 1 else []
+        kinds = [kind for kind in dict.fromkeys(CLUSTER_FAULTS) if rng.random() < 0.8]
+        faults += [fault for fault in CLUSTER_FAULTS if fault in kinds] if share < 1 else kinds
+        faults += JOINS_AND_LEAVES[1:3] if rng.random() < NODES_CHANGE_RATE else []
+        if nodes > REPLICAS and rng.random() < DEATH_RATE:
+            # At first there are so few partitions that two nodes can be lost.
+            return FaultMix([*faults, STAY_DEAD], STAY_DEAD if rng.random() < 0.7 else None)
+        return FaultMix([*faults, "heal"])

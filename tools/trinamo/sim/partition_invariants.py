@@ -1,0 +1,71 @@
+"""Invariants of partitions and transactions, checked during the whole run like those of Raft (`trinamo.sim.invariants`).
+
+1. After the entry that ends a partition's range, no entry writes or locks an item beyond the end (docs/design/splits.md).
+2. A move never lowers the number of voters below that of the replicas (docs/design/membership.md).
+3. The ledger keeps a committed transaction until no partition has a lock of it (docs/design/transactions.md).
+4. A group with locks does not hibernate: nobody would finish an abandoned transaction.
+"""
+
+from collections.abc import Iterator, Sequence
+
+import attrs
+
+from trinamo.base import PartitionId
+from trinamo.cluster import SYSTEM_PARTITION, CatalogView
+from trinamo.cluster.records import decode_record
+from trinamo.cluster.transaction_ledger import TRANSACTIONS_PREFIX, TransactionRecord
+from trinamo.partition import Replica
+from trinamo.partition.command import Command
+from trinamo.partition.item_commands import DeleteItem, ExpireItem, PutItem
+from trinamo.partition.key_range import SetRangeEnd
+from trinamo.partition.locks import LockItem
+from trinamo.raft import Membership
+
+
+@attrs.define(eq=False)
+class PartitionInvariants:
+    """A `trinamo.sim.invariants.Observer` of a cluster whose newest catalog is `_catalog`."""
+
+    _catalog: CatalogView
+    _ends: dict[PartitionId, tuple[int, bytes]] = attrs.Factory(dict)
+    """The entry that ended the range of each partition last, and that end."""
+    _committed: dict[bytes, bytes] = attrs.Factory(dict)
+    """The committed transactions in the ledger, by their keys there."""
+    _forgotten: set[bytes] = attrs.Factory(set)
+    """The committed transactions that were removed from the ledger."""
+
+    def on_commands(self, partition: PartitionId, index: int, commands: Sequence[Command]) -> Iterator[str]:
+        for command in commands:
+            if isinstance(command, SetRangeEnd):
+                self._ends[partition] = index, command.end
+            elif isinstance(command, PutItem | DeleteItem | ExpireItem | LockItem):
+                ended_at, end = self._ends.get(partition, (0, b""))
+                if end and command.key >= end and index >= ended_at:
+                    yield f"entry {index} of p{partition} has {command}, beyond the end {end!r} of entry {ended_at}"
+                if partition == SYSTEM_PARTITION and command.key.startswith(TRANSACTIONS_PREFIX):
+                    self._follow_ledger(command.key, command.item if isinstance(command, PutItem) else None)
+
+    def _follow_ledger(self, key: bytes, encoded: bytes | None) -> None:
+        if key in self._committed:
+            self._forgotten.add(self._committed.pop(key))
+        record = None if encoded is None else decode_record(encoded)
+        if isinstance(record, TransactionRecord) and record.committed:
+            self._committed[key] = record.transaction
+            self._forgotten.discard(record.transaction)
+
+    def on_membership(self, partition: PartitionId, before: Membership, after: Membership) -> Iterator[str]:
+        # A voter that has lost its data becomes a learner. That is no move.
+        is_removal = any(node not in after.members for node in before.voters)
+        if is_removal and len(after.voters) < self._catalog.topology.replication_factor:
+            yield f"p{partition} had the voters {before.voters}, and a move leaves it {after.voters}"
+
+    def on_leader(self, replica: Replica) -> Iterator[str]:
+        locks = replica.state.locks
+        if not locks or replica.partition not in self._catalog.partitions:
+            return
+        if replica.core.hibernating:
+            yield f"{replica!r} hibernates with {locks!r}"
+        if replica.core.lease_valid(replica.host.clock.monotonic()):  # so its locks are those of now
+            for transaction in locks.transactions:
+                if transaction in self._forgotten:
+                    yield f"{replica!r} has locks of {transaction.hex()}, which the ledger committed and has forgotten"
