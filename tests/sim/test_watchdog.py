@@ -8,7 +8,7 @@ import pytest
 import trio
 
 from sim.group import SimulatedGroup
-from trinamo.cluster.table_lifecycle import TableLifecycle
+from trinamo.cluster.split_by_size import SplitBySize
 from trinamo.sim.cluster import SimulatedCluster
 from trinamo.sim.deterministic import run_deterministically
 from trinamo.sim.run import Settings, run_seed
@@ -86,6 +86,6 @@ def test_the_time_of_the_faults_does_not_count(monkeypatch: pytest.MonkeyPatch) 
 
 
 def test_a_seed_fails_if_a_task_of_a_node_never_ends(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(TableLifecycle, "run", wait_shielded)
+    monkeypatch.setattr(SplitBySize, "run", wait_shielded)
     report = run_seed(Settings(0, nodes=3, chaos_s=1.0), SimulatedCluster)
     assert "wait_shielded" in report.failures[-1]
