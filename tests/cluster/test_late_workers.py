@@ -20,14 +20,16 @@ from cluster.splits import (
     splits_end,
 )
 from cluster.test_splitting import led
-from trinamo.base import OperatingError
+from trinamo.base import OperatingError, ProposalDropped
 from trinamo.cluster.control_context import LedPartition
 from trinamo.cluster.partition_workers import WorkerKey
 from trinamo.cluster.splitting import SplitWorker, SplitWorkers
 from trinamo.model.tables.specs import TableStatus
+from trinamo.partition import proposer
 from trinamo.partition.feed import BACKFILLED, decode_change
 from trinamo.partition.messages import ApplyIndexChanges, Backfill, PartitionRequest
 from trinamo.partition.split_messages import EndRange, Purge, SubtractMoved
+from trinamo.raft import RaftCore
 
 
 def backfill_records(replica):
@@ -166,3 +168,56 @@ async def test_the_purge_after_one_split_keeps_the_items_of_the_next(autojump_cl
         await trio.sleep(1)
         state = (await led(cluster, record(cluster).partitions[0])).state
         assert [key for key, _ in state.scan_items(b"", b"")] == [key_of(pk) for pk in pks[:20]]
+
+
+async def test_a_worker_that_has_not_seen_the_end_of_the_range_skips_no_items(autojump_clock, monkeypatch):
+    async with running() as cluster:
+        await create(cluster)
+        pks = names(30)
+        await fill(cluster, pks)
+        route = record(cluster).partitions[0]
+        source = await led(cluster, route)
+        leader = next(one for one in cluster.nodes if one.host is source.host)
+        deposed = next(one for one in reversed(cluster.nodes) if one is not leader)
+        lagging = deposed.host.replicas[route.partition]
+        monkeypatch.setattr(lagging, "step", lambda *_: None)  # it gets no more entries
+        ended = HeldRequests(monkeypatch, SubtractMoved)
+        first = await begin_split(cluster, pks[10])
+        await until(cluster, lambda: ended.seen)
+        held = HeldRequests(monkeypatch, Backfill, lambda *_: not held.seen)
+        await leader.catalog.end_split(record(cluster).table_id, first.consumer, again=True)
+        await until(cluster, lambda: held.seen)
+
+        table = record(cluster)
+        key = WorkerKey(route.partition, table.splits[0].consumer)
+        worker = SplitWorker(leader.loop(SplitWorkers).context, key)
+        with suppress(OperatingError), trio.move_on_after(1):
+            await worker.step(LedPartition(lagging, route, table))
+        held.release()
+        ended.release()
+        await splits_end(cluster)
+        assert await contents(cluster) == sorted((pk, "old") for pk in pks)
+
+
+async def test_a_range_has_not_ended_if_the_entry_that_ends_it_was_dropped(autojump_clock, monkeypatch):
+    """The request and a late copy of it are evaluated in one batch, but for two entries."""
+    async with running() as cluster:
+        await create(cluster)
+        route = record(cluster).partitions[0]
+        source = await led(cluster, route)
+        router = next(one for one in cluster.nodes if one.host is source.host).router
+        propose, dropped, answers = RaftCore.propose, [], []
+
+        def drop_once(core, payload):
+            if core is source.core and not dropped:
+                dropped.append(payload)
+                raise ProposalDropped("too many entries are not committed")
+            return propose(core, payload)
+
+        monkeypatch.setattr(RaftCore, "propose", drop_once)
+        monkeypatch.setattr(proposer, "ENTRY_BYTES_MAX", 0)
+        for _ in range(2):
+            router.call_once(route, EndRange(route.epoch, b"\x80"), answers.append)
+        await until(cluster, lambda: len(answers) == 2)
+        assert answers[1].done
+        assert source.state.end == b"\x80"

@@ -24,7 +24,7 @@ from trinamo.model.tables.specs import TableStatus
 from trinamo.node.splits import split_table
 from trinamo.partition import feed_progress
 from trinamo.partition.messages import ApplyIndexChanges, Backfill, CountItems
-from trinamo.partition.split_messages import EndRange, InheritCursors
+from trinamo.partition.split_messages import CancelSplit, EndRange, InheritCursors
 
 
 async def create_beside(cluster, doomed):
@@ -160,3 +160,35 @@ async def test_items_expire_at_once_after_a_split(autojump_clock):
         with trio.fail_after(1):
             await cluster.wall_clock.advance(700)
         assert await contents(cluster) == []
+
+
+async def test_a_split_that_lags_is_not_placed_anew_on_the_same_silent_node(autojump_clock, monkeypatch):
+    monkeypatch.setattr(feed_progress, "BACKLOG_BYTES_MAX", 100_000)
+    async with running() as cluster:
+        await create(cluster)
+        await crash(cluster, "n3")
+        await trio.sleep(2)
+        pks = names(2)
+        held = HeldRequests(monkeypatch, ApplyIndexChanges)
+        await fill(cluster, pks)
+        await begin_split(cluster, pks[1])
+        await until(cluster, lambda: held.seen)
+        for number in range(30):
+            await fill(cluster, pks[-1:], str(number), padding=2_000)
+        held.release()
+        await splits_end(cluster)
+        assert len(record(cluster).partitions) == 1
+
+
+async def test_a_cancelled_split_gives_its_space_back_while_the_disk_is_full(autojump_clock, monkeypatch):
+    async with running() as cluster:
+        await create(cluster)
+        pks = names(20)
+        await fill(cluster, pks)
+        monkeypatch.setattr(MemoryStorage, "almost_full", lambda _: True)
+        split, route = await begin_split(cluster, pks[5]), record(cluster).partitions[0]
+        await trio.sleep(1)
+        request = CancelSplit(route.epoch, split.partition.start, split.consumer)
+        assert (await cluster.nodes[0].router.call(route, request)).done
+        await splits_end(cluster)
+        assert len(record(cluster).partitions) == 1

@@ -22,11 +22,11 @@ _log = structlog.get_logger("trinamo.cluster")
 async def give_up(context: ControlContext, led: LedPartition, split: SplitRecord) -> None:
     """Remove a split from the catalog, or give it another new partition. Raises operating errors.
 
-    It is placed anew if the range has ended, or if it has replicas on silent nodes, so that another attempt may succeed.
+    It is placed anew if the range has ended, or if another attempt would avoid a silent node, and so may succeed.
     """
     cancelled = await _cancel(context, led, split)
     context.failpoints.crash_point("split: cancelled, in the catalog")
-    again = not cancelled or any(map(context.catalog.placement.is_silent, split.partition.replicas))
+    again = not cancelled or any(map(context.catalog.placement.avoids, split.partition.replicas))
     if await context.catalog.end_split(led.table.table_id, split.consumer, again=again):
         event = "split placed anew" if again else "split cancelled"
         _log.warning(

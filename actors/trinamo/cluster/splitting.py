@@ -150,12 +150,12 @@ class SplitWorker(PartitionWorker):
         The caller copies the changes in any case. Otherwise they would fill the feed, and writes would be refused.
         """
         source, target, replica = led.route, split.partition, led.replica
+        if is_cancelled(split.consumer, replica.state):  # a worker that pauses gets no refusal
+            raise WorkIsOver(f"{split.consumer} is cancelled")
         has_ended = replica.state.end == target.start
         indexes = [name for name in replica.state.settings.required if name != split.consumer]
         if has_ended or replica.feed_progress.find_overloaded_index(indexes, INDEX_BACKLOG_SHARE) is None:
-            request = Backfill(
-                source.epoch, start, split.consumer, moved_end=target.end if has_ended else None
-            )
+            request = Backfill(source.epoch, start, split.consumer, end=target.end, urgent=has_ended)
             with suppress(StorageFull):
                 self._rest = (await self.context.router.call(source, request)).rest
                 return

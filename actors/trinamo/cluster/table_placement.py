@@ -53,6 +53,10 @@ class TablePlacement:
         nodes += silent[: max(0, topology.replication_factor - len(nodes))]
         return tuple(nodes) or topology.node_ids
 
+    def avoids(self, node: NodeId) -> bool:
+        """Whether a node is silent, and there are enough others for new partitions."""
+        return self.is_silent(node) and node not in self._nodes
+
     def draw_id(self) -> str:
         """Draw a random UUID."""
         digits = f"{self._random.getrandbits(128):032x}"

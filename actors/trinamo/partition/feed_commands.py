@@ -180,7 +180,7 @@ def backfill(request: Backfill, evaluation: Evaluation) -> Message:
     if recorded_to == ALL_RECORDED:
         return BackfillProgress(None)  # the items may belong to the new partition by now
     size, rest = 0, None
-    end = evaluation.end if request.moved_end is None else request.moved_end
+    end = evaluation.end if request.end is None else request.end
     for count, (key, stored) in enumerate(
         evaluation.state.scan_items(max(request.start, recorded_to), end), 1
     ):

@@ -500,18 +500,19 @@ class Backfill(PartitionRequest[BackfillProgress]):
     """Add backfill records of the next items from `start` on to the feed, as these are when the records are committed.
 
     The records are for a `split` or for an `index`, by its name as a consumer. The partition remembers which items have a
-    record for a split, and skips them. With `moved_end`, the items are those up to that key which are beyond the end of the
-    partition's range already.
+    record for a split, and skips them. A split gives the `end` of its items, since the partition's range may have ended
+    before them already. Then nobody serves them until they are copied, so the request is `urgent`.
     """
 
     WIRE = "partition.backfill"
     start: bytes
     split: str = ""
     index: str = ""
-    moved_end: bytes | None = None
+    end: bytes | None = None
+    urgent: bool = False
 
     def adds_data(self) -> bool:
-        return self.moved_end is None  # nobody serves moved items until they are copied
+        return not self.urgent
 
 
 @immutable
