@@ -102,6 +102,16 @@ def sent(ready: Ready, kind: type[RaftMessage]) -> list[tuple[NodeId, RaftMessag
 # -- votes ----------------------------------------------------------------------------------------------------
 
 
+def test_learner_without_a_log_grants_no_vote() -> None:
+    """The candidate may be a former member, in whose old membership this node votes."""
+    member = core(term=3, membership=Membership((A, B), (ME,)), now=-TIMEOUT)
+    member.step(C, PreVote(Term(4), Index(1), Term(1)), 0.0)
+    member.step(C, Vote(Term(4), Index(1), Term(1)), 0.0)
+    ready = take(member)
+    assert list(ready.messages) == [(C, PreVoteReply(Term(3), False, False))]
+    assert list(ready.messages_after_sync) == [(C, VoteReply(Term(4), False))]
+
+
 def test_member_votes_once_a_term() -> None:
     member = core(term=1, now=-TIMEOUT)
     member.step(A, Vote(Term(2), Index(0), Term(0)), 0.0)

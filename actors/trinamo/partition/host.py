@@ -50,6 +50,7 @@ from trinamo.partition.store_rebuild import (
     answer_leave,
     transfer_leadership,
 )
+from trinamo.partition.takeover import MemberState, StateRequest, answer_state
 from trinamo.partition.ticker import Ticker
 from trinamo.partition.vector_search import BlockMemory
 from trinamo.raft import HeartbeatAck, RaftConfig, RaftCore
@@ -120,6 +121,8 @@ class Host:
         system.set_link_down_callback(self._on_link_down)
         system.inline(RejoinRequest, self._on_rejoin_request)
         system.inline(RejoinAccepted, self._on_rejoin_accepted)
+        system.inline(StateRequest, self._on_state_request)
+        system.inline(MemberState, self._on_member_state)
         system.inline(LeaveRequest, self._on_leave_request)
         system.inline(LeaveAccepted, self._on_leave_accepted)
 
@@ -235,6 +238,19 @@ class Host:
         assignment = self._assignments.get(message.partition)
         if assignment is not None and sender in assignment.target:
             self._answer_member(sender, message, answer_rejoin)
+        replica = self.replicas.get(message.partition)
+        if replica is not None:
+            self.guard(replica, self._runners[message.partition].takeover.on_rejoin_request, replica, sender)
+
+    def _on_state_request(self, _name: object, sender: NodeId, message: StateRequest) -> None:
+        state = answer_state(self, message)
+        if state is not None:
+            self.tell(sender, message.partition, state)
+
+    def _on_member_state(self, _name: object, sender: NodeId, message: MemberState) -> None:
+        replica = self.replicas.get(message.partition)
+        if replica is not None:
+            self.guard(replica, self._runners[message.partition].takeover.on_state, replica, sender, message)
 
     def _on_rejoin_accepted(self, _name: object, _sender: NodeId, message: RejoinAccepted) -> None:
         runner = self._runners.get(message.partition)

@@ -13,10 +13,11 @@ quorum could elect a leader that lacks a committed entry, or two leaders in one 
    this is also true after a restart.
 2. It is accepted only after the membership without its vote is committed. Then every quorum of an older membership that
    contains this replica also contains a member with that change in its log. This member refuses candidates without the
-   change.
+   change. For quorums of still older memberships, it grants no vote until it has all entries that were committed then.
 3. It begins in the term of the leader that accepted it, so it acknowledges nothing to an older leader.
 4. The answer repeats the number of the request. So a late answer to an earlier request has no effect if the replica has
    lost its log again.
+5. If it is one of only two voters, no leader can remove its vote. The other one then takes over (`takeover.py`).
 """
 
 from collections.abc import Callable
@@ -145,6 +146,8 @@ def answer_rejoin(core: RaftCore, sender: NodeId, request: RejoinRequest) -> Rej
         return RejoinAccepted(
             request.partition, request.number, core.term, membership.voters, membership.learners
         )
+    if len(membership.voters) < REJOINING_MEMBERS_MIN:
+        return None  # this request alone does not prove that the vote is lost (`takeover.py`)
     with suppress(ProposalDropped):  # leadership is being transferred: the replica asks again
         core.propose_membership(membership.with_learner(sender))
     return None

@@ -18,6 +18,7 @@ from trinamo.actor import Backoff
 from trinamo.base import PartitionId, StorageDamaged, StorageError
 from trinamo.partition.rejoining import RejoinClient
 from trinamo.partition.replica import Replica
+from trinamo.partition.takeover import Takeover
 from trinamo.raft import EntriesLost
 from trinamo.raft.storage import ReplicaDamaged
 
@@ -37,6 +38,7 @@ class ReplicaRunner:
         self.partition = partition
         self.replica: Replica | None = None
         self.rejoin = RejoinClient(host, partition)
+        self.takeover = Takeover(host)
         self._host = host
         self._campaign = campaign
         self.incarnation = 0

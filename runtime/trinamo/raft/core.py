@@ -25,6 +25,8 @@ Diego Ongaro's thesis (2014) is the reference, and etcd's core the model of the 
 8. Replies of a higher term make a leader or candidate step down. So a member whose term is ahead, and which ignores the
    leader for it, takes part again after an election.
 9. A quiet group hibernates (hibernation.py). While it hibernates, the driver may only call `wake`.
+10. A learner with an empty log grants no vote, and gets all committed entries at once (replicator.py, 5). An earlier replica
+    on its node may have been a voter, and a former member may still count on it.
 
 `now` is this node's monotonic clock in seconds, read *after* the message at hand was received.
 """
@@ -147,6 +149,20 @@ class RaftCore:
         """Whether the membership in force is committed, so that another may be proposed."""
         return self._member.memberships.current_index <= self.log.commit
 
+    @property
+    def membership_index(self) -> Index:
+        """The index at which the membership in force was appended, or the truncated index."""
+        return self._member.memberships.current_index
+
+    def possible_memberships(self) -> list[Membership]:
+        """The last membership that this member knows to be committed, and all later ones in its log."""
+        return self._member.memberships.from_index(self.log.commit)
+
+    @property
+    def has_led_term(self) -> bool:
+        """Whether this member is or was the leader of its present term. A restart forgets it."""
+        return self._member.led_term == self._member.term
+
     def membership_at(self, index: Index) -> Membership:
         """The membership to record with a snapshot or a truncation at `index`."""
         return self._member.memberships.at(index)
@@ -209,6 +225,19 @@ class RaftCore:
         assert not self._member.hibernating, f"{self!r} hibernates"
         if not isinstance(self._member.role, Leader):
             self._elections.request_campaign(now)
+
+    def lead_alone(self, term: Term, now: float) -> None:
+        """Lead `term` as the only voter, without an election (docs/design/raft.md, rule 18).
+
+        The caller knows that the other one of two voters has lost its log, that no learner was in a quorum without this member,
+        and that no member has led `term` or a later one.
+        """
+        voters = {frozenset(each.voters) for each in self.possible_memberships()}
+        assert len(voters) == 1, f"the voters of {self!r} are changing"
+        assert len(self.membership.voters) == 2, f"{self!r} is not in every quorum"
+        assert not self.leads, f"{self!r} leads already"
+        assert not self._member.hibernating, f"{self!r} hibernates"
+        self._elections.lead_alone(term, now)
 
     def _as_leader(self) -> Leader:
         role = self._member.role

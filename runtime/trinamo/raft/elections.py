@@ -4,7 +4,8 @@ A member without contact to its leader asks for pre-votes, which do not disturb 
 enters a new term and asks for votes. Rules 1, 3 and 4 of core.py live here.
 """
 
-from trinamo.base import NodeId, Term
+from trinamo.base import Index, NodeId, Term
+from trinamo.raft.entry import Entry, EntryKind
 from trinamo.raft.leader import Leader
 from trinamo.raft.member import Member
 from trinamo.raft.messages import PreVote, PreVoteReply, RaftMessage, Vote, VoteReply
@@ -71,6 +72,17 @@ class Elections:
         self._ask_voters(request, member.pending.messages_after_sync)
         self._count_votes(role, now)
 
+    def lead_alone(self, term: Term, now: float) -> None:
+        """Lead `term`, which begins with a membership in which the other one of two voters is a learner."""
+        member, log = self._member, self._member.log
+        (other,) = set(member.memberships.current.voters) - {member.config.node}
+        alone = member.memberships.current.with_learner(other)
+        member.enter_term(term, member.config.node)
+        entry = Entry(Index(log.last_index + 1), term, EntryKind.CONFIG, alone.encode())
+        log.append(entry)
+        member.memberships.append(entry.index, alone)
+        self._become_leader(now)
+
     def _ask_voters(self, message: RaftMessage, outgoing: list[Outgoing]) -> None:
         node, voters = self._member.config.node, self._member.memberships.current.voters
         outgoing.extend([(voter, message) for voter in voters if voter != node])
@@ -97,6 +109,7 @@ class Elections:
             term_durable=member.memberships.current.quorum > 1,
         )
         member.leadership_changed = True
+        member.led_term = member.term
         role.begin(now)
 
     # -- messages ---------------------------------------------------------------------------------------------
@@ -105,7 +118,7 @@ class Elections:
         member = self._member
         withheld = member.vote_withheld(now)
         newer = message.term > member.term
-        up_to_date = member.log.is_up_to_date(message.last_index, message.last_term)
+        up_to_date = member.may_vote_for(message.last_index, message.last_term)
         if newer and up_to_date and not withheld and not self._precedes(sender, message):
             member.send(sender, PreVoteReply(message.term, True, False))
         else:
@@ -151,7 +164,7 @@ class Elections:
         granted = member.vote == sender or (
             member.vote is None
             and (message.transfer or not member.vote_withheld(now))
-            and member.log.is_up_to_date(message.last_index, message.last_term)
+            and member.may_vote_for(message.last_index, message.last_term)
         )
         if granted and member.vote is None:
             if not isinstance(member.role, Follower):

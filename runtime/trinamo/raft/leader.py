@@ -150,6 +150,7 @@ class Leader:
             progress = former.get(node)
             if progress is None or (node in membership.learners and progress in voters):
                 progress = Progress(next, active=active)
+            progress.is_learner = node in membership.learners
             peers[node] = progress
         self.replicator.peers = peers
         self.replicator.stop_deferring()

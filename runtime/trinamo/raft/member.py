@@ -32,6 +32,7 @@ class Member:
         "hard_state_changed",
         "hibernating",
         "leadership_changed",
+        "led_term",
         "log",
         "memberships",
         "pending",
@@ -76,6 +77,8 @@ class Member:
         self.current_at = NEVER
         """When a heartbeat last said that this member has all older committed entries."""
         self.campaign_pending = False
+        self.led_term: Term | None = None
+        """The last term in which this member has led since it started."""
         self.rng = rng
         self.role: Role = Follower()
         self.election_elapsed = 0
@@ -140,6 +143,11 @@ class Member:
         if now - self.vote_withheld_since >= self.config.election_timeout_min:
             return False
         return self.memberships.current.voters != (self.config.node,)
+
+    def may_vote_for(self, last_index: Index, last_term: Term) -> bool:
+        """Whether the log of a candidate is at least as complete as this one (Raft 5.4.1), and this one counts (core.py, 10)."""
+        is_new = not self.log.last_index and self.config.node in self.memberships.current.learners
+        return not is_new and self.log.is_up_to_date(last_index, last_term)
 
     def restart_election_timer(self) -> None:
         """Draw the next election timeout, from one to two times `election_ticks`.

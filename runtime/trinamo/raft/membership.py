@@ -98,6 +98,10 @@ class Memberships:
         """Return the membership in force at `index`. A snapshot or a truncation at `index` must record it."""
         return next(membership for start, membership in reversed(self._history) if start <= index)
 
+    def from_index(self, index: Index) -> list[Membership]:
+        """Return the membership in force at `index`, and all later ones."""
+        return [self.at(index), *(membership for start, membership in self._history if start > index)]
+
     def append(self, index: Index, membership: Membership) -> None:
         assert index > self.current_index or len(self._history) == 1
         self._history.append((index, membership))

@@ -34,6 +34,7 @@ class Progress:
     next: int
     match: Index = Index(0)
     state: ProgressState = ProgressState.PROBE
+    is_learner: bool = False
     paused: bool = False
     """PROBE: an append is under way. Wait for its answer, or for that of a heartbeat sent later."""
     paused_round: int = 0

@@ -7,6 +7,8 @@
 4. Replication is thrifty: new entries go at once only to the voters that formed the last quorum. The appends to the others
    are deferred until the next tick, until `deferred_bytes_max` are collected, or until a link breaks. Then all voters get
    all entries, and the fastest form the next quorum. To Raft this is a delay of messages, so no safety rule depends on it.
+5. A learner with an empty log gets all committed entries at once: by one append, or else by a snapshot. With a part of them it
+   would believe in an old membership, and might vote there. A leader knows these entries once it has committed in its term.
 """
 
 import attrs
@@ -72,6 +74,9 @@ class Replicator:
                     break
                 if append is None or append.prev_index + 1 != progress.next:
                     append = self._append_from(progress.next)
+                if not append.prev_index and progress.is_learner and not self._has_all_committed(append):
+                    self._request_snapshot(peer, progress, round)
+                    break
                 outgoing.append((peer, append))
                 progress.sent(append.prev_index + len(append.entries), round)
 
@@ -81,8 +86,14 @@ class Replicator:
         entries = log.entries_from(start, self._config.append_bytes_max)
         return Append(self._term, prev, log.term(prev), log.commit, entries)
 
+    def _has_all_committed(self, first: Append) -> bool:
+        return self._knows_commit() and len(first.entries) >= self._log.commit
+
+    def _knows_commit(self) -> bool:
+        return self._log.term(self._log.commit) == self._term
+
     def _request_snapshot(self, peer: NodeId, progress: Progress, round: int) -> None:
-        if progress.active:
+        if progress.active and (self._knows_commit() or not progress.is_learner):
             progress.await_snapshot()
             self._pending.snapshots.append(peer)
         else:
@@ -118,8 +129,8 @@ class Replicator:
             self._pending.messages.append((peer, Append(self._term, prev, log.term(prev), log.commit, ())))
 
     def restart(self, peer: NodeId) -> None:
-        """Send the whole log to a member that has lost it."""
-        self.peers[peer] = Progress(self._log.last_index + 1, active=True)
+        """Send the whole log to a learner that has lost it."""
+        self.peers[peer] = Progress(self._log.last_index + 1, is_learner=True, active=True)
         self.due = True
 
     def on_unreachable(self, peer: NodeId) -> None:

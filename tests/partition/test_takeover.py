@@ -1,0 +1,182 @@
+"""Claims about groups in which two replicas lose their data: they continue if that certainly loses nothing, and only then."""
+
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from itertools import count
+
+import attrs
+import trio
+from trio.testing import MockClock
+
+from cluster.clusters import HERE, crash, leads, node, replica, restart, running, spec, until
+from trinamo.base import NodeId, PartitionId
+from trinamo.lsm import Store
+from trinamo.node.cluster import Cluster
+from trinamo.partition.bounds import Bounds
+from trinamo.partition.rejoining import RejoinRequest
+from trinamo.raft import RaftCore
+from trinamo.world import Family
+
+NUMBERS = count(100)
+NAMES = ("n1", "n2", "n3")
+BOUNDS = Bounds(append_bytes_max=200, snapshot_chunk_size=50)  # a copy takes many round trips
+KEYS = {str(number) for number in range(30)}
+
+
+@attrs.frozen
+class Group:
+    """The only partition of a table, which n1 leads at first."""
+
+    cluster: Cluster
+    partition: PartitionId
+
+    def core(self, name: str) -> RaftCore:
+        return replica(self.cluster, name, self.partition).core
+
+    def runs(self, name: str) -> bool:
+        return self.partition in node(self.cluster, name).host.replicas
+
+    async def put(self, key: str) -> None:
+        await self.cluster.ask("PutItem", {"TableName": "tab", "Item": {"pk": {"S": key}}})
+
+    async def lose(self, name: str) -> None:
+        """Restart a node without the data of the table. It keeps the catalog, so that only one group is tested."""
+        slot = self.cluster.slot(name)
+        if slot.alive:
+            await crash(self.cluster, name)
+        store = Store.open(slot.storage)
+        batch = store.engine.batch(Family.LOG)
+        store.put_record(batch, attrs.evolve(store.record(self.partition), rejoining=next(NUMBERS)))
+        store.write_log(batch)
+        await restart(self.cluster, name)
+
+    async def demote_n3(self, *, accepted: bool) -> None:
+        """Let n3 lose its data, and return when n1 and n2 know that it is a learner."""
+        self.cluster.faults.delay_frames(ms=100, node="n3")
+        await self.lose("n3")
+        cores = self.core("n1"), self.core("n2")
+        await until(self.cluster, lambda: all(each.membership_at(each.commit).learners for each in cores))
+        if accepted:
+            await until(self.cluster, lambda: self.runs("n3"))
+        assert self.core("n2").membership.learners == ("n3",)
+
+    async def check_recovers(self, keys: set[str]) -> None:
+        await until(
+            self.cluster,
+            lambda: all(self.runs(name) and len(self.core(name).membership.voters) == 3 for name in NAMES),
+        )
+        self.cluster.faults.repair()
+        await self.put("last")
+        answer = await self.cluster.ask("Scan", {"TableName": "tab", "ConsistentRead": True})
+        assert {item["pk"]["S"] for item in answer["Items"]} == {*keys, "last"}
+
+    async def check_has_no_leader(self) -> None:
+        for _ in range(50):
+            await trio.sleep(0.1)
+            assert not any(leads(self.cluster, name, self.partition) for name in NAMES)
+
+
+@asynccontextmanager
+async def group() -> AsyncIterator[Group]:
+    async with running(bounds=BOUNDS) as cluster:
+        await cluster.nodes[0].database.tables.create(HERE, spec())
+        one = Group(cluster, *cluster.nodes[0].view.partitions)
+        for key in sorted(KEYS):
+            await one.put(key)
+        await trio.sleep(0.5)
+        yield one
+
+
+async def test_the_leader_continues_alone_when_the_other_voter_loses_its_data(
+    autojump_clock: MockClock,
+) -> None:
+    """It needs no word of the learner."""
+    async with group() as one:
+        await one.demote_n3(accepted=False)
+        await crash(one.cluster, "n3")
+        await crash(one.cluster, "n2")
+        await trio.sleep(2)  # n1 steps down
+        await one.lose("n2")
+        await until(one.cluster, lambda: one.runs("n2") and "n2" in one.core("n2").membership.voters)
+        await restart(one.cluster, "n3")
+        await one.check_recovers(KEYS)
+
+
+async def test_a_follower_continues_alone_when_the_learner_confirms_that_it_never_voted(
+    autojump_clock: MockClock,
+) -> None:
+    async with group() as one:
+        await one.demote_n3(accepted=True)
+        await crash(one.cluster, "n3")
+        await one.lose("n1")
+        await one.check_has_no_leader()
+        await restart(one.cluster, "n3")
+        await one.check_recovers(KEYS)
+
+
+async def _commit_without_n2(one: Group) -> None:
+    """Let n1 and n3 commit an item, while n2 believes that it is one of two voters."""
+    await one.demote_n3(accepted=True)
+    await until(one.cluster, lambda: one.core("n3").last_index > 0)
+    one.cluster.faults.repair()
+    one.cluster.faults.isolate("n2")
+    await until(one.cluster, lambda: len(one.core("n1").membership.voters) == 3)
+    await one.put("unknown to n2")
+    assert one.core("n2").membership.learners == ("n3",)
+
+
+async def test_a_follower_does_not_continue_alone_if_the_learner_has_become_a_voter(
+    autojump_clock: MockClock,
+) -> None:
+    async with group() as one:
+        await _commit_without_n2(one)
+        await one.lose("n1")
+        one.cluster.faults.repair()
+        one.cluster.faults.drop(from_="n3", to="n2", seconds=0.5)
+        await one.check_recovers({*KEYS, "unknown to n2"})
+
+
+async def test_a_follower_does_not_continue_alone_if_the_learner_has_lost_its_data_again(
+    autojump_clock: MockClock,
+) -> None:
+    async with group() as one:
+        await _commit_without_n2(one)
+        await one.lose("n1")
+        await one.lose("n3")
+        one.cluster.faults.repair()
+        await one.check_has_no_leader()
+
+
+async def test_one_of_three_voters_does_not_continue_alone(autojump_clock: MockClock) -> None:
+    """The other two may have committed entries without it."""
+    async with group() as one:
+        one.cluster.faults.isolate("n3")
+        await one.put("unknown to n3")
+        await crash(one.cluster, "n1")
+        await one.lose("n2")
+        await one.lose("n1")
+        one.cluster.faults.repair()
+        await one.check_has_no_leader()
+
+
+async def test_an_old_request_to_rejoin_does_not_take_the_vote_of_one_of_two_voters(
+    autojump_clock: MockClock,
+) -> None:
+    async with group() as one:
+        await one.demote_n3(accepted=False)
+        await crash(one.cluster, "n3")
+        for sender, receiver in (("n1", "n2"), ("n2", "n1")):
+            node(one.cluster, sender).host.tell(
+                NodeId(receiver), one.partition, RejoinRequest(one.partition, 7)
+            )
+            await trio.sleep(0.01)
+        assert [{*one.core(name).membership.voters} for name in ("n1", "n2")] == [{"n1", "n2"}] * 2
+
+
+async def test_a_learner_has_no_log_until_it_has_all_that_was_committed(autojump_clock: MockClock) -> None:
+    """With a part of the log it would believe in an old membership, in which it votes."""
+    async with group() as one:
+        await one.demote_n3(accepted=True)
+        committed = one.core("n1").commit
+        await until(one.cluster, lambda: one.core("n3").last_index > 0)
+        assert one.core("n3").last_index >= committed
