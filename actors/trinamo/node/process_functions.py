@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from trinamo.base import OperatingError
 from trinamo.cluster import CatalogCleanup, Retention, TtlWorkers
-from trinamo.cluster.records import Counters
+from trinamo.cluster.records import SYSTEM_PARTITION, Counters
 from trinamo.faults import InvalidFault
 from trinamo.gateway.control import BadControlRequest
 from trinamo.node.delegation import perform_for_another
@@ -104,6 +104,11 @@ async def _state(cluster: "Cluster", _: Parameters) -> dict[str, Any]:
     return {"topology": to_wire(node.view.topology), "last_partition": counters.partition - 1}
 
 
+async def _report_loss(cluster: "Cluster", parameters: Parameters) -> int:
+    """Report that the node of the calling process has lost its data. Returns the number with which it confirms that."""
+    return live_node(cluster).host.report_loss(SYSTEM_PARTITION, parameters["node"], parameters["number"])
+
+
 async def _show(cluster: "Cluster", _: Parameters) -> dict[str, Any]:
     return {
         "nodes": [report_of(slot).to_tree() for slot in cluster.slots],
@@ -164,6 +169,7 @@ async def _release_requests(cluster: "Cluster", parameters: Parameters) -> None:
 
 _PROCESS_FUNCTIONS: Final[dict[str, Callable[["Cluster", Parameters], Awaitable[Any]]]] = {
     "state": _state,
+    "report loss": _report_loss,
     "show": _show,
     "faults": _faults,
     "adopt faults": _adopt_faults,

@@ -1,19 +1,25 @@
 """How the only node of a process returns after its process was started again.
 
 1. If its data is lost, it must not vote in groups where it may have voted before (`trinamo.partition.rejoining`). So it
-   asks another process which partitions there are. Only a quorum knows this for certain.
+   asks another process which partitions there are. Only a quorum knows this for certain. If the system partition needs the lost
+   vote for a quorum, its other voter takes over (`trinamo.partition.takeover`). So the loss is reported meanwhile.
 2. Injected faults outlast the process. They are copied from any other one.
 """
 
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final
 
 import structlog
+import trio
 
-from trinamo.base import OperatingError, PartitionId, StorageDamaged
+from trinamo.base import NodeId, OperatingError, PartitionId, StorageDamaged
 from trinamo.cluster.records import Topology
+from trinamo.gateway.control import BadControlRequest
 from trinamo.lsm import DirectoryStorage, MemoryStorage, Store
+from trinamo.node.processes import Processes
+from trinamo.partition.rejoining import REQUEST_PAUSE_S
 from trinamo.wire import from_wire
-from trinamo.world import move_on_at
+from trinamo.world import Clock, move_on_at
 
 if TYPE_CHECKING:
     from trinamo.node.cluster import Cluster
@@ -32,7 +38,12 @@ async def recover(cluster: "Cluster", storage: MemoryStorage | DirectoryStorage)
     """
     topology = cluster.topology
     if _is_lost(storage):
-        state = await _ask_until_answered(cluster, QUORUM_MAX_S, "state")
+        async with trio.open_nursery() as nursery:
+            assert cluster.processes is not None
+            for other in cluster.processes.others:
+                nursery.start_soon(_report_loss, cluster.processes, cluster.clock, other)
+            state = await _ask_until_answered(cluster, QUORUM_MAX_S, "state")
+            nursery.cancel_scope.cancel()
         if state is None:
             raise StorageDamaged("the data of this node is lost, and no majority of copies is left")
         found = from_wire(state["topology"])
@@ -42,6 +53,15 @@ async def recover(cluster: "Cluster", storage: MemoryStorage | DirectoryStorage)
     if len(topology.nodes) > 1:
         cluster.faults.adopt(await _ask_until_answered(cluster, FAULTS_MAX_S, "faults") or [])
     return topology
+
+
+async def _report_loss(processes: Processes, clock: Clock, other: NodeId) -> None:
+    """Tell another process again and again that the data of this node is lost."""
+    number = 0
+    while True:
+        await clock.sleep_until(clock.monotonic() + REQUEST_PAUSE_S)
+        with suppress(OperatingError, BadControlRequest):  # it may be down, or starting as well
+            number = await processes.call(other, "report loss", node=processes.node, number=number)
 
 
 def _is_lost(storage: MemoryStorage | DirectoryStorage) -> bool:

@@ -242,6 +242,15 @@ class Host:
         if replica is not None:
             self.guard(replica, self._runners[message.partition].takeover.on_rejoin_request, replica, sender)
 
+    def report_loss(self, partition: PartitionId, sender: NodeId, number: int) -> int:
+        """Report that a node which does not run yet has lost its replica (`Takeover.on_reported_loss`)."""
+        replica, numbers = self.replicas.get(partition), [0]
+        if replica is not None:
+            takeover = self._runners[partition].takeover
+            self.wake(replica, self.clock.monotonic())
+            self.guard(replica, lambda: numbers.append(takeover.on_reported_loss(replica, sender, number)))
+        return numbers[-1]
+
     def _on_state_request(self, _name: object, sender: NodeId, message: StateRequest) -> None:
         state = answer_state(self, message)
         if state is not None:

@@ -89,6 +89,15 @@ class Takeover:
         self._host = host
         self._attempt: _Attempt | None = None
 
+    def on_reported_loss(self, replica: Replica, sender: NodeId, number: int) -> int:
+        """Do the next step for a sender whose node does not run yet. It has lost its log, and confirms this by `number`.
+
+        Returns the number that it must send next, 0 if there is none.
+        """
+        self.on_state(replica, sender, MemberState(replica.partition, number, lost=True))
+        self.on_rejoin_request(replica, sender)
+        return 0 if self._attempt is None else self._attempt.number
+
     def on_rejoin_request(self, replica: Replica, sender: NodeId) -> None:
         """Begin an attempt or repeat its requests, if the sender is the other one of two voters."""
         core, host = replica.core, self._host
