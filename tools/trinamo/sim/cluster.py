@@ -248,7 +248,10 @@ class SimulatedCluster:
         return True
 
     def _complete(self) -> bool:
-        """Whether every replica is a voter of its group."""
+        """Whether every replica is a voter of its group, and every voter runs. A node without data has no records at first."""
+        for replicas in self.groups().values():
+            if any(set(replica.core.membership.voters) != replicas.keys() for replica in replicas.values()):
+                return False
         for running in self._running.values():
             host = running.node.host
             for record in running.node.store.records():
