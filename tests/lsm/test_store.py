@@ -58,9 +58,35 @@ def test_records_are_found_again_by_the_next_life(storage: Storage, store: Store
     assert Store.open(storage).records() == sorted(made, key=lambda each: each.partition)
 
 
-def test_another_format_is_refused(storage: Storage, store: Store) -> None:
-    write_log(store, lambda batch: batch.put(FORMAT_KEY, (7).to_bytes(4, "big")))
-    with pytest.raises(StorageError, match=rf"^data directory has format 7, this version reads {FORMAT}$"):
+@pytest.mark.parametrize(
+    ("found", "advice"),
+    [
+        (FORMAT + 1, "a newer version of Trinamo wrote it; upgrade Trinamo"),
+        (1, "`trinamo dev --data` migrates it"),
+        (2, "no release had that format; run `trinamo export`"),
+        (3, "no release had that format; run `trinamo export`"),
+    ],
+)
+def test_another_format_is_refused_with_advice(
+    storage: Storage, store: Store, found: int, advice: str
+) -> None:
+    write_log(store, lambda batch: batch.put(FORMAT_KEY, found.to_bytes(4, "big")))
+    with pytest.raises(
+        StorageError, match=rf"^data directory has format {found}, this version reads {FORMAT}: {advice}"
+    ):
+        Store.open(storage)
+
+
+def test_a_store_that_is_valid_in_the_next_format_gets_its_number(
+    storage: Storage, store: Store, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The two lines that docs/upgrading.md asks for when a format only adds something."""
+    made = create(store, 1)
+    monkeypatch.setattr("trinamo.lsm.formats.FORMAT", FORMAT + 1)
+    monkeypatch.setattr("trinamo.lsm.formats.SUBSETS", {FORMAT})
+    assert Store.open(storage).records() == [made]
+    monkeypatch.undo()
+    with pytest.raises(StorageError, match="a newer version"):
         Store.open(storage)
 
 

@@ -10,8 +10,8 @@ What RocksDB and its binding require (measured with rocksdict 0.3.29):
    A batch is used up even by a write that fails, so `no_slowdown` would lose it; `stalled` asks before the write.
 2. `close` of an in-memory database raises, because its WAL cannot be synced, and leaves the database open. It closes when
    every reference to it is gone. On disk `close` flushes both families, so only the end of the process loses unflushed `data`.
-3. When it opens a database, even one in memory, the binding writes a small file into the directory. The file is not
-   read again, so that directory exists only during the call.
+3. When it opens a database, even read-only or in memory, the binding writes a small file into the directory. The file is not
+   read again, so the directory of one in memory exists only during the call.
 4. With RocksDB's default of two write buffers for each family, a steady writer stalls at once. Six are allowed, and one
    WriteBufferManager for the process limits their sum.
 5. Iterators of the binding's Snapshot ignore the snapshot. An iterator of the database itself keeps the moment at which it
@@ -42,6 +42,7 @@ WRITE_BUFFER_SIZE = 8 << 20  # docs/design/storage.md: with RocksDB's 64 MB, 8 M
 WRITE_BUFFERS_MAX = 6  # for each family; flushing one takes less time than filling two (4 above)
 WRITE_BUFFERS_TOTAL = 96 << 20  # of all databases in the process; beyond it they flush sooner
 BLOCK_CACHE_SIZE = 32 << 20
+READ_ONLY_CACHE_SIZE = 1 << 20
 # A get copies and checks a whole block. RocksDB's default of 4 KB is meant for compressed files.
 BLOCK_SIZE = 1 << 10
 # Small blocks need more keys in the index. Runs of so many keys share their prefixes, which keeps the index small.
@@ -173,11 +174,11 @@ class RocksSnapshot:
 
 
 class RocksEngine:
-    """RocksDB in the directory `path`, or in memory if that is None."""
+    """RocksDB in the directory `path`, or in memory if that is None. `read_only` neither locks nor changes its files."""
 
-    def __init__(self, path: Path | None) -> None:
+    def __init__(self, path: Path | None, *, read_only: bool = False) -> None:
         self._path = path
-        self._database: rocksdict.Rdict | None = _open(path)
+        self._database: rocksdict.Rdict | None = _open(path, read_only)
         self._log = self._database.get_column_family(LOG_FAMILY)
         self._data = self._database.get_column_family(DATA_FAMILY)
         self._data.set_read_options(_without_caching())
@@ -264,10 +265,10 @@ class _Closed:
 _closed: Any = _Closed()
 
 
-def _open(path: Path | None) -> rocksdict.Rdict:
+def _open(path: Path | None, read_only: bool) -> rocksdict.Rdict:
     if path is not None:
         check_wal(path)
-        return _open_at(str(path), None)
+        return _open_at(str(path), None, read_only)
     directory = tempfile.mkdtemp(prefix="trinamo-")
     try:
         return _open_at(directory, rocksdict.Env.mem_env())
@@ -275,16 +276,19 @@ def _open(path: Path | None) -> rocksdict.Rdict:
         shutil.rmtree(directory, ignore_errors=True)
 
 
-def _open_at(path: str, env: rocksdict.Env | None) -> rocksdict.Rdict:
+def _open_at(path: str, env: rocksdict.Env | None, read_only: bool = False) -> rocksdict.Rdict:
+    access, cache = rocksdict.AccessType.read_write(), _cache
+    if read_only:  # it reads what is in the files, not blocks that the process has cached of an equal copy
+        access, cache = rocksdict.AccessType.read_only(), rocksdict.Cache(READ_ONLY_CACHE_SIZE)
     try:
-        return rocksdict.Rdict(path, _options(env), column_families={DATA_FAMILY: _options(env)})
+        return rocksdict.Rdict(path, _options(env, cache), {DATA_FAMILY: _options(env, cache)}, access)
     except Exception as error:
         if _IN_USE.match(str(error)):
             raise StorageError(f"data directory {path} is in use by another process") from error
         raise _storage_error(f"open {path}", error) from error
 
 
-def _options(env: rocksdict.Env | None) -> rocksdict.Options:
+def _options(env: rocksdict.Env | None, cache: rocksdict.Cache) -> rocksdict.Options:
     options = rocksdict.Options(raw_mode=True)
     options.create_if_missing(True)
     options.create_missing_column_families(True)
@@ -298,7 +302,7 @@ def _options(env: rocksdict.Env | None) -> rocksdict.Options:
     options.set_max_bytes_for_level_base(BASE_LEVEL_SIZE)
     options.set_target_file_size_base(WRITE_BUFFER_SIZE)
     options.set_target_file_size_multiplier(FILE_SIZE_MULTIPLIER)
-    options.set_block_based_table_factory(_table())
+    options.set_block_based_table_factory(_table(cache))
     # Compression saves little, because items are small. In memory it only costs time.
     options.set_compression_type(rocksdict.DBCompressionType.none())
     options.set_stats_dump_period_sec(0)  # saves a thread for each database
@@ -310,9 +314,9 @@ def _options(env: rocksdict.Env | None) -> rocksdict.Options:
     return options
 
 
-def _table() -> rocksdict.BlockBasedOptions:
+def _table(cache: rocksdict.Cache) -> rocksdict.BlockBasedOptions:
     table = rocksdict.BlockBasedOptions()
-    table.set_block_cache(_cache)
+    table.set_block_cache(cache)
     table.set_block_size(BLOCK_SIZE)
     table.set_index_block_restart_interval(INDEX_RESTART_INTERVAL)
     table.set_bloom_filter(BLOOM_BITS, False)

@@ -17,12 +17,11 @@ from collections.abc import Callable
 import attrs
 import cbor2
 
-from trinamo.base import Index, KeyspaceId, PartitionId, StorageDamaged, StorageError, Term, WireError
+from trinamo.base import Index, KeyspaceId, PartitionId, StorageDamaged, Term, WireError
+from trinamo.lsm.formats import check_format
 from trinamo.lsm.garbage import KeyspaceGarbage, KeyspaceIds, delete_range
 from trinamo.lsm.keyspace import Keyspace, Progress
 from trinamo.lsm.layout import (
-    FORMAT,
-    FORMAT_KEY,
     OLDER_PARTITIONS_KEY,
     RECORD_PREFIX,
     TOPOLOGY_KEY,
@@ -82,7 +81,7 @@ class Store:
     def _read(self, engine: Engine) -> None:
         if self.durability is Durability.FSYNC:
             engine.sync()  # this run depends on all writes of the last one, including unsynced ones
-        _check_format(engine)
+        check_format(engine)
         self.engine = engine
         self._records: dict[PartitionId, ReplicaRecord] = {}
         self._progress: dict[PartitionId, Progress] = {}
@@ -242,22 +241,6 @@ class Store:
         except StorageDamaged:  # the replica reads it again when it starts, and fails alone
             return Progress(record.truncated_index, record.truncated_index)
         return Progress(applied.index, record.truncated_index)
-
-
-def _check_format(engine: Engine) -> None:
-    """Refuse a store of another format. A new one gets its format here; the next durable write includes that."""
-    found = engine.get(Family.LOG, FORMAT_KEY)
-    if found is None and _is_empty(engine):
-        batch = engine.batch(Family.LOG)
-        batch.put(FORMAT_KEY, FORMAT.to_bytes(4, "big"))
-        engine.write(batch)
-    elif found != FORMAT.to_bytes(4, "big"):
-        name = "unknown" if found is None else int.from_bytes(found, "big")
-        raise StorageError(f"data directory has format {name}, this version reads {FORMAT}")
-
-
-def _is_empty(engine: Engine) -> bool:
-    return all(next(engine.scan(family, b"", b"\xff" * 9), None) is None for family in Family)
 
 
 def _advance_durable(noted: list[tuple[Progress, Index]]) -> None:
