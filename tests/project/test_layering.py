@@ -37,6 +37,7 @@ MAY_IMPORT: dict[str, set[str]] = {
     "cluster": RUNTIME | PURE_ACTORS | {"partition"},
     "gateway": RUNTIME | PURE_ACTORS | {"partition", "cluster"},
     "console": {"gateway"},
+    "migration": {"base", "world", "trinamo.lsm.formats", "trinamo.lsm.rocks"},  # no live record or layout
     "node": RUNTIME
     | PURE_ACTORS
     | {"partition", "cluster", "gateway", "console", "client"},  # for its HTTP client
@@ -57,7 +58,7 @@ MAY_IMPORT: dict[str, set[str]] = {
     },
 }
 # What a single file may do beyond its package.
-EXCEPTIONS: dict[str, set[str]] = {"trinamo.raft.storage": {"lsm", "world"}}
+EXCEPTIONS: dict[str, set[str]] = {"trinamo.raft.storage": {"lsm", "world"}, "trinamo.node.directory": {"migration"}}
 
 PURE = {"base", "wire", "raft", *PURE_ACTORS}
 IMPURE_FILES = {"trinamo.raft.storage"}

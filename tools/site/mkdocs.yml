@@ -50,6 +50,7 @@ nav:
       - Console: console.md
       - The command line: cli.md
       - Several machines: nodes.md
+      - Upgrading: upgrading.md
       - The simulator: simulator.md
       - Examples: examples.md
   - Reference:

@@ -1,7 +1,7 @@
 """The data directory of a cluster in one process: DIR/n1, DIR/n2, …, each the storage of one node.
 
-Each node's directory is locked by its engine and bears its own format number, so a directory in use, or of another
-version, is refused when the storage is opened.
+Each node's directory is locked by its engine and bears its own format number, so a directory in use, or of a newer
+version, is refused when the storage is opened. Directories of an earlier version are migrated first (docs/upgrading.md).
 
 1. Each store has the topology that its node knew last. The latest of them says which nodes there are, whatever `--nodes`
    says. The directory of a node that was removed is ignored.
@@ -12,11 +12,9 @@ version, is refused when the storage is opened.
 4. If most voters of a partition have lost their data, the cluster does not start: nothing can show what is missing.
 """
 
-import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
-from typing import Final
 
 import structlog
 
@@ -25,6 +23,8 @@ from trinamo.cluster import SYSTEM_PARTITION
 from trinamo.cluster.records import NodeRecord, Topology, node_number
 from trinamo.cluster.replica_assignment import known_topology
 from trinamo.lsm import DirectoryStorage, MemoryStorage, ReplicaRecord, Store
+from trinamo.lsm.formats import NODE_NAME as NODE_NAME
+from trinamo.lsm.formats import find_stores, needs_migration
 from trinamo.node.config import Config
 from trinamo.partition.rejoining import REJOINING_MEMBERS_MIN
 from trinamo.raft.storage import read_membership
@@ -32,13 +32,13 @@ from trinamo.ring import REPLICATION_FACTOR
 from trinamo.world import Storage
 
 _log = structlog.get_logger("trinamo.node")
-NODE_NAME: Final = re.compile(r"n[1-9][0-9]{0,8}")
 
 
 def storages(config: Config) -> dict[NodeId, MemoryStorage | DirectoryStorage]:
     """Return the storage of each node. Raises `StorageError` for a directory that cannot be used."""
     if config.data is None:
         return {node: MemoryStorage() for node in config.node_ids}
+    upgrade(config.data, _log.warning)
     held = {node: new_storage(config, node) for node in _find_nodes(config.data)}
     try:
         topology = _latest_topology(held)
@@ -48,6 +48,14 @@ def storages(config: Config) -> dict[NodeId, MemoryStorage | DirectoryStorage]:
     nodes = {*held, *config.node_ids} if topology is None else set(topology.node_ids)
     _close(storage for node, storage in held.items() if node not in nodes)
     return {node: held.get(node) or new_storage(config, node) for node in sorted(nodes, key=node_number)}
+
+
+def upgrade(path: Path, report: Callable[[str], None]) -> None:
+    """Migrate a data directory if it has an earlier format. `report` is called with lines of progress. Raises `StorageError`."""
+    if needs_migration(path):
+        from trinamo.migration import migrate
+
+        migrate(path, report)
 
 
 def new_storage(config: Config, node: NodeId) -> MemoryStorage | DirectoryStorage:
@@ -175,7 +183,7 @@ def _describe(damaged: Mapping[NodeId, StorageDamaged], lost: Sequence[NodeId] =
 def _find_nodes(path: Path) -> list[NodeId]:
     """Return the nodes that have a directory."""
     try:
-        return [NodeId(entry.name) for entry in path.iterdir() if NODE_NAME.fullmatch(entry.name)]
+        return [NodeId(name) for name in find_stores(path)]
     except FileNotFoundError:
         return []
     except OSError as error:
