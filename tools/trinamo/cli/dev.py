@@ -14,6 +14,7 @@ from trinamo.cli.server import (
     data_option,
     durability_option,
     report_errors,
+    upgrade_data,
     write_warnings_to_stderr,
 )
 
@@ -255,6 +256,8 @@ def dev(
     observe = None if lines is None else lines.add
     arguments = config, hosts or LOOPBACK_HOSTS, port, tcp_port, tables, control_token, click.echo
     with report_errors():
+        if data is not None:
+            upgrade_data(data)
         if processes:
             from trinamo.node.supervisor import serve_processes
 

@@ -48,6 +48,18 @@ def report_errors() -> Iterator[None]:
         raise click.ClickException(f"unexpected error: {type(error).__name__}: {error}") from error
 
 
+def upgrade_data(data: Path) -> None:
+    """Migrate a directory of an earlier version now, while signals still end the process at once. Raises `StartFailed`."""
+    from trinamo.base import StorageDamaged, StorageError
+    from trinamo.node.directory import upgrade
+    from trinamo.node.process import DataDamaged, StartFailed
+
+    try:
+        upgrade(data, lambda line: LossyStderr().write(f"{line}\n"))
+    except StorageError as error:
+        raise (DataDamaged if isinstance(error, StorageDamaged) else StartFailed)(str(error)) from error
+
+
 def write_warnings_to_stderr() -> None:
     """Log warnings and errors to stderr. Tracebacks leave out local variables, which may hold users' data."""
     # structlog imports rich if it is installed, for tracebacks that are not used here. That takes 100 ms.
