@@ -37,6 +37,11 @@ async def split_table(
     spec = next((each for each in record.spec.partitioned_indexes if each.name == index), None)
     if owner is None or (index is not None and spec is None):
         raise BadControlRequest(f"the table {table!r} has no global index {index!r}")
+    for name, value in (key or {}).items():
+        if not isinstance(value, dict):
+            raise BadControlRequest(
+                f'the key must be in DynamoDB\'s JSON, such as {{"{name}": {{"S": "text"}}}}'
+            )
     whole_collections = index is None and bool(record.spec.local_indexes)
     try:
         if index is not None:  # it may still be collecting the last writes
