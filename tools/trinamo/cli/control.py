@@ -39,9 +39,11 @@ def control_request(
     body: dict[str, Any] | None = None,
     *,
     seconds_max: float | None = SECONDS_MAX,
+    late: str = "",
 ) -> Any:
     """Return the answer to a request under `/_trinamo/`. Raises `click.ClickException`, also if there is none in time.
 
+    `late` is the error if the request was sent, and its answer takes too long.
     If the cluster asks for a signature, the request is sent again with the user's credentials.
     """
     encoded = b"" if body is None else json.dumps(body).encode()
@@ -70,6 +72,8 @@ def control_request(
         with error:
             raise click.ClickException(_reason(error)) from None
     except (OSError, http.client.HTTPException, ValueError) as error:
+        if late and isinstance(error, TimeoutError):
+            raise click.ClickException(late) from None
         reason = error.reason if isinstance(error, urllib.error.URLError) else error
         raise click.ClickException(f"no cluster answers at {url}: {reason}") from None
 

@@ -1,11 +1,14 @@
 """`trinamo split`: splits a partition of a table or of a global index in a running cluster."""
 
 import json
+from typing import Final
 
 import click
 
 from trinamo.cli.control import cluster_options, control_request
 from trinamo.cli.examples import examples
+
+WAIT_S: Final = 30.0
 
 
 @click.command(
@@ -28,5 +31,6 @@ def split(table: str, key: str | None, index: str | None, url: str, token: str |
             raise click.UsageError(f"--key is not JSON: {error}") from None
     if index is not None:
         body["index"] = index
-    found = control_request(url, token, "POST", "split", body)["partitions"]
+    late = f"the split is not complete after {WAIT_S:g} s; it continues in the background"
+    found = control_request(url, token, "POST", "split", body, seconds_max=WAIT_S, late=late)["partitions"]
     click.echo("split into " + " and ".join(f"partition {each['id']}" for each in found))
