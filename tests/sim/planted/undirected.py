@@ -1,16 +1,23 @@
 """Bugs that plain seeds must find: those of `trinamo sim`, without a chosen workload, chosen faults or small bounds."""
 
+import math
+
 import pytest
 
 from sim.planted.planting import plant, rewrite, run_plain
-from trinamo.cluster import TransactionCoordinator, table_snapshots
+from trinamo.cluster import TablePlacement, TransactionCoordinator, splitting, table_snapshots
 from trinamo.cluster.feed_workers import FeedWorker
+from trinamo.cluster.splitting import SplitWorker
 from trinamo.cluster.transaction_recovery import TransactionRecovery
 from trinamo.cluster.ttl_worker import TtlWorker
 from trinamo.gateway.fast_path import FastPath
-from trinamo.partition import Host, Replica, membership_changes, transactions
+from trinamo.partition import Host, Replica, membership_changes, registry, transactions
+from trinamo.partition.evaluation import Evaluation
+from trinamo.partition.feed_commands import TrimBackfill, advance_cursors, position_of
+from trinamo.partition.messages import AdvanceCursors
 from trinamo.partition.pending import PendingView
 from trinamo.raft.leader import Leader
+from trinamo.wire import Message
 
 
 @plant("recovery commits a transaction because another attempt with its token is committed", run_plain)
@@ -85,3 +92,33 @@ def _waits_once(patch: pytest.MonkeyPatch) -> None:
 @plant("expired items that were locked are forgotten", run_plain)
 def _forgets_kept_items(patch: pytest.MonkeyPatch) -> None:
     rewrite(patch, TtlWorker._delete_expired, "self._kept += answer.kept", "pass")
+
+
+def _let_splits_trim(patch: pytest.MonkeyPatch, *, ended: bool) -> None:
+    """Make the workers of splits that have ended, or of the others, remove the backfill records that they have read."""
+
+    def advance(request: AdvanceCursors, evaluation: Evaluation) -> Message:
+        for name, position in request.positions.items():
+            if name.startswith("split/") and evaluation.settings().has_consumer(name) is not ended:
+                evaluation.add(TrimBackfill(position_of(name, evaluation) + 1, position + 1))
+        return advance_cursors(request, evaluation)
+
+    patch.setitem(registry.EVALUATORS, AdvanceCursors, advance)
+
+
+@plant("the worker of a split that has ended removes the backfill records of the next one", run_plain)
+def _loses_items(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(Evaluation, "require_consumer", lambda _self, _name: None)
+    rewrite(patch, SplitWorker._read, "not led.replica.state.settings.has_consumer(self.key.name)", "False")
+    _let_splits_trim(patch, ended=True)
+
+
+@plant("a split removes backfill records that an index is still sending", run_plain)
+def _leaves_phantom_entry(patch: pytest.MonkeyPatch) -> None:
+    _let_splits_trim(patch, ended=False)
+
+
+@plant("a split chooses dead nodes, and is never given up", run_plain)
+def _split_is_stuck(patch: pytest.MonkeyPatch) -> None:
+    rewrite(patch, TablePlacement.__init__, "self.is_silent = is_silent", "self.is_silent = lambda _: False")
+    patch.setattr(splitting, "STALL_S", math.inf)

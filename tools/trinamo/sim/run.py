@@ -21,6 +21,7 @@ import orjson
 import trio
 
 from trinamo.base import NodeId
+from trinamo.base.collector import pause_collector, resume_collector
 from trinamo.sim.chaos import FAULTS, PAUSE_MEAN_S, Chaos, CrashableCluster
 from trinamo.sim.clock import EPOCH
 from trinamo.sim.cluster import SimulatedCluster
@@ -167,7 +168,11 @@ Build = Callable[[Sequence[Machine], Knobs], SystemUnderTest]
 
 def run_seed(settings: Settings, build: Build, written: TextIO | None = None) -> Report:
     """Run one seed. Its trace is written to `written`, one event per line."""
-    return run_deterministically(f"trinamo/{settings.seed}", _Run(settings, build, Trace(written)).play)
+    pause_collector()  # it would take a tenth of the time
+    try:
+        return run_deterministically(f"trinamo/{settings.seed}", _Run(settings, build, Trace(written)).play)
+    finally:
+        resume_collector()
 
 
 class _Run:

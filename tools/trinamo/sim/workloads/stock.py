@@ -3,11 +3,11 @@
 Between these steps nobody writes. Under a steady load the next write of an item would repair a stale entry of an index, or
 make a worker wait that should have waited anyway. Indexes and splits are each part of some seeds only.
 
-1. The table has all its items, each with the last acknowledged state or one of unknown outcome.
+1. Each item is as the last acknowledged write left it, or one of unknown outcome.
 2. Every index becomes ACTIVE, and has the items of the table. Only then is the table deleted.
 """
 
-from collections.abc import Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from typing import Any, ClassVar, Final
 
 import trio
@@ -22,7 +22,8 @@ THINKS_OF_PAUSE: Final = 5  # between two tables
 STEP_MEAN_S: Final = 0.03  # about a backfill, or a split
 SPLIT_MAX_S: Final = 3.0
 SETTLED_WITHIN_S: Final = 25.0
-_STATE: Final = {"AttributeName": "state", "AttributeType": "S"}
+DELETED: Final = ""  # the state of an item that is not there
+_GROUP: Final = {"AttributeName": "g", "AttributeType": "S"}
 
 
 class Stock(Workload):
@@ -67,12 +68,19 @@ class Stock(Workload):
     async def act(self, client: str, node: NodeId) -> None:
         """Change the present table in a few steps."""
         rng = self.context.rng
-        steps = [self._rewrite] if rng.random() < 0.5 else []
-        steps += [self._add_index] if self._has_indexes and rng.random() < 0.6 else []
-        steps += [self._split] if self._has_splits else []
-        for step in (*steps, self._rewrite):
-            await self.context.sleep(rng.expovariate(1 / STEP_MEAN_S))
-            await step()
+        first = rng.choice((None, self._rewrite, self._clear))
+        if first is not None:
+            await self._after_pause(first)
+        async with trio.open_nursery() as nursery:
+            if self._has_indexes and rng.random() < 0.7:
+                nursery.start_soon(self._after_pause, self._add_index)
+            if self._has_splits:
+                await self._after_pause(self._split)
+        await self._after_pause(self._rewrite)
+
+    async def _after_pause(self, step: Callable[[], Awaitable[object]]) -> None:
+        await self.context.sleep(self.context.rng.expovariate(1 / STEP_MEAN_S))
+        await step()
 
     async def responds(self) -> None:
         if not self._is_filled:
@@ -93,30 +101,42 @@ class Stock(Workload):
         self._acknowledged, self._doubtful = {}, set()
         request = declare(self._table, "p", "n", "N")
         if self._has_indexes and self.context.rng.random() < 0.5:
-            request["AttributeDefinitions"].append(_STATE)
+            request["AttributeDefinitions"].append(_GROUP)
             request["GlobalSecondaryIndexes"] = [_index("first")]
         await self._insist("CreateTable", request, "ResourceInUseException")
         await self.until(lambda: self._write(range(ITEMS)))
         self._is_filled = True
 
     async def _rewrite(self) -> None:
-        await self._write(range(1, ITEMS, 2))  # the others would stay lost
+        """Write half of the items, so that the others stay lost if they are, and those that were deleted."""
+        await self._write([number for number in range(ITEMS) if number % 2 or not self._acknowledged[number]])
 
-    async def _write(self, numbers: Sequence[int]) -> bool:
+    async def _clear(self) -> None:
+        """Delete most items, so that splits make empty partitions."""
+        await self._write(range(ITEMS // 4, ITEMS), delete=True)
+
+    async def _write(self, numbers: Sequence[int], *, delete: bool = False) -> bool:
         self._writes += 1
-        states = {number: f"{self._writes}.{number}" for number in numbers}
-        self._doubtful |= set(states.items())
-        puts = [{"PutRequest": {"Item": _key(n) | {"state": {"S": state}}}} for n, state in states.items()]
+        states = {number: DELETED if delete else f"{self._writes}.{number}" for number in numbers}
+        doubtful, self._doubtful = self._doubtful, self._doubtful | set(states.items())
+        puts = [self._request(number, state) for number, state in states.items()]
         outcome = await self._send("BatchWriteItem", {"RequestItems": {self._table: puts}})
         if not isinstance(outcome, Done) or outcome.answer["UnprocessedItems"]:
             return False
-        self._doubtful -= set(states.items())
+        self._doubtful = doubtful
         self._acknowledged |= states
         return True
 
+    def _request(self, number: int, state: str) -> dict[str, Any]:
+        """In every second table a write moves the entry of its item in the indexes. In the others it replaces it."""
+        if state == DELETED:
+            return {"DeleteRequest": {"Key": _key(number)}}
+        group = state if self._tables % 2 else str(number)
+        return {"PutRequest": {"Item": _key(number) | {"state": {"S": state}, "g": {"S": group}}}}
+
     async def _add_index(self) -> None:
         update = {
-            "AttributeDefinitions": [_STATE],
+            "AttributeDefinitions": [_GROUP],
             "GlobalSecondaryIndexUpdates": [{"Create": _index("late")}],
         }
         await self._send("UpdateTable", {"TableName": self._table, **update})
@@ -138,8 +158,9 @@ class Stock(Workload):
         described = await self._send("DescribeTable", {"TableName": self._table})
         if items is None or not isinstance(described, Done):
             return [f"{self._table} is not read"]
-        wrong = set(items) - self._doubtful - set(self._acknowledged.items())
-        if wrong or [number for number, _ in items] != list(range(ITEMS)):
+        states = dict.fromkeys(range(ITEMS), DELETED) | dict(items)
+        wrong = states.items() - self._doubtful - self._acknowledged.items()
+        if wrong or len(dict(items)) != len(items):
             self.violations.append(f"{self._table} has {items}, and {self._acknowledged} were acknowledged")
         for index in described.answer["Table"].get("GlobalSecondaryIndexes", ()):
             name, status = index["IndexName"], index["IndexStatus"]
@@ -176,6 +197,6 @@ def _key(number: int) -> dict[str, Any]:
 def _index(name: str) -> dict[str, Any]:
     return {
         "IndexName": name,
-        "KeySchema": [{"AttributeName": "state", "KeyType": "HASH"}],
+        "KeySchema": [{"AttributeName": "g", "KeyType": "HASH"}],
         "Projection": {"ProjectionType": "ALL"},
     }

@@ -1,0 +1,28 @@
+"""The plain seeds of `trinamo sim` reach every rare state, and take turns with all workloads."""
+
+import pytest
+
+from sim.planted.planting import run_plain
+from trinamo.sim.mix import draw_workloads
+from trinamo.sim.rare_states import RARE_STATES
+from trinamo.sim.workloads.registry import WORKLOADS
+
+SEEDS = 100
+RICH = (1, 7)
+"""Seeds that reached most states when this was written. They are tried first, which only saves time."""
+
+
+@pytest.mark.soak
+def test_every_rare_state_is_reached_within_the_first_seeds():
+    missing = set(RARE_STATES)
+    for seed in dict.fromkeys((*RICH, *range(SEEDS))):
+        missing -= run_plain(seed).reached.keys()
+        if not missing:
+            break
+    assert missing == set()
+
+
+@pytest.mark.parametrize("first", [0, 1_798_252_631_024])
+def test_consecutive_seeds_have_all_workloads(first):
+    seeds = range(first, first + len(WORKLOADS))
+    assert {name for seed in seeds for name in draw_workloads(seed)} == set(WORKLOADS)
