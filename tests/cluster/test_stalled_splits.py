@@ -32,7 +32,10 @@ async def create_beside(cluster, doomed):
     one = cluster.nodes[0]
     for _ in range(200):
         await cluster.reset()
-        await create(cluster)
+        with pytest.MonkeyPatch.context() as patch:
+            for each in cluster.nodes:
+                patch.setattr(each.catalog.placement, "is_silent", doomed.__contains__)
+            await create(cluster)
         (route,) = record(cluster).partitions
         new = one.catalog.placement.place_split(route, b"x", route.partition + 1, [route]).partition
         if not doomed & {*route.replicas} and doomed <= {*new.replicas}:
