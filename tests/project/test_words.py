@@ -23,6 +23,10 @@ TERMS: Final = {
 """Words that are not used here, and what to write."""
 EXEMPT: Final = {
     "client/trinamo/client/environment.py",  # `Environment.dice` still works
+    "client/trinamo/client/deprecated.py",
+    "tools/trinamo/testing/deprecated.py",
+    "docs/deprecations.md",
+    "tests/testing/test_deprecated.py",
     "tests/client/test_retries.py",
     "tests/dynamodb/fuzz_requests.py",  # texts of users
     "tools/trinamo/bench/payload.py",

@@ -57,6 +57,7 @@ nav:
       - The client: reference/client.md
       - Clusters in tests: reference/testing.md
       - Compatibility: compatibility.md
+      - Deprecations: deprecations.md
       - Performance: performance.md
   - How it works:
       - Architecture: architecture.md

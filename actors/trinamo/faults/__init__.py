@@ -6,4 +6,17 @@ from trinamo.faults.registry import Faults
 from trinamo.faults.target import Part, Target, target_of
 from trinamo.faults.verbs import VERBS, Kind, Verb
 
-__all__ = ["VERBS", "Fault", "Faults", "InvalidFault", "Kind", "Part", "Target", "Verb", "target_of"]
+BadFault = InvalidFault  # deprecated
+
+__all__ = [
+    "VERBS",
+    "BadFault",
+    "Fault",
+    "Faults",
+    "InvalidFault",
+    "Kind",
+    "Part",
+    "Target",
+    "Verb",
+    "target_of",
+]

@@ -11,6 +11,7 @@ Importing this package loads neither trio nor asyncio, nor what only some target
 
 from trinamo.client.client import Client
 from trinamo.client.connection import connect
+from trinamo.client.deprecated import add_deprecated_names
 from trinamo.client.environment import Environment, SystemEnvironment
 from trinamo.client.errors import (
     ClientError,
@@ -37,6 +38,8 @@ from trinamo.client.table_creation import Index
 from trinamo.client.transaction import Transaction
 from trinamo.client.values import NotAnAttribute
 from trinamo.model.requests.signing import Credentials
+
+add_deprecated_names()
 
 __all__ = [
     "Add",

@@ -35,12 +35,15 @@ class Rng(Protocol):
     def randbytes(self, n: int, /) -> bytes: ...
 
 
+Dice = Rng  # deprecated
+
+
 class Environment(Protocol):
     """Time, randomness and connections."""
 
     @property
     def rng(self) -> Rng:
-        """The source of the random part of pauses. Until this version it was called `dice`, which still works."""
+        """The source of the random part of pauses. Its old name `dice` still works."""
 
     def monotonic(self) -> float:
         """Return the seconds since some fixed moment."""
@@ -67,6 +70,10 @@ class SystemEnvironment:
         """The old name of `rng`."""
         return self.rng
 
+    @dice.setter
+    def dice(self, rng: Rng) -> None:
+        self.rng = rng
+
     def monotonic(self) -> float:
         return anyio.current_time()
 
@@ -90,6 +97,6 @@ class SystemEnvironment:
 
 
 def rng_of(environment: Environment) -> Rng:
-    """Return `environment.rng`, or `dice`, as users' environments may still call it."""
-    rng: Rng = getattr(environment, "rng", None) or environment.dice  # type: ignore[attr-defined]  # the old name
+    """Return `environment.rng`, unless a user's environment has `dice`, the old name. A subclass may have both."""
+    rng: Rng = getattr(environment, "dice", None) or environment.rng
     return rng

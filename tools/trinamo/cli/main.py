@@ -31,6 +31,7 @@ _COMMANDS: Final = {
     "split": ("trinamo.cli.split", "split"),
     "table": ("trinamo.cli.table", "table"),
     "transactions": ("trinamo.cli.transactions", "transactions"),
+    "version": ("trinamo.cli.deprecated", "version"),
 }
 """The module and attribute of each command, by name."""
 

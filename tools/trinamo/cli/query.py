@@ -68,11 +68,11 @@ def _reading_options(command: Command) -> Command:
     )
 )
 @click.argument("table", shell_complete=complete_table)
-@click.argument("condition")
+@click.argument("condition", required=False)
 @click.option("--descending", is_flag=True, help="Show the items in descending order of the sort key.")
 @_reading_options
 @target_options
-def query(table: str, condition: str, descending: bool, reading: _Reading, target: Target) -> None:
+def query(table: str, condition: str | None, descending: bool, reading: _Reading, target: Target) -> None:
     """Show the items that match a condition on the key.
 
     CONDITION compares the partition key with =, and optionally the sort key with =, <, <=, >, >=, BETWEEN or
@@ -82,6 +82,11 @@ def query(table: str, condition: str, descending: bool, reading: _Reading, targe
     Names may be reserved words. Names with special characters are written in `backticks`.
     """
     expressions = RequestExpressions()
+    if condition is None:  # deprecated: `trinamo scan` does this
+        if descending:
+            raise click.UsageError("--descending needs a condition: a whole table has no order")
+        _show(target.open(), "Scan", table, {}, expressions, reading)
+        return
     request = {
         "KeyConditionExpression": parse_expression(expressions, condition),
         "ScanIndexForward": not descending,

@@ -25,6 +25,7 @@ from trinamo.node.transactions_in_doubt import transactions_in_doubt
 from trinamo.node.trigger import Trigger
 from trinamo.node.triggers import Handler
 from trinamo.node.wall_clock import parse_duration
+from trinamo.testing.deprecated import add_deprecated_names
 from trinamo.testing.virtual_time import skip_idle_time, virtual_clock
 from trinamo.triggers import BadMapping, Settings, mapping_of
 from trinamo.world.listener import LOOPBACK_HOSTS, TcpListener, listen_on, open_listener
@@ -184,6 +185,9 @@ class TrioCluster:
     async def transactions(self) -> dict[str, Any]:
         """Return the transactions in doubt, as `GET /_trinamo/transactions` does."""
         return await transactions_in_doubt(self._cluster)
+
+
+add_deprecated_names(TrioCluster)
 
 
 @asynccontextmanager

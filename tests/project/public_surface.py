@@ -1,0 +1,287 @@
+"""The public surface: everything that a user's program may name, one line for each.
+
+    PYTHONPATH=tests python -m project.public_surface    adds the new lines to public_surface.txt, and never removes one
+
+A line is a name, for a function with its parameters: `Table.get(key, *, consistent=)`, where `=` marks a default. Commands have
+their arguments in the same form. A name has a line for each signature that it ever had, and must still accept the calls of all.
+
+The surface is found by introspection alone, so this also runs against the code of an earlier release.
+"""
+
+import ast
+import enum
+import importlib
+import inspect
+import re
+import sys
+import typing
+from collections.abc import Iterable, Iterator
+from inspect import Parameter
+from pathlib import Path
+from typing import Any
+from unittest.mock import Mock
+
+import click
+import pytest
+
+RECORD = Path(__file__).with_suffix(".txt")
+PACKAGES = ("trinamo.client", "trinamo.testing")
+PROTOCOLS = re.compile(
+    r"__(init|call|a?iter|a?next|a?enter|a?exit|await|[gs]etitem|len|r?(and|or|add|sub)|invert|[lg][te])__"
+)
+"""The special methods that programs use. `__eq__` and `__repr__` exist always."""
+
+
+def present_lines() -> set[str]:
+    """Return the surface of the code that is imported."""
+    return {*_python(), *_plugin(), *_commands(), *_routes(), *_variables()}
+
+
+def recorded_lines() -> set[str]:
+    return set(RECORD.read_text().splitlines())
+
+
+# -- Python -------------------------------------------------------------------------------------------------------
+
+
+def _python() -> Iterator[str]:
+    """Yield the exported names, and the members of exported classes and of those that their results have."""
+    pending: list[tuple[type, bool]] = []
+    for package in PACKAGES:
+        module = importlib.import_module(package)
+        for name in module.__all__:
+            value = getattr(module, name)
+            if inspect.isclass(value):
+                yield f"{package}.{name}"
+                pending.append((value, True))
+            else:
+                yield from _function(f"{package}.{name}", value)
+                pending += [(each, False) for each in _results(value)]
+    pending.append((importlib.import_module("trinamo.model.requests.errors").ApiError, False))
+    seen: set[tuple[type, bool]] = set()
+    while pending:
+        kind, exported = found = pending.pop()
+        if found in seen:
+            continue
+        seen.add(found)
+        for base in kind.__mro__[1:]:
+            if issubclass(base, Exception):
+                yield f"{kind.__name__} is a {base.__name__}"
+        for name, value in _members(kind):
+            if name == "__init__" and not exported:
+                continue  # programs only receive these
+            if inspect.isfunction(value):
+                yield from _function(f"{kind.__name__}.{name}", value, skip=1)
+            else:
+                yield f"{kind.__name__}.{name}"
+            pending += [(each, False) for each in _results(value)]
+
+
+def _members(kind: type) -> Iterator[tuple[str, Any]]:
+    """Yield the public members: functions, and for an attribute its property or its type, if that is known."""
+    members: dict[str, Any] = {}
+    for base in reversed([each for each in kind.__mro__ if each.__module__.startswith("trinamo.")]):
+        members |= dict(_assigned(base)) | vars(base)
+        members |= {name: _resolved(hint, base) for name, hint in inspect.get_annotations(base).items()}
+    for name, value in members.items():
+        if not name.startswith("_") or PROTOCOLS.fullmatch(name):
+            yield name, value.__func__ if isinstance(value, classmethod) else value
+
+
+def _assigned(kind: type) -> Iterator[tuple[str, Any]]:
+    """Yield the attributes that `__init__` sets, with their class if the line names it."""
+    try:
+        source = inspect.getsource(vars(kind)["__init__"])
+    except (KeyError, OSError, TypeError):
+        return
+    for name, made in re.findall(r"^ +self\.(\w+)(?::.+?)? = (\w*)", source, re.MULTILINE):
+        value = vars(sys.modules[kind.__module__]).get(made)
+        yield name, value if inspect.isclass(value) else None
+
+
+def _resolved(hint: Any, owner: Any) -> Any:
+    if isinstance(hint, typing.ForwardRef):
+        hint = hint.__forward_arg__
+    if not isinstance(hint, str):
+        return hint
+    names = vars(sys.modules[owner.__module__])
+    return [names.get(word) for word in re.findall(r"\w+", hint)]
+
+
+def _results(value: Any, owner: Any = None) -> Iterator[type]:
+    """Yield Trinamo's classes in the result of a function or property, or in a type."""
+    if isinstance(value, property):
+        value = value.fget
+    if inspect.isfunction(value):
+        owner = inspect.unwrap(value)
+        value = owner.__annotations__.get("return")
+    if owner is not None:
+        value = _resolved(value, owner)
+    kind = typing.get_origin(value) or value
+    if inspect.isclass(kind) and kind.__module__.startswith("trinamo.") and not kind.__name__.startswith("_"):
+        yield kind
+    for each in value if isinstance(value, list) else typing.get_args(value):
+        yield from _results(each, owner)
+
+
+def _function(name: str, function: Any, skip: int = 0) -> Iterator[str]:
+    """Yield the line of a function, and another with the deprecated names of its parameters, if it has any."""
+    parameters: list[Parameter] = []
+    for each in list(inspect.signature(function).parameters.values())[skip:]:
+        if typing.get_origin(each.annotation) is typing.Unpack:
+            keys = typing.get_type_hints(*typing.get_args(each.annotation))
+            parameters += [Parameter(key, Parameter.KEYWORD_ONLY, default=None) for key in keys]
+        else:
+            parameters.append(each)
+    prefix = "async " if inspect.iscoroutinefunction(function) else ""
+    yield prefix + name + _written(parameters)
+    if old := {new: old for old, new in getattr(function, "renamed_parameters", {}).items()}:
+        yield (
+            prefix + name + _written(each.replace(name=old.get(each.name, each.name)) for each in parameters)
+        )
+
+
+def _written(parameters: Iterable[Parameter]) -> str:
+    bare = [
+        Parameter(each.name, each.kind, default=each.empty if each.default is each.empty else None)
+        for each in parameters
+    ]
+    return str(inspect.Signature(bare)).replace("=None", "=")
+
+
+# -- pytest, the command line, the control API ----------------------------------------------------------------------
+
+
+def _plugin() -> Iterator[str]:
+    plugin = importlib.import_module("trinamo.testing.plugin")
+    for name, value in vars(plugin).items():
+        marker = getattr(value, "_fixture_function_marker", None)
+        if marker is not None and not name.startswith("_"):
+            yield f"fixture {name}, scope {marker.scope}"
+    parser, config = Mock(), Mock(stash=pytest.Stash())  # they only note what the plugin declares
+    plugin.pytest_addoption(parser)
+    for call in parser.getgroup.return_value.addoption.call_args_list:
+        yield from (f"pytest {option}" for option in call.args)
+    plugin.pytest_configure(config)
+    for call in config.addinivalue_line.call_args_list:
+        mark, keywords = re.findall(r"^(\w+)\((.*?)\)", call.args[1])[0]
+        yield from (f"mark {mark} takes {keyword}" for keyword in keywords.split(", "))
+
+
+def _commands() -> Iterator[str]:
+    main = importlib.import_module("trinamo.cli.main")
+    yield from _command("trinamo", main.trinamo)
+
+
+def _command(path: str, command: click.Command) -> Iterator[str]:
+    """Yield a command with its arguments and required options, each option, and each choice."""
+    context = click.Context(command)
+    needs: list[Parameter] = []
+    for number, each in enumerate(each for each in command.params if isinstance(each, click.Argument)):
+        if each.nargs == -1:
+            needs += [Parameter(f"a{number}", Parameter.POSITIONAL_ONLY)] if each.required else []
+            needs.append(Parameter("more", Parameter.VAR_POSITIONAL))
+            break
+        default = Parameter.empty if each.required else None
+        needs.append(Parameter(f"a{number}", Parameter.POSITIONAL_ONLY, default=default))
+    for each in command.params:
+        names = [*each.opts, *each.secondary_opts] if isinstance(each, click.Option) else ["ARGUMENT"]
+        if isinstance(each, click.Option):
+            value = "" if each.is_flag or each.count else " VALUE" * each.nargs
+            yield from (f"{path} {name}{value}" for name in names)
+            if each.multiple:
+                yield from (f"{path} {name} may be repeated" for name in names)
+            for variable in [each.envvar] if isinstance(each.envvar, str) else each.envvar or ():
+                yield from (f"{path} {name} is read from {variable}" for name in names)
+            if each.required:
+                needs.append(Parameter(names[0].strip("-").replace("-", "_") + "_", Parameter.KEYWORD_ONLY))
+        for choice in getattr(each.type, "choices", ()):
+            yield f"{path} {names[0]} {choice.value if isinstance(choice, enum.Enum) else choice}"
+    yield path + _written(needs)
+    if isinstance(command, click.Group):
+        for name in command.list_commands(context):
+            subcommand = command.get_command(context, name)
+            assert subcommand is not None
+            yield from _command(f"{path} {name}", subcommand)
+
+
+def _routes() -> Iterator[str]:
+    """Yield the control requests, as the table in the docstring of their module lists them, and the verbs of faults."""
+    control = importlib.import_module("trinamo.gateway.control")
+    for method, path in re.findall(
+        r"^\| (GET|POST|DELETE) +(/_trinamo/\S+)", control.__doc__ or "", re.MULTILINE
+    ):
+        yield f"{method} {path}"
+    for name, verb in importlib.import_module("trinamo.faults.verbs").VERBS.items():
+        yield f"fault {name}"
+        yield from (f"fault {name} takes {field}" for field in verb.fields)
+
+
+def _variables() -> Iterator[str]:
+    """Yield the environment variables that the client, the command and the plugin name."""
+    for package in (*PACKAGES, "trinamo.cli"):
+        for file in Path(next(iter(importlib.import_module(package).__path__))).glob("*.py"):
+            for node in ast.walk(ast.parse(file.read_text())):
+                if isinstance(node, ast.Constant) and re.fullmatch(r"(AWS|TRINAMO)_\w+", str(node.value)):
+                    yield f"variable {node.value!s}"
+
+
+# -- comparing ------------------------------------------------------------------------------------------------------
+
+
+def broken(recorded: Iterable[str], present: Iterable[str]) -> list[str]:
+    """Return the recorded lines that no present line stands for."""
+    signatures: dict[str, list[str]] = {}
+    for line in present:
+        name, _, signature = line.partition("(")
+        signatures.setdefault(name, []).append(signature)
+    return sorted(
+        line
+        for line in recorded
+        for name, _, old in [line.partition("(")]
+        if not any(old == new or (old and new and _accepts(new, old)) for new in signatures.get(name, ()))
+    )
+
+
+def _accepts(new_text: str, old_text: str) -> bool:
+    """Return whether every call of the old signature means the same with the new one."""
+    new, old = _parsed(new_text), _parsed(old_text)
+    successors: set[str] = set()
+    for position, was in enumerate(old):
+        if was.kind in (was.VAR_POSITIONAL, was.VAR_KEYWORD):
+            now = next((each for each in new if each.kind is was.kind), None)
+            fits = now is not None and (was.kind is was.VAR_KEYWORD or new.index(now) == position)
+        elif was.kind is was.KEYWORD_ONLY:
+            now = next((each for each in new if each.name == was.name), None)
+            fits = now is not None and now.kind in (was.KEYWORD_ONLY, was.POSITIONAL_OR_KEYWORD)
+        else:
+            now = new[position] if position < len(new) else None
+            fits = now is not None and (
+                (now.kind, now.name) == (was.kind, was.name)
+                or (was.kind is was.POSITIONAL_ONLY and now.kind <= was.POSITIONAL_OR_KEYWORD)
+            )
+        if now is None or not fits or (_is_required(now) and not _is_required(was)):
+            return False
+        successors.add(now.name)
+    return not any(_is_required(each) for each in new if each.name not in successors)
+
+
+def _parsed(text: str) -> list[Parameter]:
+    function = eval(f"lambda {text.removesuffix(')').replace('=', '=0')}: 0")  # only names, from this project
+    return list(inspect.signature(function).parameters.values())
+
+
+def _is_required(parameter: Parameter) -> bool:
+    variadic = parameter.kind in (parameter.VAR_POSITIONAL, parameter.VAR_KEYWORD)
+    return parameter.default is parameter.empty and not variadic
+
+
+def record() -> None:
+    recorded = recorded_lines()
+    added = present_lines() - recorded
+    RECORD.write_text("".join(f"{line}\n" for line in sorted(recorded | added)))
+    print("".join(f"added: {line}\n" for line in sorted(added)), end="")
+
+
+if __name__ == "__main__":
+    record()

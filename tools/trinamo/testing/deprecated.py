@@ -1,0 +1,23 @@
+"""The deprecated names of test clusters, and of the objects that they hand out (docs/deprecations.md)."""
+
+from trinamo.client.aliases import alias_method, alias_parameters
+from trinamo.model.requests.errors import ApiError
+from trinamo.node.cluster_faults import ClusterFaults
+from trinamo.node.trigger import Trigger
+
+
+def add_deprecated_names(trio_cluster: type) -> None:
+    """Add the old names. The module of `TrioCluster` calls this, so it passes the class."""
+    alias_parameters(trio_cluster, "__init__", desk="dispatcher", door="listener", tcp_door="tcp_listener")
+    alias_method(Trigger, "wait_placed", "wait_positioned")
+    alias_method(ClusterFaults, "ask", "request")
+    ApiError.worded_newer_in = property(lambda error: frozenset(error.newer))  # type: ignore[attr-defined]
+    ApiError.body = _body  # type: ignore[assignment,method-assign]
+
+
+_present_body = ApiError.body
+
+
+def _body(self: ApiError, *, newer_wording: bool = False) -> bytes:
+    """Return the JSON body. Deprecated: `newer_wording`, for which there is `in_newer_wording`."""
+    return _present_body(self.in_newer_wording(min(self.newer)) if newer_wording and self.newer else self)
