@@ -177,12 +177,12 @@ def _command(path: str, command: click.Command) -> Iterator[str]:
     """Yield a command with its arguments and required options, each option, and each choice."""
     context = click.Context(command)
     needs: list[Parameter] = []
-    for number, each in enumerate(each for each in command.params if isinstance(each, click.Argument)):
-        if each.nargs == -1:
-            needs += [Parameter(f"a{number}", Parameter.POSITIONAL_ONLY)] if each.required else []
+    for number, argument in enumerate(each for each in command.params if isinstance(each, click.Argument)):
+        if argument.nargs == -1:
+            needs += [Parameter(f"a{number}", Parameter.POSITIONAL_ONLY)] if argument.required else []
             needs.append(Parameter("more", Parameter.VAR_POSITIONAL))
             break
-        default = Parameter.empty if each.required else None
+        default = Parameter.empty if argument.required else None
         needs.append(Parameter(f"a{number}", Parameter.POSITIONAL_ONLY, default=default))
     for each in command.params:
         names = [*each.opts, *each.secondary_opts] if isinstance(each, click.Option) else ["ARGUMENT"]

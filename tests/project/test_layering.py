@@ -58,7 +58,10 @@ MAY_IMPORT: dict[str, set[str]] = {
     },
 }
 # What a single file may do beyond its package.
-EXCEPTIONS: dict[str, set[str]] = {"trinamo.raft.storage": {"lsm", "world"}, "trinamo.node.directory": {"migration"}}
+EXCEPTIONS: dict[str, set[str]] = {
+    "trinamo.raft.storage": {"lsm", "world"},
+    "trinamo.node.directory": {"migration"},
+}
 
 PURE = {"base", "wire", "raft", *PURE_ACTORS}
 IMPURE_FILES = {"trinamo.raft.storage"}

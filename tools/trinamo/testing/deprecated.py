@@ -12,7 +12,7 @@ def add_deprecated_names(trio_cluster: type) -> None:
     alias_method(Trigger, "wait_placed", "wait_positioned")
     alias_method(ClusterFaults, "ask", "request")
     ApiError.worded_newer_in = property(lambda error: frozenset(error.newer))  # type: ignore[attr-defined]
-    ApiError.body = _body  # type: ignore[assignment,method-assign]
+    ApiError.body = _body  # type: ignore[method-assign]
 
 
 _present_body = ApiError.body
