@@ -6,8 +6,9 @@ format stored; and the kinds of keys and files.
 
 import json
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing
+from functools import partial
 from pathlib import Path
 from typing import Final
 
@@ -18,16 +19,25 @@ from trio.testing import MockClock
 from migration.answers import HOME
 from migration.directories import NAMES, opened, rows, unpack
 from migration.stored_types import RECORDED, describe, differences
-from trinamo.cluster.records import SYSTEM_PARTITION, decode_record, encode_record
+from trinamo.cluster.records import (
+    SYSTEM_PARTITION,
+    PartitionRecord,
+    TableRecord,
+    decode_record,
+    encode_record,
+)
 from trinamo.lsm import DirectoryStorage, Kind, MemoryStorage, ReplicaRecord, Store
 from trinamo.lsm.formats import MIGRATED, SUBSETS, find_stores
 from trinamo.lsm.layout import FORMAT, OWNED
 from trinamo.lsm.wal import check_wal
-from trinamo.model.values.items import decode_item, encode_item
+from trinamo.model.tables.keys import encode_put_key
+from trinamo.model.values.items import Item, decode_item, encode_item
+from trinamo.model.values.sizes import item_size
 from trinamo.node.splits import split_table
+from trinamo.partition.global_indexes import GlobalIndex
 from trinamo.partition.registry import decode_payload, encode_payload
 from trinamo.partition.state_machine import CommittedEntry, StateMachine
-from trinamo.partition.stored import item_of
+from trinamo.partition.stored import item_of, size_of
 from trinamo.raft import EntryKind
 from trinamo.raft.storage import GroupLog, load
 from trinamo.world import Family
@@ -111,6 +121,36 @@ def test_the_logs_of_the_release_lead_to_the_rows_that_it_stored(tmp_path: Path)
                 data, is_system = item_of(value), record.partition == SYSTEM_PARTITION
                 again = encode_record(decode_record(data)) if is_system else encode_item(decode_item(data))
                 assert again == data or RELEASED != FORMAT, WHAT_TO_DO
+
+
+def test_items_and_index_entries_have_the_keys_and_sizes_that_the_release_gave_them(tmp_path: Path) -> None:
+    path = unpack(f"format{RELEASED}-stopped", tmp_path).path
+    held: dict[int, dict[bytes, bytes]] = {}
+    for node in find_stores(path):
+        with closing(DirectoryStorage(path / node)) as storage:
+            store = Store.open(storage)
+            for record in store.records():
+                keyspace = store.keyspace(record.partition)
+                prefix = len(keyspace.prefix(Kind.ITEM))
+                held[record.partition] = {key[prefix:]: value for key, value in keyspace.scan(Kind.ITEM)}
+    checked = 0
+    for catalog_key, stored in held[SYSTEM_PARTITION].items():
+        if isinstance(table := decode_record(item_of(stored)), TableRecord):
+            assert table.catalog_key == catalog_key, WHAT_TO_DO
+            for routes, encode_key in _key_encoders(table):
+                for key, value in (row for route in routes for row in held[route.partition].items()):
+                    item = decode_item(item_of(value))
+                    assert (encode_key(item), item_size(item)) == (key, size_of(value)), WHAT_TO_DO
+                    checked += 1
+    assert checked > 100
+
+
+def _key_encoders(table: TableRecord) -> Iterator[tuple[Sequence[PartitionRecord], Callable[[Item], bytes]]]:
+    yield table.partitions, partial(encode_put_key, table.spec.keys)
+    for spec in table.spec.partitioned_indexes:
+        index = table.index(spec.name)
+        assert index is not None
+        yield index.partitions, GlobalIndex.make(table.spec.keys, spec, (), filling=False).keys.of_item
 
 
 def _kinds(path: Path) -> Iterator[str]:
