@@ -11,6 +11,7 @@ from typing import Any, Final
 import attrs
 import trio
 
+from cluster.clusters import LIMIT_S
 from migration.answers import Owner, Tree, read_everything
 from trinamo.gateway.http.protocol import DYNAMODB, STREAMS, TARGETS, ApiRequest
 from trinamo.lsm import RocksEngine
@@ -85,7 +86,8 @@ async def opened(directory: Directory, **settings: Any) -> AsyncIterator[Opened]
     cluster = Cluster(Config(data=directory.path, **settings), clock=clock)
     async with trio.open_nursery() as nursery:
         await nursery.start(cluster.run)
-        yield Opened(cluster)
+        with trio.fail_after(LIMIT_S):  # a cluster that misreads its data may never finish a split or a move
+            yield Opened(cluster)
         nursery.cancel_scope.cancel()
 
 
