@@ -13,6 +13,7 @@ import trio.testing
 
 from trinamo.base import PartitionId, StorageError
 from trinamo.lsm import DirectoryStorage, GroupCommit, SimulatedStorage, Store
+from trinamo.lsm.commit import DISMISSED_MAX
 from trinamo.world import Batch, Durability, Family, Storage
 
 T = TypeVar("T")
@@ -336,3 +337,14 @@ async def test_a_directory_syncs_in_threads_and_keeps_order(tmp_path: Path) -> N
     storage.close()
     assert _has(Store.open(storage), "last")
     storage.close()
+
+
+async def test_only_the_latest_dismissed_replicas_are_remembered() -> None:
+    async with _running(SimulatedStorage(random.Random(0), Durability.OS)) as (_, commit):
+        for number in range(1, 2 * DISMISSED_MAX + 1):
+            await commit.retire(PartitionId(number), 1)
+            commit.forget(PartitionId(number))
+        assert len(commit._retired_up_to) == DISMISSED_MAX
+        late = Replica(commit, PartitionId(2 * DISMISSED_MAX))
+        late.submit("a")
+        assert late.events == []

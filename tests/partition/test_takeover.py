@@ -1,21 +1,22 @@
 """Claims about groups in which two replicas lose their data: they continue if that certainly loses nothing, and only then."""
 
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 from itertools import count
 
 import attrs
+import pytest
 import trio
 from trio.testing import MockClock
 
 from cluster.clusters import HERE, crash, leads, node, replica, restart, running, spec, until
 from trinamo.base import NodeId, PartitionId
-from trinamo.lsm import Store
+from trinamo.lsm import Kind, Store
 from trinamo.node.cluster import Cluster
 from trinamo.partition.bounds import Bounds
 from trinamo.partition.rejoining import RejoinRequest
 from trinamo.raft import RaftCore
-from trinamo.world import Family
+from trinamo.world import Batch, Family
 
 NUMBERS = count(100)
 NAMES = ("n1", "n2", "n3")
@@ -180,3 +181,26 @@ async def test_a_learner_has_no_log_until_it_has_all_that_was_committed(autojump
         committed = one.core("n1").commit
         await until(one.cluster, lambda: one.core("n3").last_index > 0)
         assert one.core("n3").last_index >= committed
+
+
+async def test_a_replica_that_is_dismissed_while_it_is_accepted_leaves_no_keyspace(
+    autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async with group() as one:
+        await one.lose("n3")
+        host = node(one.cluster, "n3").host
+        old, write = host.store.keyspace(one.partition), host.commit.write
+
+        async def write_slowly(
+            partition: PartitionId, incarnation: int, fill: Callable[[Batch], None]
+        ) -> None:
+            await write(partition, incarnation, fill)
+            await trio.sleep(1)
+
+        monkeypatch.setattr(host.commit, "write", write_slowly)
+        before = host.store.record(one.partition).keyspace
+        await until(one.cluster, lambda: host.store.record(one.partition).keyspace != before)
+        assert list(old.scan(Kind.ITEM, b"", b""))
+        await one.cluster.ask("DeleteTable", {"TableName": "tab"})
+        await trio.sleep(10)
+        assert not list(old.scan(Kind.ITEM, b"", b""))

@@ -416,6 +416,7 @@ class Host:
             return
         if replica is not None:
             await self.commit.retire(partition, replica.incarnation)
+        self.commit.forget(partition)
         garbage: list[KeyspaceId] = []
         await self.commit.write(
             partition,

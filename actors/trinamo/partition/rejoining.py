@@ -117,9 +117,11 @@ class RejoinClient:
             truncated_term=Term(0),
             rejoining=0,
         )
-        await self._write(lambda batch: begin_as_new_member(store, batch, renewed, answer.term))
-        host.failpoints.crash_point("replica: accepted, not begun")
-        store.garbage.discard(record.keyspace)
+        try:
+            await self._write(lambda batch: begin_as_new_member(store, batch, renewed, answer.term))
+            host.failpoints.crash_point("replica: accepted, not begun")
+        finally:  # also if the replica is dismissed meanwhile; the old record says that this data is not used
+            store.garbage.discard(record.keyspace)
         _log.info("replica joined its group", node=host.node, partition=self._partition, term=answer.term)
 
     async def _write(self, fill: Callable[[Batch], None]) -> None:

@@ -13,6 +13,7 @@ keyspace when it is complete and durable.
 
 import math
 from collections import Counter, deque
+from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 import attrs
@@ -23,6 +24,7 @@ from trinamo.base import Index, NodeId, StorageDamaged, StorageError, Term
 from trinamo.lsm import ReplicaSnapshot, SnapshotInstall
 from trinamo.partition.peer_messages import Installed, SnapshotAck, SnapshotChunk
 from trinamo.raft import Membership
+from trinamo.world import Batch
 
 if TYPE_CHECKING:
     from trinamo.partition.replica import Replica
@@ -237,12 +239,15 @@ class SnapshotReceiver:
             truncated_term=chunk.term,
         )
 
+        async def write(fill: Callable[[Batch], None]) -> None:
+            if host.store.find_record(partition) is None:
+                raise StorageError(f"the replica of partition {partition} was dismissed")
+            await host.commit.write(partition, replica.incarnation, fill)
+
         async def finish() -> None:
             done = True
             try:
-                await install.finish(
-                    record, lambda fill: host.commit.write(partition, replica.incarnation, fill)
-                )
+                await install.finish(record, write)
             except StorageError as error:
                 # No error: the replica may have been dismissed meanwhile. Otherwise the leader sends the snapshot again.
                 _log.warning("snapshot not installed", replica=repr(replica), reason=str(error))

@@ -13,6 +13,7 @@
    then entries in the log may not be durable: `check` raises an error.
 """
 
+from collections import deque
 from collections.abc import Callable
 from functools import partial
 
@@ -24,6 +25,9 @@ from trinamo.lsm.layout import FORMAT, FORMAT_KEY
 from trinamo.lsm.store import Store
 from trinamo.world import NO_FAILPOINTS, Batch, Durability, Failpoints, Storage
 from trinamo.world.storage import LOG
+
+DISMISSED_MAX = 4096
+"""The number of dismissed replicas whose late writes are still refused. Such a write follows within one flush."""
 
 Fill = Callable[[Batch], None]
 Done = Callable[[], None]
@@ -65,6 +69,7 @@ class GroupCommit:
         self._waiting: list[_Write] = []  # for the next sync; bounded by what replicas have in flight
         self._syncing: list[_Write] = []  # for the sync that is running
         self._retired_up_to: dict[PartitionId, int] = {}
+        self._dismissed: deque[tuple[PartitionId, int | None]] = deque()
         self._error: StorageError | None = None
         self._wake = trio.Event()
         self._synced = trio.Event()
@@ -130,6 +135,14 @@ class GroupCommit:
         while self._error is None and self._holds(partition, incarnation):
             await self._synced.wait()
         self.check()
+
+    def forget(self, partition: PartitionId) -> None:
+        """Note that the replica of a partition is dismissed, so that its retired incarnations need not be kept for ever."""
+        self._dismissed.append((partition, self._retired_up_to.get(partition)))
+        if len(self._dismissed) > DISMISSED_MAX:
+            oldest, incarnation = self._dismissed.popleft()
+            if self._retired_up_to.get(oldest) == incarnation:  # otherwise it has had another replica since
+                self._retired_up_to.pop(oldest, None)
 
     def check(self) -> None:
         """Check that the writer works. Raises `StorageError` if it has failed: then it is not known which writes are durable."""
