@@ -14,6 +14,7 @@ from sim.group import SimulatedGroup
 from trinamo.lsm.layout import Kind
 from trinamo.partition.state_update import StateUpdate
 from trinamo.partition.stored import item_of
+from trinamo.sim.chaos import FAULTS
 from trinamo.sim.cluster import SimulatedCluster
 from trinamo.sim.run import WHOLE_S, Report, Settings, run_seed
 
@@ -94,7 +95,8 @@ def run_partition(seed: int) -> Report:
 
 
 def whole_cluster(workload: str, **settings: Any) -> Run:
-    """Run whole clusters with this workload, and the faults of `trinamo sim` unless `settings` say otherwise."""
+    """Run whole clusters with this workload, and all faults of machines and networks unless `settings` say otherwise."""
+    settings.setdefault("faults", FAULTS)
     return lambda seed: run_seed(Settings(seed, workload=workload, **settings), SimulatedCluster)
 
 
@@ -108,7 +110,7 @@ def rewrite(patch: pytest.MonkeyPatch, function: Callable[..., Any], old: str, n
     source = textwrap.dedent(inspect.getsource(function))
     assert source.count(old) == 1, f"{function.__qualname__} has {old!r} {source.count(old)} times"
     module = compile(source.replace(old, new), f"<planted in {function.__qualname__}>", "exec")
-    [code] = [each for each in module.co_consts if isinstance(each, CodeType)]
+    [code] = [each for each in module.co_consts if isinstance(each, CodeType) and each.co_name != "<lambda>"]
     patch.setattr(function, "__code__", code)
 
 

@@ -24,6 +24,7 @@ from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.specs import TableStatus
 from trinamo.partition import Replica
 from trinamo.partition.messages import ApplyIndexChanges, CompareAndSwap, PartitionRequest
+from trinamo.partition.registry import EVALUATORS
 from trinamo.raft.messages import Append
 from trinamo.sim.chaos import ALONE_MEAN_S, Chaos
 from trinamo.sim.cluster import SimulatedCluster
@@ -31,13 +32,14 @@ from trinamo.sim.delays import Delay, Sent
 from trinamo.sim.quiescence import unfinished
 
 CLUSTER_FAULTS: Final = (
-    *("late requests", "late requests", "late requests", "late requests", "slow commits", "slow commits"),
+    *("late requests", "late requests", "late requests", "late requests", "slow commits", "bursts", "bursts", "bursts"),
     *("stalled index", "stalled index", "splits", "splits", "stale leader", "stale leader", "slow link", "bridge"),
 )  # fmt: skip
 STAY_DEAD: Final = "nodes stay dead"
 LATE_MEAN_S: Final = 5.0  # how long messages are late
-KINDS_RATE: Final = 0.4  # of the types of requests are late together
-DELAYS_MAX_S: Final = (0.05, 0.3, 0.3, 2.0, 4.5)  # a commit, an election, the recovery of a transaction
+KINDS_RATE: Final = 0.5  # of the types of requests are late together
+DELAYS_MAX_S: Final = (0.05, 0.2, 0.2, 1.5, 4.5)  # a commit, an election, the recovery of a transaction
+BURST_S: Final = 0.001  # less than a commit
 SLOW_COPY: Final = "read: slices of one"
 SPLIT_MAX_S: Final = 3.0
 PARTITIONS_MAX: Final = 6  # of a table or index that this splits; each costs processor time until the end
@@ -57,6 +59,7 @@ class ClusterChaos(Chaos):
     def _faults(self) -> dict[str, Callable[[], Awaitable[None]]]:
         return super()._faults() | {
             "late requests": self._delay_requests,
+            "bursts": self._send_in_bursts,
             "slow commits": self._delay_commits,
             "stalled index": self._stall_indexes,
             "splits": self._split,
@@ -85,13 +88,32 @@ class ClusterChaos(Chaos):
         rng, max_s = self._own_rng(), self.rng.choice(DELAYS_MAX_S)
         rate, given_up_rate = self.rng.choice((0.2, 0.5)), self.rng.choice((0.0, 0.3, 0.8))
         is_late = cache(lambda _kind: rng.random() < KINDS_RATE)
+        kind = self.rng.choice(("__name__", "__module__"))  # a module has the requests of one protocol
 
         def rule(sent: Sent) -> Delay | None:
             if not isinstance(sent.message, PartitionRequest) or sent.name == SYSTEM_PARTITION:
                 return None
-            if not is_late(type(sent.message)) or rng.random() >= rate:
+            if not is_late(getattr(type(sent.message), kind)) or rng.random() >= rate:
                 return None
             return Delay(rng.random() * max_s, rng.random() < given_up_rate)
+
+        self._add_rule(rule)
+
+    async def _send_in_bursts(self) -> None:
+        """Requests pile up, and arrive together in any order, some with their repetitions. All are proposed before one is applied."""
+        rng, period_s, given_up_rate = (
+            self._own_rng(),
+            self.rng.uniform(0.03, 0.2),
+            self.rng.choice((0.0, 0.5)),
+        )
+
+        def rule(sent: Sent) -> Delay | None:
+            message = sent.message
+            if not isinstance(message, PartitionRequest) or sent.name == SYSTEM_PARTITION:
+                return None
+            seconds = period_s - trio.current_time() % period_s + rng.random() * BURST_S
+            is_write = type(message) in EVALUATORS
+            return Delay(seconds, message.IDEMPOTENT and rng.random() < given_up_rate) if is_write else None
 
         self._add_rule(rule)
 

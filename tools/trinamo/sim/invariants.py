@@ -7,7 +7,7 @@ request and draws no random number, so a run is the same with and without it.
 2. A committed entry stays: every log that has its index holds the same term and payload, and every later leader has it.
 3. A leader commits by counting replicas only for entries of its own term.
 4. Only committed entries are applied.
-5. While a lease is valid, no other node leads in a later term.
+5. While a lease is valid, no other node leads in a later term, or was told to campaign at once: it would be voted for.
 6. After a crash a node still has its term, its vote, and the entries that it acknowledged.
 7. The terms in a log never decrease.
 8. Only a leader has writes in flight.
@@ -45,7 +45,7 @@ from trinamo.partition.key_range import PurgeItem
 from trinamo.partition.registry import decode_payload
 from trinamo.partition.stored import encode_value
 from trinamo.raft import Entry, EntryKind, Membership
-from trinamo.raft.messages import AppendAck, RaftMessage, Vote, VoteReply
+from trinamo.raft.messages import AppendAck, RaftMessage, TimeoutNow, Vote, VoteReply
 from trinamo.raft.storage import read_entries
 from trinamo.world import Clock, Family
 
@@ -112,6 +112,8 @@ class Group:
     """The highest term in which a node voted or acknowledged, by node."""
     acknowledged: dict[NodeId, tuple[int, int]] = attrs.Factory(dict)
     """The term and index of the last entry that a node acknowledged."""
+    transferred: set[int] = attrs.Factory(set)
+    """The terms whose leaders have told another node to campaign."""
 
 
 @attrs.define(eq=False)
@@ -224,6 +226,9 @@ class InvariantChecker(trio.abc.Instrument):
                 self._vote(node, partition, message.term, peer)
             case AppendAck():
                 self._group(partition).acknowledged[node] = (message.term, message.match)
+            case TimeoutNow():
+                self._group(partition).transferred.add(message.term)
+                return
             case _:
                 return
         promised = self._group(partition).promised
@@ -416,6 +421,10 @@ class InvariantChecker(trio.abc.Instrument):
         if group.leaders.setdefault(core.term, node) != node:
             self._wrong(
                 f"{node} leads p{group.partition} in term {core.term}, as does {group.leaders[core.term]}"
+            )
+        if core.term in group.transferred and core.lease_valid(replica.host.clock.monotonic()):
+            self._wrong(
+                f"{node} has a lease of p{group.partition} in {core.term}, after it told another to campaign"
             )
         if seen.led is None or seen.led[0] != core.term:
             seen.led = core.term, log.commit

@@ -75,8 +75,8 @@ class Settings:
     keys: int = 3
     operations_max: int = OPERATIONS_MAX
     think_mean_s: float = 0.07
-    faults: Sequence[str] = FAULTS
-    """With the default, a whole cluster gets the faults that the seed mixes."""
+    faults: Sequence[str] | None = None
+    """None: those that the seed mixes."""
     pause_mean_s: float = PAUSE_MEAN_S
     workload: str | None = None
     """One of `WORKLOADS`; None: those that the seed mixes."""
@@ -203,8 +203,8 @@ class _Run:
         kinds = [WORKLOADS[name] for name in self._names]
         realistic = traits.random() < REALISTIC_RATE and all(kind.judges_realistic for kind in kinds)
         knobs = attrs.evolve(Knobs.draw(random.Random(f"{seed}/knobs")), settled=not realistic)
-        mix = FaultMix(settings.faults)
-        if settings.faults == FAULTS:
+        mix = FaultMix(settings.faults or ())
+        if settings.faults is None:
             mix = FaultMix.draw(random.Random(f"{seed}/faults"), nodes)
         if STAY_DEAD in mix.faults:
             knobs = attrs.evolve(knobs, replace_after_s=REPLACE_AFTER_S)
@@ -226,7 +226,7 @@ class _Run:
         }
         observers: Sequence[Observer] = ()
         if self._whole is None:
-            self._chaos = Chaos(cluster=cluster, faults=settings.faults, **chaos)
+            self._chaos = Chaos(cluster=cluster, faults=settings.faults or FAULTS, **chaos)
         else:
             self._chaos = ClusterChaos(
                 cluster=self._whole, faults=mix.faults, first=mix.first, failed=self._fail, **chaos

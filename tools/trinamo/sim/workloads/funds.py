@@ -6,6 +6,9 @@
     stamp       append a unique value to a journal, by a write that returns nothing
     review      scan the table
 
+Clients act in rounds, mostly on the same group, so that few requests meet often. The operator likes to act when a
+transfer has an unknown outcome.
+
 Vouchers, jumps of the clock and snapshots are each part of some seeds only. The table has a Region of its own, so a restore
 leaves other workloads alone. All rules hold at every moment, so they hold after a restore too.
 
@@ -29,7 +32,9 @@ GROUPS: Final = tuple(tuple(f"account {group}.{number}" for number in range(3)) 
 INITIAL_BALANCE: Final = 10
 JOURNAL_MAX: Final = 16  # stamps; then another journal is used
 REPEATS_MAX: Final = 2
-OPERATOR_MEAN_S: Final = 1.5
+OPERATOR_MEAN_S: Final = 5.0
+SPREADS_S: Final = (0.005, 0.03, 0.1)  # of the requests of a round
+IMPATIENT_S: Final = 0.03  # a client that gives up within this time leaves locks behind
 JUMP: Final = "11m"  # tokens are valid for ten minutes
 JUMPS_MAX: Final = 30  # the streams of other workloads keep their records for a day
 GONE_WITHIN_S: Final = 10.0
@@ -49,9 +54,11 @@ class Funds(Workload):
         super().__init__(context)
         chance = context.rng.random
         self._acts = (*_ACTS, *(("voucher", "voucher") if chance() < 0.7 else ()))
-        self._operations = ["snapshot"] if chance() < 0.5 else []
-        self._operations += ["clock"] if chance() < 0.5 and context.clock_may_jump else []
+        self._operations = ["snapshot"] if chance() < 0.6 else []
+        self._operations += ["clock"] if chance() < 0.6 and context.clock_may_jump else []
         self._numbers = self._stamps = self._vouchers = self._jumps = 0
+        self._round_s = context.think_mean_s
+        self._in_doubt = trio.Event()
 
     async def prepare(self) -> None:
         accounts = [{**_key(key), "v": {"N": str(INITIAL_BALANCE)}} for group in GROUPS for key in group]
@@ -61,8 +68,21 @@ class Funds(Workload):
         await self.sender.send_until_done("UpdateTimeToLive", request)
 
     def start(self, nursery: trio.Nursery, until: float) -> None:
+        context = self.context
+        rounds = max(1.0, context.operations_max / context.clients)
+        self._round_s = max(
+            context.think_mean_s, (until - context.now()) / rounds
+        )  # the requests last to the end
         super().start(nursery, until)
         nursery.start_soon(self._operate, until)
+
+    async def think(self) -> None:
+        rng, left_s = self.context.rng, self._round_s - self.context.now() % self._round_s
+        await self.context.sleep(left_s + rng.random() * rng.choice(SPREADS_S))
+
+    def _group(self) -> tuple[str, ...]:
+        of_round = GROUPS[int(self.context.now() / self._round_s) % len(GROUPS)]
+        return self.context.rng.choice((of_round, of_round, of_round, *GROUPS))
 
     async def act(self, client: str, node: NodeId) -> None:
         rng = self.context.rng
@@ -70,7 +90,7 @@ class Funds(Workload):
             case "transfer":
                 await self._transfer(client, node)
             case "audit":
-                await self._audit(client, node, rng.choice(GROUPS))
+                await self._audit(client, node, self._group())
             case "stamp":
                 await self._stamp(client, node)
             case _ if rng.random() < 0.4:
@@ -99,7 +119,7 @@ class Funds(Workload):
 
     async def _transfer(self, client: str, node: NodeId) -> bool:
         rng = self.context.rng
-        source, target = rng.sample(rng.choice(GROUPS), 2)
+        source, target = rng.sample(self._group(), 2)
         values = {"ExpressionAttributeValues": {":x": {"N": str(rng.randint(1, INITIAL_BALANCE))}}}
         take = {"UpdateExpression": "SET v = v - :x", "ConditionExpression": "v >= :x", **values}
         give = {"UpdateExpression": "SET v = v + :x", "ConditionExpression": "attribute_exists(k)", **values}
@@ -111,6 +131,8 @@ class Funds(Workload):
             self._numbers += 1
             request["ClientRequestToken"] = f"transfer {self._numbers}"
         outcome = await self.ask(client, node, "TransactWriteItems", request)
+        if isinstance(outcome, Unknown):
+            self._in_doubt.set()
         for _ in range(repeats):
             if outcome in (Unknown(), Refused("ServiceUnavailable")) and (nodes := self.context.live()):
                 outcome = await self.ask(client, rng.choice(nodes), "TransactWriteItems", request)
@@ -146,7 +168,8 @@ class Funds(Workload):
         keys = [f"voucher {self._vouchers - age}" for age in self.context.rng.sample(range(4), 3)]
         checks = [_place(key) | {"ConditionExpression": "attribute_not_exists(v)"} for key in keys]
         request = {"TransactItems": [{"ConditionCheck": check} for check in checks]}
-        await self.ask(client, node, "TransactWriteItems", request)
+        patience_s = self.context.rng.choice((0.0, self.context.rng.random() * IMPATIENT_S))
+        await self.ask(client, node, "TransactWriteItems", request, patience_s)
 
     # The operator
 
@@ -154,9 +177,11 @@ class Funds(Workload):
         context = self.context
         with context.rng.for_task("operator"):
             while self._operations and self.sender.sent < context.operations_max:
-                await context.sleep(
-                    min(context.rng.expovariate(1 / OPERATOR_MEAN_S), max(0, until - context.now()))
-                )
+                self._in_doubt = trio.Event()
+                with trio.move_on_at(
+                    min(context.now() + context.rng.expovariate(1 / OPERATOR_MEAN_S), until)
+                ):
+                    await self._in_doubt.wait()
                 if context.now() >= until:
                     return
                 if context.rng.choice(self._operations) == "snapshot":
