@@ -67,7 +67,9 @@ class ReplicaMoves(ControlLoop):
             assert len(new.target_replicas) >= len(old.replicas) - 1, "a move removes one replica at most"
             if new.move is not None:
                 _log.warning("move has stalled", partition=new.partition, learner=new.move.removed)
-        changed = [new for table in tables.values() if (new := replace_partitions(table, replaced)) != table]
+        changed = [
+            each for table in tables.values() if (each := replace_partitions(table, replaced)) != table
+        ]
         system = replaced.get(SYSTEM_PARTITION)
         topology = None if system is None else with_system_route(counters.topology, system[1])
         return Change(changed, [], topology=topology) if replaced else None
