@@ -250,6 +250,13 @@ class ClusterChaos(Chaos):
         if self.rng.random() < 0.3:
             await cluster.add_node()
             await trio.sleep(self.rng.uniform(0, 0.3))
+        for request in self._splittable():
+            cluster.spawn(self._split_in_a_row, request, 3, True)
+        victims: tuple[NodeId, ...] = ()
+        with trio.move_on_after(SPLIT_MAX_S / 2):  # the worst moment: a split loses its majority
+            while not _takes_a_majority(cluster.catalog, victims):
+                await cluster.catalog.wait_change()
+                victims = self._victims()
         victims = self._victims()
         if victims:
             cluster.dead += victims
@@ -268,7 +275,8 @@ class ClusterChaos(Chaos):
         for count in range(min(2, len(nodes) - topology.replication_factor), 0, -1):
             possible = list(filter(self._survives, combinations(nodes, count)))
             if possible:
-                return self.rng.choice(possible)
+                worst = [each for each in possible if _takes_a_majority(self.cluster.catalog, each)]
+                return self.rng.choice(worst or possible)
         return ()
 
     def _survives(self, dead: Collection[NodeId]) -> bool:
@@ -318,6 +326,12 @@ class ClusterChaos(Chaos):
             return
         left = "; ".join([*unfinished(cluster.catalog, cluster.members()), *cluster.differences()])
         self.failed(f"{', '.join(dead)} died {REPLACED_WITHIN_S:g} s ago, and are not replaced: {left}")
+
+
+def _takes_a_majority(catalog: CatalogView, nodes: Collection[NodeId]) -> bool:
+    """Whether these nodes have most replicas of the new partition of some split."""
+    new = [split.partition.replicas for table in catalog.tables.values() for split in table.all_splits]
+    return any(2 * sum(node in nodes for node in replicas) > len(replicas) for replicas in new)
 
 
 def _needs(catalog: CatalogView, nodes: Collection[NodeId]) -> bool:

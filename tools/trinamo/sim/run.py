@@ -208,6 +208,8 @@ class _Run:
             mix = FaultMix.draw(random.Random(f"{seed}/faults"), nodes)
         if STAY_DEAD in mix.faults:
             knobs = attrs.evolve(knobs, replace_after_s=REPLACE_AFTER_S)
+        if mix.first == STAY_DEAD:  # with many partitions, any two nodes have the majority of one
+            knobs = attrs.evolve(knobs, partitions=1)
         cluster = self._cluster = build(machines, knobs)
         self._whole = cluster if isinstance(cluster, SimulatedCluster) else None
         self._workloads = [self._make_workload(kind, kinds, knobs) for kind in kinds]
@@ -315,7 +317,7 @@ class _Run:
                 CHECK_S, f"the {name} workload cannot be checked", partial(self._check, workload)
             )
         await self._within(RECOVERY_S, "items are locked", partial(self._until_empty, locked))
-        await self._within(RECOVERY_S, "transactions are undecided", self._until_decided)
+        await self._within(FINISH_S, "transactions are undecided", self._until_decided)
         await self._within(FINISH_S, "work is unfinished", partial(self._until_empty, self._unfinished))
         frames = await frames_when_idle(self._hub, len(self._cluster.nodes))
         self._fail(*violations(frames, self._cluster.members()))
