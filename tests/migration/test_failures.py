@@ -130,7 +130,7 @@ def test_the_last_space_of_a_disk_is_not_used(tmp_path: Path, monkeypatch: pytes
     path = unpack("format1-killed", tmp_path).path
     before = files(path)
     monkeypatch.setattr("trinamo.migration.stores.is_almost_full", lambda _path: True)
-    with pytest.raises(StorageError, match=r"the disk is almost full, and a copy takes about 0\.\d MB"):
+    with pytest.raises(StorageError, match=r"almost full; the migration needs about 67\.\d MB of free space"):
         migrate(path, lambda _line: None)
     assert files(path) == before
 

@@ -12,7 +12,7 @@ from trinamo.base import StorageDamaged, StorageError
 from trinamo.lsm.formats import format_of
 from trinamo.lsm.rocks import RocksBatch, RocksEngine
 from trinamo.world import Family
-from trinamo.world.disk_space import is_almost_full
+from trinamo.world.disk_space import SPACE_KEPT, is_almost_full
 
 BATCH_SIZE: Final = 1 << 20  # bytes of all batches together
 REPORT_SIZE: Final = 32 << 20  # bytes between two lines of progress: some seconds of small items
@@ -119,9 +119,8 @@ class NewStores:
 
     def _write(self) -> None:
         if is_almost_full(self._path):
-            raise StorageError(
-                f"the disk is almost full, and a copy takes about {megabytes(self._expected_size)}"
-            )
+            needed = megabytes(self._expected_size + SPACE_KEPT)
+            raise StorageError(f"the disk is almost full; the migration needs about {needed} of free space")
         with _writing():
             for (node, _), batch in self._batches.items():
                 self._engines[node].write(batch)
