@@ -100,7 +100,7 @@ async def assert_whole(directory: Directory) -> None:
 
 def rows(path: Path) -> dict[tuple[str, Family, bytes], bytes]:
     """Return the rows of all stores in a data directory."""
-    found = {}
+    found: dict[tuple[str, Family, bytes], bytes] = {}
     for node in find_stores(path):
         with closing(RocksEngine(path / node, read_only=True)) as engine:
             for family in Family:

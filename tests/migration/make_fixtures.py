@@ -73,7 +73,7 @@ class Release:
     def __init__(self, url: str) -> None:
         self.url = url
 
-    def call(self, operation: str, owner: Owner = HOME, **request: Any) -> Tree:
+    def call(self, operation: str, owner: Owner = HOME, /, **request: Any) -> Tree:
         service = "DynamoDBStreams" if operation in STREAM_OPERATIONS else "DynamoDB"
         scope = f"{owner[0]}/20260101/{owner[1]}/dynamodb/aws4_request"
         headers = {
@@ -112,7 +112,7 @@ class Release:
         }
         return str(self.call("CreateTable", owner, TableName=name, **request)["TableDescription"]["TableArn"])
 
-    def put(self, table: str, owner: Owner = HOME, **item: Tree) -> None:
+    def put(self, table: str, owner: Owner = HOME, /, **item: Tree) -> None:
         self.call("PutItem", owner, TableName=table, Item=item)
 
     def describe(self, table: str) -> Tree:
@@ -165,11 +165,11 @@ def wait_for(holds: Callable[[], object]) -> None:
         time.sleep(0.02)
 
 
-SETS: Final = {
+SETS: Final[dict[str, Tree]] = {
     "strings": {"SS": ["pear", "äpfel", "Zoo", "apple"]},
     "numbers": {"NS": ["10", "-1.50", "9", "0.002"]},
 }
-VALUES: Final = {
+VALUES: Final[dict[str, Tree]] = {
     **SETS,
     "binaries": {"BS": [b(255, 0), b(0), b(100, 1, 2), b(208)]},
     "binary": {"B": b(0, 255, 7, 0)},
