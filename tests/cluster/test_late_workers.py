@@ -2,6 +2,7 @@
 
 from contextlib import suppress
 
+import attrs
 import pytest
 import trio
 
@@ -25,6 +26,8 @@ from trinamo.cluster.control_context import LedPartition
 from trinamo.cluster.partition_workers import WorkerKey
 from trinamo.cluster.splitting import SplitWorker, SplitWorkers
 from trinamo.model.tables.specs import TableStatus
+from trinamo.node.cluster import Cluster
+from trinamo.node.config import Config
 from trinamo.partition import proposer
 from trinamo.partition.feed import BACKFILLED, decode_change
 from trinamo.partition.messages import ApplyIndexChanges, Backfill, PartitionRequest
@@ -221,3 +224,42 @@ async def test_a_range_has_not_ended_if_the_entry_that_ends_it_was_dropped(autoj
         await until(cluster, lambda: len(answers) == 2)
         assert answers[1].done
         assert source.state.end == b"\x80"
+
+
+async def test_kinesis_does_not_wait_for_backfill_records_that_are_gone(autojump_clock, monkeypatch):
+    """The last records before the split are removed once the index has read them, and the destination never sees them."""
+    received, accepts = [], trio.Event()
+
+    class Sink:
+        async def problem(self, stream_arn):
+            return None
+
+        async def put(self, stream_arn, records):
+            await accepts.wait()
+            received.extend(record.data for record in records)
+            return ()
+
+    cluster = Cluster(Config())
+    cluster.node_config = attrs.evolve(cluster.node_config, sink=lambda _: Sink())
+    async with trio.open_nursery() as nursery:
+        await nursery.start(cluster.run)
+        await create(cluster)
+        await add_index(cluster)
+        await until(cluster, lambda: record(cluster).indexes[0].status is TableStatus.ACTIVE)
+        destination = {"TableName": "tab", "StreamArn": "arn:aws:kinesis:us-east-1:000000000000:stream/s"}
+        await cluster.ask("EnableKinesisStreamingDestination", destination)
+        await fill(cluster, ["k"], "before")
+        held = HeldRequests(monkeypatch, ApplyIndexChanges, lambda _, request: not request.splitting)
+        await begin_split(cluster, "k")
+        await splits_end(cluster)
+        held.release()
+        await trio.sleep(2)
+        for step in (cluster.faults.crash, cluster.faults.restart):  # nodes forget which entries had records
+            for name in ("n1", "n2", "n3"):
+                await step(name)
+        await trio.sleep(2)
+        accepts.set()
+        await fill(cluster, ["k"], "after")
+        await until(cluster, lambda: len(received) == 2)
+        assert [b"after" in data for data in received] == [False, True]
+        nursery.cancel_scope.cancel()

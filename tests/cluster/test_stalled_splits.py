@@ -1,5 +1,7 @@
 """A split that cannot go on has no effect on users, and ends (docs/design/splits.md, rules 14 and 15)."""
 
+from itertools import pairwise
+
 import pytest
 import trio
 
@@ -17,7 +19,9 @@ from cluster.splits import (
     splits_end,
 )
 from cluster.test_splitting import led
+from trinamo.cluster import Unroutable
 from trinamo.cluster.partition_settings import configure
+from trinamo.cluster.splitting import SplitWorker
 from trinamo.gateway.control import BadControlRequest
 from trinamo.lsm import MemoryStorage
 from trinamo.model.tables.specs import TableStatus
@@ -195,3 +199,21 @@ async def test_a_cancelled_split_gives_its_space_back_while_the_disk_is_full(aut
         assert (await cluster.nodes[0].router.call(route, request)).done
         await splits_end(cluster)
         assert len(record(cluster).partitions) == 1
+
+
+async def test_a_split_by_size_that_keeps_failing_is_tried_less_and_less_often(autojump_clock, monkeypatch):
+    async def fail(worker, target, request):
+        began.append(trio.current_time())
+        worker._is_stalled = True
+        raise Unroutable("the new partition does not answer")
+
+    began = []
+    monkeypatch.setattr(SplitWorker, "_ask_new", fail)
+    async with running(split_bytes=100) as cluster:
+        await create(cluster)
+        await fill(cluster, names(20))
+        await trio.sleep(90)
+        assert len(record(cluster).partitions) == 1
+    pauses = [later - earlier for earlier, later in pairwise(began)]
+    assert len(pauses) == 3
+    assert all(pause >= least - 0.1 for pause, least in zip(pauses, (10, 20, 40), strict=True))

@@ -3,14 +3,13 @@
 The load of a partition is the number of its writes in a second, and a third of its reads (`trinamo.partition.load`).
 """
 
-from contextlib import suppress
 from typing import Final
 
 from trinamo.base import PartitionId
 from trinamo.cluster.control_context import ControlContext, LedPartition
 from trinamo.cluster.control_loop import ControlLoop
+from trinamo.cluster.split_attempts import SplitAttempts
 from trinamo.cluster.split_points import find_hot_key
-from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.specs import TableStatus
 from trinamo.partition.load import Access, LoadSample
 
@@ -27,6 +26,7 @@ class SplitByHeat(ControlLoop):
 
     def __init__(self, context: ControlContext) -> None:
         super().__init__(context)
+        self._attempts = SplitAttempts(context)
         self._since = 0.0  # the begin of the present period
         self._hot: dict[PartitionId, list[list[Access]]] = {}
         """The accesses in the last periods, for each partition that was hot in all of them."""
@@ -64,5 +64,4 @@ class SplitByHeat(ControlLoop):
         key = find_hot_key(periods, within_collections=index is not None or not table.spec.local_indexes)
         if key is not None:
             del self._hot[partition]
-            with suppress(ApiError):  # the table was deleted meanwhile, or a user has begun a split
-                await context.catalog.begin_split(table.table_id, key, None if index is None else index.name)
+            await self._attempts.begin(partition, key)

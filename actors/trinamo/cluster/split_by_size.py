@@ -1,12 +1,10 @@
 """Splits partitions that have become too large, as DynamoDB does at 10 GB."""
 
-from contextlib import suppress
-
 from trinamo.base import PartitionId
 from trinamo.cluster.control_context import ControlContext
 from trinamo.cluster.control_loop import ControlLoop
+from trinamo.cluster.split_attempts import SplitAttempts
 from trinamo.cluster.split_points import find_split_key, size_of_items
-from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.specs import TableStatus
 
 
@@ -17,6 +15,7 @@ class SplitBySize(ControlLoop):
 
     def __init__(self, context: ControlContext) -> None:
         super().__init__(context)
+        self._attempts = SplitAttempts(context)
         self._indivisible: dict[PartitionId, int] = {}
         """The sizes of large partitions without a key to split at. They are read again when the size has changed."""
 
@@ -38,6 +37,4 @@ class SplitBySize(ControlLoop):
                 if start is None:
                     self._indivisible[partition] = size
                     continue
-                with suppress(ApiError):  # the table was deleted meanwhile, or a user has begun a split
-                    name = None if index is None else index.name
-                    await context.catalog.begin_split(table.table_id, start, name)
+                await self._attempts.begin(partition, start)

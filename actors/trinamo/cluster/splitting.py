@@ -96,9 +96,7 @@ class SplitWorker(PartitionWorker):
         super().__init__(context, key)
         self._copied = 0  # the last entry of the old partition that the new one has applied
         self._rest: bytes | None = b""  # the key from which on items have no record in the feed yet
-        self._failing_since: float | None = (
-            None  # the first of the requests that the new partition has failed
-        )
+        self._failing_since: float | None = None  # since when the new partition has failed all requests
         self._is_stalled = False
 
     async def step(self, led: LedPartition) -> float | None:
