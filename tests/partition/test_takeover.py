@@ -1,7 +1,7 @@
 """Claims about groups in which two replicas lose their data: they continue if that certainly loses nothing, and only then."""
 
-from collections.abc import AsyncIterator, Callable
-from contextlib import asynccontextmanager
+from collections.abc import AsyncIterator, Callable, Iterator
+from contextlib import asynccontextmanager, contextmanager
 from itertools import count
 
 import attrs
@@ -60,6 +60,13 @@ class Group:
         if accepted:
             await until(self.cluster, lambda: self.runs("n3"))
         assert self.core("n2").membership.learners == ("n3",)
+
+    @contextmanager
+    def no_promotions(self, monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
+        """Keep n1 from making a learner a voter."""
+        with monkeypatch.context() as patch:
+            patch.setattr(node(self.cluster, "n1").host, "is_leaving", lambda _: True)
+            yield
 
     async def check_recovers(self, keys: set[str]) -> None:
         await until(
@@ -146,6 +153,55 @@ async def test_a_follower_does_not_continue_alone_if_the_learner_has_lost_its_da
         await one.lose("n3")
         one.cluster.faults.repair()
         await one.check_has_no_leader()
+
+
+async def test_no_write_is_acknowledged_by_a_new_voter_that_does_not_know_of_its_vote(
+    autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """It would confirm that it was never counted, and n2 would continue without the write."""
+    async with group() as one:
+        faults = one.cluster.faults
+        acknowledged: set[str] = set()
+
+        async def put() -> None:
+            await one.put("unknown to n2")
+            acknowledged.add("unknown to n2")
+
+        async with trio.open_nursery() as nursery:
+            with one.no_promotions(monkeypatch):
+                await one.demote_n3(accepted=True)
+                faults.repair()
+                await trio.sleep(1)
+                faults.isolate("n2")
+                nursery.start_soon(put)
+                await trio.sleep(0.1)
+                assert one.core("n3").last_index > one.core("n2").last_index
+                faults.drop(from_="n1", to="n3")
+            await until(one.cluster, lambda: "n3" in one.core("n1").membership.voters)
+            await trio.sleep(0.05)
+            nursery.cancel_scope.cancel()
+        await one.lose("n1")
+        faults.repair()
+        await one.check_recovers(KEYS | acknowledged)
+
+
+async def test_the_only_voter_continues_if_a_second_one_is_lost_while_it_gets_its_vote(
+    autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async with group() as one:
+        await one.demote_n3(accepted=False)
+        await crash(one.cluster, "n3")
+        with one.no_promotions(monkeypatch):
+            await one.lose("n2")
+            await until(one.cluster, lambda: one.runs("n2") and one.core("n2").last_index > 0)
+            await trio.sleep(0.01)
+            await crash(one.cluster, "n2")
+        await until(one.cluster, lambda: "n2" in one.core("n1").membership.voters)
+        assert not one.core("n1").membership_committed
+        await one.lose("n2")
+        await until(one.cluster, lambda: one.runs("n2"))
+        await restart(one.cluster, "n3")
+        await one.check_recovers(KEYS)
 
 
 async def test_one_of_three_voters_does_not_continue_alone(autojump_clock: MockClock) -> None:

@@ -618,6 +618,18 @@ def test_change_of_membership_ends_the_lease() -> None:
     assert member.lease_valid(0.2)
 
 
+def test_new_voter_commits_nothing_before_it_has_the_entry_that_makes_it_one() -> None:
+    member = leader(membership=Membership((A, ME), (B,)))
+    written = member.propose(b"x")
+    persist(member)
+    member.step(B, AppendAck(Term(1), written.index), 0.0)
+    change = member.propose_membership(THREE)
+    persist(member)
+    assert member.commit < written.index
+    member.step(B, AppendAck(Term(1), change.index), 0.0)
+    assert member.commit == change.index
+
+
 def test_voter_that_became_a_learner_has_acknowledged_nothing() -> None:
     """It may have lost its log: what it acknowledged as a voter does not show that it has caught up."""
     member = leader()

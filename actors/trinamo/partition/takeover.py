@@ -23,7 +23,7 @@ import structlog
 from trinamo.base import Index, NodeId, PartitionId, Term
 from trinamo.partition.rejoining import draw_number
 from trinamo.partition.replica import Replica
-from trinamo.raft import RaftCore
+from trinamo.raft import Membership
 from trinamo.wire import Message
 
 if TYPE_CHECKING:
@@ -102,7 +102,9 @@ class Takeover:
         """Begin an attempt or repeat its requests, if the sender is the other one of two voters."""
         core, host = replica.core, self._host
         possible = core.possible_memberships()
-        if any(set(each.voters) != {host.node, sender} for each in possible):
+        if sender not in core.membership.voters or not all(
+            each.depends_on(host.node, sender) for each in possible
+        ):
             return
         if core.leads:
             core.stay_awake()  # so it steps down, if the sender really does not answer
@@ -126,7 +128,7 @@ class Takeover:
                 return
             attempt.other_is_lost, attempt.number = True, draw_number(self._host)
             self._ask(replica, attempt)
-        elif sender in attempt.learners and _was_never_counted(core, state):
+        elif sender in attempt.learners and _was_never_counted(replica, attempt.other, state):
             attempt.learners.remove(sender)
             attempt.term = max(attempt.term, state.term)
         if not attempt.learners:
@@ -151,10 +153,11 @@ def _position(replica: Replica) -> tuple[int, ...]:
     return replica.incarnation, replica.core.term, log.last_term, log.last_index
 
 
-def _was_never_counted(core: RaftCore, learner: MemberState) -> bool:
+def _was_never_counted(replica: Replica, other: NodeId, learner: MemberState) -> bool:
     """Whether a learner has certainly not been in a quorum without the survivor."""
     if learner.lost:
         return False
     if learner.empty:  # it has the membership that was committed when it was accepted
-        return set(learner.voters) == set(core.membership.voters)
-    return (learner.membership_term, learner.membership_index) <= (core.log.last_term, core.log.last_index)
+        return Membership(learner.voters).depends_on(replica.host.node, other)
+    log = replica.core.log
+    return (learner.membership_term, learner.membership_index) <= (log.last_term, log.last_index)

@@ -232,9 +232,10 @@ class RaftCore:
         The caller knows that the other one of two voters has lost its log, that no learner was in a quorum without this member,
         and that no member has led `term` or a later one.
         """
-        voters = {frozenset(each.voters) for each in self.possible_memberships()}
-        assert len(voters) == 1, f"the voters of {self!r} are changing"
-        assert len(self.membership.voters) == 2, f"{self!r} is not in every quorum"
+        node = self._member.config.node
+        (other,) = set(self.membership.voters) - {node}
+        in_every_quorum = all(each.depends_on(node, other) for each in self.possible_memberships())
+        assert in_every_quorum, f"{self!r} is not in every quorum"
         assert not self.leads, f"{self!r} leads already"
         assert not self._member.hibernating, f"{self!r} hibernates"
         self._elections.lead_alone(term, now)

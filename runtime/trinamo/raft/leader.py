@@ -14,6 +14,8 @@
    there. Proof: the message only makes its receiver campaign for T+1, and only while the receiver is still in T.
    If this leader has won T+1, a quorum has voted for it in T+1, and the receiver cannot win that term. To lead a
    later term it has to ask like any other member, and votes are withheld from it while the lease lasts.
+7. A quorum commits nothing before it has the entry of its own membership. So a new voter that was counted knows that it
+   votes, on which `RaftCore.lead_alone` depends.
 """
 
 from operator import attrgetter
@@ -195,13 +197,13 @@ class Leader:
                 self._advance_commit()
 
     def _advance_commit(self) -> None:
-        """Commit the entries that are durable on a quorum of voters (invariant 1)."""
+        """Commit the entries that are durable on a quorum of voters (invariants 1 and 7)."""
         index = sorted(map(_MATCH, self._voters))[-self._quorum]
         log = self._log
-        if index > log.commit and log.term(index) == self.term:
+        if index > log.commit and index >= self._memberships.current_index and log.term(index) == self.term:
             self._uncommitted -= entries_size(log.slice(log.commit + 1, index + 1))
             log.commit = index
-            self.removed = not self._is_voter and self._memberships.current_index <= index
+            self.removed = not self._is_voter
             self.replicator.on_commit(self._voters)
 
     # -- heartbeats, reads, lease -----------------------------------------------------------------------------

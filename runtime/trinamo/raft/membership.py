@@ -41,6 +41,10 @@ class Membership(Message):
     def members(self) -> tuple[NodeId, ...]:
         return self.voters + self.learners
 
+    def depends_on(self, node: NodeId, other: NodeId) -> bool:
+        """Whether `node` is the only voter, or one of two with `other`. Then it is in every quorum."""
+        return set(self.voters) - {other} == {node}
+
     def with_learner(self, node: NodeId) -> "Membership":
         """Return the membership with `node` as a learner."""
         voters = tuple(voter for voter in self.voters if voter != node)
