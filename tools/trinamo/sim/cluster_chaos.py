@@ -8,7 +8,7 @@
 """
 
 import random
-from collections.abc import Awaitable, Callable, Collection, Iterable, Iterator
+from collections.abc import Awaitable, Callable, Collection, Iterable
 from contextlib import suppress
 from functools import cache, partial
 from itertools import combinations
@@ -19,7 +19,7 @@ import trio
 
 from trinamo.base import NodeId, OperatingError, PartitionId
 from trinamo.cluster import SYSTEM_PARTITION, CatalogView
-from trinamo.cluster.records import CatalogChanged, NodeState, TableRecord
+from trinamo.cluster.records import CatalogChanged, NodeState
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.specs import TableStatus
 from trinamo.partition import Replica
@@ -43,7 +43,8 @@ BURST_S: Final = 0.001  # less than a commit
 SLOW_COPY: Final = "read: slices of one"
 SPLIT_MAX_S: Final = 3.0
 PARTITIONS_MAX: Final = 6  # of a table or index that this splits; each costs processor time until the end
-STALE_S: Final = 3.0
+STALE_S: Final = 2.0  # of an old catalog
+NEWS_S: Final = 0.005  # until all nodes have heard of a change of the catalog
 WHOLE_WITHIN_S: Final = 5.0
 REPLACED_WITHIN_S: Final = 60.0
 POLL_S: Final = 0.1
@@ -178,11 +179,11 @@ class ClusterChaos(Chaos):
 
     # Splits
 
-    async def _split(self) -> None:
+    async def _split(self, slow_rate: float = 0.5) -> None:
         """A table or an index is split several times in a row, often with a copy that takes one item at a time."""
         found = self._splittable()
         if found:
-            arguments = self.rng.choice(found), self.rng.randint(2, 4), self.rng.random() < 0.6
+            arguments = self.rng.choice(found), self.rng.randint(2, 4), self.rng.random() < slow_rate
             self.cluster.spawn(self._split_in_a_row, *arguments)
 
     def _splittable(self) -> list[dict[str, Any]]:
@@ -209,15 +210,19 @@ class ClusterChaos(Chaos):
 
     async def _lead_with_old_catalog(self) -> None:
         """A node hears no more of the catalog while work is in progress. Whenever there is new work, it gets the partitions."""
-        cluster, candidates = self.cluster, self.cluster.live[1:]  # control requests use the first node
-        if not candidates:
+        cluster = self.cluster
+        await self._split(slow_rate=1.0)
+        with trio.move_on_after(ALONE_MEAN_S):
+            while not _work(cluster.catalog):
+                await cluster.catalog.wait_change()
+        await trio.sleep(NEWS_S)
+        known, groups = _work(cluster.catalog), cluster.groups()
+        replicas = [each for partition, _ in known for each in groups.get(partition, {}).items()]
+        # Control requests use the first node.
+        followers = [node for node, replica in replicas if not replica.core.leads and node != cluster.live[0]]
+        if not followers:
             return
-        stale = self.rng.choice(candidates)
-        view = cluster.node(stale).view
-        await self._split()
-        with trio.move_on_after(STALE_S):
-            while not any(_busy_tables(view)):
-                await view.wait_change()
+        stale = self.rng.choice(followers)
         until = trio.current_time() + STALE_S
 
         def rule(sent: Sent) -> Delay | None:
@@ -227,14 +232,20 @@ class ClusterChaos(Chaos):
             return Delay(until - trio.current_time()) if is_read or is_news else None
 
         cluster.delays.add(rule, STALE_S)
-        tables = {table.table_id for table in _busy_tables(view)}
         with trio.move_on_at(until):
-            while tables:
+            while True:
                 await cluster.catalog.wait_change()
-                busy = [table for table in _busy_tables(cluster.catalog) if table.table_id in tables]
-                if busy:
-                    await trio.sleep(self.rng.uniform(0, 0.08))
-                    self._transfer([source for table in busy for source in _sources(table)], stale)
+                new = [work for work in _work(cluster.catalog) if work not in known]
+                known += new
+                cluster.spawn(
+                    self._transfer_after, self.rng.uniform(0, 0.05), [each for each, _ in new], stale
+                )
+
+    async def _transfer_after(
+        self, seconds: float, partitions: Iterable[PartitionId], target: NodeId
+    ) -> None:
+        await trio.sleep(seconds)
+        self._transfer(partitions, target)
 
     # Nodes that stay dead
 
@@ -342,14 +353,12 @@ def _needs(catalog: CatalogView, nodes: Collection[NodeId]) -> bool:
     return not used.isdisjoint(nodes)
 
 
-def _busy_tables(catalog: CatalogView) -> Iterator[TableRecord]:
-    return (table for table in catalog.tables.values() if _sources(table))
-
-
-def _sources(table: TableRecord) -> list[PartitionId]:
-    """Return the partitions of a table whose leaders now work on a split, a move or a backfill."""
-    found = [split.source for split in table.all_splits]
-    found += [route.partition for route in table.all_partitions if route.move is not None]
-    if any(index.backfilling for index in table.indexes):
-        found += [route.partition for route in table.partitions]
+def _work(catalog: CatalogView) -> list[tuple[PartitionId, object]]:
+    """Return the splits, moves and backfills in progress, each with the partition whose leader works on it."""
+    found: list[tuple[PartitionId, object]] = []
+    for table in catalog.tables.values():
+        found += [(split.source, split.consumer) for split in table.all_splits]
+        found += [(route.partition, route.move) for route in table.all_partitions if route.move is not None]
+        filling = [index.index_id for index in table.indexes if index.backfilling]
+        found += [(route.partition, index) for route in table.partitions for index in filling]
     return found

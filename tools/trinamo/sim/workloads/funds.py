@@ -1,6 +1,6 @@
 """The funds workload: transactions over several partitions, while items expire, the clock jumps and snapshots are restored.
 
-    transfer    move money within a group of accounts; with a token it is repeated, as SDKs do
+    transfer    move money within a group of accounts; it is repeated after a conflict, and with a token after any failure
     audit       TransactGetItems of a group
     voucher     put an item that has expired, or lock the latest ones by a transaction that only checks them
     stamp       append a unique value to a journal, by a write that returns nothing
@@ -24,14 +24,23 @@ from typing import Any, ClassVar, Final
 import trio
 
 from trinamo.base import NodeId
-from trinamo.sim.workloads.requests import PATIENCES_S, POLL_S, Done, Refused, Unknown, WorkloadContext
+from trinamo.sim.workloads.requests import (
+    PATIENCES_S,
+    POLL_S,
+    Done,
+    Outcome,
+    Refused,
+    Unknown,
+    WorkloadContext,
+)
 from trinamo.sim.workloads.workload import Workload, declare
 
 TABLE: Final = "funds"
 GROUPS: Final = tuple(tuple(f"account {group}.{number}" for number in range(3)) for group in range(3))
 INITIAL_BALANCE: Final = 10
 JOURNAL_MAX: Final = 16  # stamps; then another journal is used
-REPEATS_MAX: Final = 2
+ATTEMPTS_MAX: Final = 3
+REQUESTS_OF_ACT: Final = 1.25  # on average
 OPERATOR_MEAN_S: Final = 5.0
 SPREADS_S: Final = (0.005, 0.03, 0.1)  # of the requests of a round
 IMPATIENT_S: Final = 0.03  # a client that gives up within this time leaves locks behind
@@ -69,7 +78,7 @@ class Funds(Workload):
 
     def start(self, nursery: trio.Nursery, until: float) -> None:
         context = self.context
-        rounds = max(1.0, context.operations_max / context.clients)
+        rounds = max(1.0, context.operations_max / context.clients / REQUESTS_OF_ACT)
         self._round_s = max(
             context.think_mean_s, (until - context.now()) / rounds
         )  # the requests last to the end
@@ -126,16 +135,19 @@ class Funds(Workload):
         request: dict[str, Any] = {
             "TransactItems": [{"Update": _place(source) | take}, {"Update": _place(target) | give}]
         }
-        repeats = REPEATS_MAX if rng.random() < 0.7 else 0
-        if repeats:
+        has_token = rng.random() < 0.5
+        if has_token:
             self._numbers += 1
             request["ClientRequestToken"] = f"transfer {self._numbers}"
-        outcome = await self.ask(client, node, "TransactWriteItems", request)
-        if isinstance(outcome, Unknown):
-            self._in_doubt.set()
-        for _ in range(repeats):
-            if outcome in (Unknown(), Refused("ServiceUnavailable")) and (nodes := self.context.live()):
-                outcome = await self.ask(client, rng.choice(nodes), "TransactWriteItems", request)
+        patience_s = 0.0 if has_token else rng.choice((0.0, 0.0, rng.uniform(IMPATIENT_S, PATIENCES_S[0])))
+        for _ in range(ATTEMPTS_MAX):
+            outcome = await self.ask(client, node, "TransactWriteItems", request, patience_s)
+            if isinstance(outcome, Unknown):
+                self._in_doubt.set()
+            is_repeated = has_token and outcome in (Unknown(), Refused("ServiceUnavailable"))
+            if not (is_repeated or _is_conflict(outcome)) or not (nodes := self.context.live()):
+                break
+            node = rng.choice(nodes)
         return isinstance(outcome, Done)
 
     async def _audit(self, client: str, node: NodeId, group: tuple[str, ...]) -> bool:
@@ -200,6 +212,12 @@ class Funds(Workload):
             )
             self.violations += _stamped_twice(review.answer["Items"]) if isinstance(review, Done) else []
             await control("operator", "restore", {"id": taken.answer["id"]}, PATIENCES_S[-1])
+
+
+def _is_conflict(outcome: Outcome) -> bool:
+    return isinstance(outcome, Refused) and any(
+        each["Code"] == "TransactionConflict" for each in outcome.reasons
+    )
 
 
 def _stamped_twice(items: Iterable[Item]) -> Iterator[str]:
