@@ -11,9 +11,11 @@ from cluster.test_table_snapshots import take
 from cluster.test_transactions import KEYS, put, table
 from trinamo.actor import Envelope, Reply
 from trinamo.base import ProposalDropped
+from trinamo.gateway.control import BadControlRequest
 from trinamo.lsm.layout import KEYSPACE_END, U64, keyspace_prefix
 from trinamo.model.values.items import decode_item
-from trinamo.partition.messages import ApplyIndexChanges, Write
+from trinamo.node.splits import split_table
+from trinamo.partition.messages import ApplyIndexChanges, Read, Write
 from trinamo.partition.split_messages import EndRange
 from trinamo.partition.transaction_messages import FinishTransaction, GetVersions, PrepareTransaction
 from trinamo.world import Family
@@ -163,3 +165,22 @@ async def test_a_deleted_table_leaves_no_rows_on_any_node(autojump_clock):
         await trio.sleep(5)
         for one in cluster.nodes:
             assert keyspaces(one) == {record.keyspace for record in one.store.records()}
+
+
+async def test_a_partition_that_is_emptied_while_its_middle_is_sought_is_not_split(
+    autojump_clock, monkeypatch
+):
+    async with running() as cluster, trio.open_nursery() as nursery:
+        await splits.create(cluster)
+        await splits.fill(cluster, ["a", "b"])
+        late_read = HeldRequests(monkeypatch, Read, lambda _, request: not request.forward)
+
+        async def delete_all():
+            await until(cluster, lambda: bool(late_read.seen))
+            for pk in "ab":
+                await cluster.ask("DeleteItem", {"TableName": "tab", "Key": {"pk": {"S": pk}}})
+            late_read.release()
+
+        nursery.start_soon(delete_all)
+        with pytest.raises(BadControlRequest, match="too few items"):
+            await split_table(cluster, "tab")

@@ -30,7 +30,7 @@ async def find_split_key(router: Router, route: PartitionRecord, *, within_colle
         return [key for key, _ in (await router.call(route, request)).rows]
 
     first, last = await read(forward=True), await read(forward=False)
-    if not first or first == last:
+    if not first or not last or first == last:  # all may have been deleted between the two reads
         return None
     low, high = first[0][:TOKEN_SIZE], last[0][:TOKEN_SIZE]
     if low != high:
