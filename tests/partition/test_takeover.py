@@ -10,12 +10,13 @@ import trio
 from trio.testing import MockClock
 
 from cluster.clusters import HERE, crash, leads, node, replica, restart, running, spec, until
-from trinamo.base import NodeId, PartitionId
+from trinamo.base import Index, NodeId, PartitionId, Term
 from trinamo.lsm import Kind, Store
 from trinamo.node.cluster import Cluster
 from trinamo.partition.bounds import Bounds
 from trinamo.partition.rejoining import RejoinRequest
-from trinamo.raft import RaftCore
+from trinamo.partition.takeover import MemberState, Takeover
+from trinamo.raft import Heartbeat, RaftCore
 from trinamo.world import Batch, Family
 
 NUMBERS = count(100)
@@ -228,6 +229,39 @@ async def test_an_old_request_to_rejoin_does_not_take_the_vote_of_one_of_two_vot
             )
             await trio.sleep(0.01)
         assert [{*one.core(name).membership.voters} for name in ("n1", "n2")] == [{"n1", "n2"}] * 2
+
+
+async def test_only_answers_that_prove_the_present_state_let_a_follower_continue_alone(
+    autojump_clock: MockClock,
+) -> None:
+    """The test answers in place of n1 and n3."""
+    n1, n2, n3 = map(NodeId, NAMES)
+    async with group() as one:
+        await one.demote_n3(accepted=False)
+        await crash(one.cluster, "n3")
+        await crash(one.cluster, "n1")
+        survivor, takeover = replica(one.cluster, n2, one.partition), Takeover(node(one.cluster, n2).host)
+        term = survivor.core.term
+
+        def report_loss(number: int) -> int:
+            return takeover.on_reported_loss(survivor, n1, number)
+
+        def leads_after(sender: NodeId, number: int, voters: tuple[NodeId, ...] = (n1, n2)) -> bool:
+            state = MemberState(one.partition, number, lost=False, term=Term(term + 5), voters=voters)
+            takeover.on_state(survivor, sender, state)
+            return survivor.core.leads
+
+        first = report_loss(0)
+        assert not leads_after(n1, first)
+        assert report_loss(0) == first, "n1 has its log, or its report is old"
+        second = report_loss(first)
+        assert not leads_after(n3, first), "n3 said this before the loss was confirmed"
+        assert not leads_after(n3, second, (n1, n2, NodeId("n4"))), "n3 was accepted without n2"
+        survivor.step(n1, Heartbeat(Term(term + 1), Index(0), 1))
+        await trio.sleep(0.01)
+        assert not leads_after(n3, second), "the term of n2 has changed"
+        assert leads_after(n3, report_loss(report_loss(0)))
+        assert survivor.core.term > term + 5
 
 
 async def test_a_learner_has_no_log_until_it_has_all_that_was_committed(autojump_clock: MockClock) -> None:

@@ -630,6 +630,38 @@ def test_new_voter_commits_nothing_before_it_has_the_entry_that_makes_it_one() -
     assert member.commit == change.index
 
 
+def test_former_membership_is_possible_until_the_change_is_committed() -> None:
+    member = leader()
+    change = member.propose_membership(THREE.with_learner(B))
+    persist(member)
+    assert member.possible_memberships() == [THREE, THREE.with_learner(B)]
+    member.step(A, AppendAck(Term(1), change.index), 0.0)
+    assert member.possible_memberships() == [THREE.with_learner(B)]
+
+
+def test_member_has_led_its_term_only_until_the_next_one() -> None:
+    member = leader()
+    led = member.has_led_term
+    member.step(A, Heartbeat(Term(2), Index(0), 1), 0.0)
+    assert (led, member.has_led_term) == (True, False)
+
+
+def test_learner_without_a_log_gets_nothing_from_a_leader_that_has_not_committed_in_its_term() -> None:
+    """That leader does not know which entries are committed."""
+    config = attrs.evolve(CONFIG, append_bytes_max=20)
+    member = core(1, [entry(1, 1), entry(2, 1)], membership=Membership((A, ME), (B,)), config=config)
+    member.step(A, TimeoutNow(Term(1)), 0.0)
+    persist(member)
+    member.step(A, VoteReply(Term(2), True), 0.0)
+    persist(member)
+    member.step(B, AppendReject(Term(2), Index(2), Index(0), Term(0)), 0.0)
+    ready = take(member)
+    assert (sent(ready, Append), list(ready.snapshots)) == ([], [])
+    member.step(A, AppendAck(Term(2), Index(3)), 0.0)
+    member.step(B, HeartbeatAck(Term(2), 2), 0.0)
+    assert list(take(member).snapshots) == [B]
+
+
 def test_voter_that_became_a_learner_has_acknowledged_nothing() -> None:
     """It may have lost its log: what it acknowledged as a voter does not show that it has caught up."""
     member = leader()
