@@ -22,10 +22,13 @@ from cluster.splits import (
 )
 from cluster.test_splitting import led
 from trinamo.base import OperatingError, ProposalDropped
+from trinamo.cluster import CatalogView
 from trinamo.cluster.control_context import LedPartition
 from trinamo.cluster.partition_workers import WorkerKey
 from trinamo.cluster.splitting import SplitWorker, SplitWorkers
+from trinamo.gateway.http.protocol import DEFAULT_ACCOUNT, STREAMS, ApiRequest
 from trinamo.model.tables.specs import TableStatus
+from trinamo.model.tables.streams import read_shard_id
 from trinamo.node.cluster import Cluster
 from trinamo.node.config import Config
 from trinamo.partition import proposer
@@ -263,3 +266,36 @@ async def test_kinesis_does_not_wait_for_backfill_records_that_are_gone(autojump
         await until(cluster, lambda: len(received) == 2)
         assert [b"after" in data for data in received] == [False, True]
         nursery.cancel_scope.cancel()
+
+
+@pytest.mark.parametrize("mode", ["settled", "realistic"])
+@pytest.mark.parametrize("operation", ["GetShardIterator", "GetRecords"])
+async def test_a_node_with_an_old_catalog_does_not_deny_the_shard_of_a_new_partition(
+    autojump_clock, monkeypatch, mode, operation
+):
+    """A consumer would take the shard for finished, and skip its records."""
+    async with running(mode=mode) as cluster:
+        await create(cluster, StreamSpecification=STREAM)
+        await trio.sleep(3)
+        await fill(cluster, ["k"])
+        stale, apply = cluster.nodes[2], CatalogView.apply
+        with monkeypatch.context() as patch:
+            patch.setattr(
+                CatalogView, "apply", lambda view, change: view is stale.view or apply(view, change)
+            )
+            patch.setattr(stale.catalog, "refresh", trio.lowlevel.checkpoint)
+            new = (await begin_split(cluster, "k")).partition
+            await splits_end(cluster)
+            arn = (await cluster.ask("DescribeTable", {"TableName": "tab"}))["Table"]["LatestStreamArn"]
+            shards = (await cluster.ask("DescribeStream", {"StreamArn": arn}))["StreamDescription"]["Shards"]
+            (shard,) = [
+                each["ShardId"]
+                for each in shards
+                if read_shard_id(each["ShardId"]).partition == new.partition
+            ]
+            request = {"StreamArn": arn, "ShardId": shard, "ShardIteratorType": "TRIM_HORIZON"}
+            if operation == "GetRecords":
+                request = await cluster.ask("GetShardIterator", request)
+        assert new.partition not in stale.view.partitions
+        answer = await stale.handle(ApiRequest(operation, STREAMS, request, DEFAULT_ACCOUNT, "us-east-1"))
+        assert b"ShardIterator" in answer

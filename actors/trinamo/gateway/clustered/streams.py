@@ -108,7 +108,7 @@ class ClusterStreams:
 
     async def shard(self, stream: Stream, id: ShardId) -> Shard | None:
         async def read() -> list[Shard]:
-            route = self._route(stream, id)
+            route = await self._route(stream, id)
             return [] if route is None else await self._shards_of(stream, route)
 
         return next((shard for shard in await retry_after_split(read) if shard.id == id), None)
@@ -120,7 +120,7 @@ class ClusterStreams:
 
     async def first_since(self, stream: Stream, id: ShardId, time_s: float) -> Position:
         async def read() -> Position:
-            route = self._existing_route(stream, id)
+            route = await self._existing_route(stream, id)
             request = SeekTimestamp(route.epoch, max(0, math.ceil(time_s * 1_000_000)))
             found = await self._router.call(route, request)
             return Position(found.index + route.log_offset, found.number)
@@ -135,7 +135,7 @@ class ClusterStreams:
     async def _read(
         self, stream: Stream, id: ShardId, start: Position, count_max: int, size_max: int
     ) -> ShardSlice:
-        route = self._existing_route(stream, id)
+        route = await self._existing_route(stream, id)
         offset = route.log_offset
         entry, number = max(0, start.entry - offset), start.number
         request = ReadShard(
@@ -176,13 +176,16 @@ class ClusterStreams:
         rest = None if found.ended else Position(found.rest[0] + offset, found.rest[1])
         return ShardSlice(shown, rest, caught_up=not found.rows)
 
-    def _existing_route(self, stream: Stream, id: ShardId) -> PartitionRecord:
-        route = self._route(stream, id)
+    async def _existing_route(self, stream: Stream, id: ShardId) -> PartitionRecord:
+        route = await self._route(stream, id)
         if route is None:
             raise shard_not_found()
         return route
 
-    def _route(self, stream: Stream, id: ShardId) -> PartitionRecord | None:
+    async def _route(self, stream: Stream, id: ShardId) -> PartitionRecord | None:
+        """Return the partition of a shard. Only a current catalog may deny it: a consumer would take the shard for finished."""
+        if all(route.partition != id.partition for route in self._routes(stream)):
+            await self._records.refresh()
         return next((route for route in self._routes(stream) if route.partition == id.partition), None)
 
     def _routes(self, stream: Stream) -> Sequence[PartitionRecord]:
