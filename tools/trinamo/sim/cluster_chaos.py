@@ -32,7 +32,8 @@ from trinamo.sim.delays import Delay, Sent
 from trinamo.sim.quiescence import unfinished
 
 CLUSTER_FAULTS: Final = (
-    *("late requests", "late requests", "late requests", "late requests", "slow commits", "bursts", "bursts", "bursts"),
+    *("late requests", "late requests", "late requests", "late requests", "slow commits", "bursts"),
+    *("collisions", "collisions", "collisions", "collisions"),
     *("stalled index", "stalled index", "splits", "splits", "stale leader", "stale leader", "slow link", "bridge"),
 )  # fmt: skip
 STAY_DEAD: Final = "nodes stay dead"
@@ -40,6 +41,7 @@ LATE_MEAN_S: Final = 5.0  # how long messages are late
 KINDS_RATE: Final = 0.5  # of the types of requests are late together
 DELAYS_MAX_S: Final = (0.05, 0.2, 0.2, 1.5, 4.5)  # a commit, an election, the recovery of a transaction
 BURST_S: Final = 0.001  # less than a commit
+COLLISION_MAX_S: Final = 0.8  # a request waits so long for another one
 SLOW_COPY: Final = "read: slices of one"
 SPLIT_MAX_S: Final = 3.0
 PARTITIONS_MAX: Final = 6  # of a table or index that this splits; each costs processor time until the end
@@ -60,6 +62,7 @@ class ClusterChaos(Chaos):
     def _faults(self) -> dict[str, Callable[[], Awaitable[None]]]:
         return super()._faults() | {
             "late requests": self._delay_requests,
+            "collisions": self._collide_requests,
             "bursts": self._send_in_bursts,
             "slow commits": self._delay_commits,
             "stalled index": self._stall_indexes,
@@ -115,6 +118,31 @@ class ClusterChaos(Chaos):
             seconds = period_s - trio.current_time() % period_s + rng.random() * BURST_S
             is_write = type(message) in EVALUATORS
             return Delay(seconds, message.IDEMPOTENT and rng.random() < given_up_rate) if is_write else None
+
+        self._add_rule(rule)
+
+    async def _collide_requests(self) -> None:
+        """Writes of workers and coordinators wait for the next write of a client to their partition, and arrive with it."""
+        rng, given_up_rate = self._own_rng(), self.rng.choice((0.0, 0.5))
+        is_held = cache(lambda _kind: rng.random() < 0.6)
+        waiting: dict[object, trio.Event] = {}
+
+        def rule(sent: Sent) -> Delay | None:
+            message = sent.message
+            if type(message) not in EVALUATORS or sent.name == SYSTEM_PARTITION:
+                return None
+            assert isinstance(message, PartitionRequest)
+            if message.IDEMPOTENT:
+                if not is_held(type(message)) or rng.random() < 0.25:
+                    return None
+                next_write = waiting.setdefault(sent.name, trio.Event())
+                return Delay(
+                    COLLISION_MAX_S, rng.random() < given_up_rate, next_write, rng.random() * BURST_S
+                )
+            if sent.name not in waiting:
+                return None
+            waiting.pop(sent.name).set()
+            return Delay(rng.random() * BURST_S)
 
         self._add_rule(rule)
 

@@ -6,7 +6,7 @@ read, between two partitions of a transaction, between a proposal and its commit
 1. A message is sent at most once. A request is repeated only by its sender, who was told that the outcome is unknown, as
    when a link ends with the request on its way.
 2. A request that its sender waits for is sent or fails by its deadline.
-3. After `release` no message is held, and requests that nobody waits for are dropped.
+3. After `release` no message is held for long, and requests that nobody waits for are dropped.
 """
 
 from collections.abc import Callable
@@ -36,6 +36,9 @@ class Delay(NamedTuple):
 
     seconds: float
     given_up: bool = False
+    ended_by: trio.Event | None = None
+    """If this is set earlier, the message is sent `after_s` later."""
+    after_s: float = 0.0
 
 
 Rule = Callable[[Sent], Delay | None]
@@ -103,6 +106,8 @@ class MessageDelays:
         self, system: ActorSystem | None, send: Callable[[], None], delay: Delay, released: trio.Event
     ) -> None:
         with trio.move_on_after(max(0.0, delay.seconds)):
-            await released.wait()
+            await (released if delay.ended_by is None else delay.ended_by).wait()
+        if delay.after_s:
+            await trio.sleep(delay.after_s)
         if not (delay.given_up and released.is_set()) and not (system is not None and system.stopped):
             send()

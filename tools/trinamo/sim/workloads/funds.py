@@ -135,7 +135,7 @@ class Funds(Workload):
         request: dict[str, Any] = {
             "TransactItems": [{"Update": _place(source) | take}, {"Update": _place(target) | give}]
         }
-        has_token = rng.random() < 0.5
+        has_token = rng.random() < 0.6
         if has_token:
             self._numbers += 1
             request["ClientRequestToken"] = f"transfer {self._numbers}"
