@@ -9,7 +9,7 @@ import pytest
 
 from sim.hunt import found
 from sim.planted import PLANTED, Planted
-from sim.planted.planting import run_partition
+from sim.planted.planting import run_partition, run_plain
 
 FOUND = found()
 CASES = [
@@ -20,11 +20,14 @@ CASES = [
 
 SEEDS = 30
 """Any change of the code changes the runs. If the kept seed no longer shows a bug, one of these does."""
+PLAIN_SEEDS = 100
+"""The same for the bugs that get no workload and no faults of their own."""
 
 
 @pytest.mark.parametrize(("name", "seed"), CASES)
 def test_a_planted_bug_is_found(name: str, seed: int) -> None:
-    assert any(PLANTED[name].found_by(each) for each in (seed, *range(SEEDS)))
+    others = range(PLAIN_SEEDS if PLANTED[name].run is run_plain else SEEDS)
+    assert any(PLANTED[name].found_by(each) for each in (seed, *others))
 
 
 @pytest.mark.soak

@@ -27,7 +27,7 @@ def _commits_other_attempt(patch: pytest.MonkeyPatch) -> None:
 
 @plant("the record of a committed transaction is removed before it is finished", run_plain)
 def _removes_unfinished(patch: pytest.MonkeyPatch) -> None:
-    rewrite(patch, TransactionCoordinator._is_over, "if record.committed:", "if False:")
+    rewrite(patch, TransactionCoordinator._is_over, "await self.finish(record, commit=True)", "pass")
 
 
 @plant("the second round of a read ignores locks", run_plain)

@@ -20,6 +20,7 @@ import trio
 from trinamo.base import NodeId, OperatingError, PartitionId
 from trinamo.cluster import SYSTEM_PARTITION, CatalogView
 from trinamo.cluster.records import CatalogChanged, NodeState
+from trinamo.cluster.split_points import find_split_key
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.specs import TableStatus
 from trinamo.partition import Replica
@@ -41,10 +42,12 @@ LATE_MEAN_S: Final = 5.0  # how long messages are late
 KINDS_RATE: Final = 0.5  # of the types of requests are late together
 DELAYS_MAX_S: Final = (0.05, 0.2, 0.2, 1.5, 4.5)  # a commit, an election, the recovery of a transaction
 BURST_S: Final = 0.001  # less than a commit
-COLLISION_MAX_S: Final = 0.8  # a request waits so long for another one
+APART_S: Final = 0.003  # more than a frame takes
+COLLISION_MAX_S: Final = 0.5  # a request waits so long for another one
 SLOW_COPY: Final = "read: slices of one"
 SPLIT_MAX_S: Final = 3.0
 PARTITIONS_MAX: Final = 6  # of a table or index that this splits; each costs processor time until the end
+ITEMS_MIN: Final = 5  # of a partition that can be halved twice
 STALE_S: Final = 2.0  # of an old catalog
 NEWS_S: Final = 0.005  # until all nodes have heard of a change of the catalog
 WHOLE_WITHIN_S: Final = 5.0
@@ -122,27 +125,33 @@ class ClusterChaos(Chaos):
         self._add_rule(rule)
 
     async def _collide_requests(self) -> None:
-        """Writes of workers and coordinators wait for the next write of a client to their partition, and arrive with it."""
-        rng, given_up_rate = self._own_rng(), self.rng.choice((0.0, 0.5))
-        is_held = cache(lambda _kind: rng.random() < 0.6)
+        """Writes of workers and coordinators wait for a client's write to their partition. They arrive just before or after
+        it, and nothing is committed in between."""
+        rng, given_up_rate = self._own_rng(), self.rng.choice((0.1, 0.5))
+        is_held = cache(lambda _kind: rng.random() < 0.7)
         waiting: dict[object, trio.Event] = {}
+        slow_until: dict[object, float] = {}
 
         def rule(sent: Sent) -> Delay | None:
-            message = sent.message
+            message, now = sent.message, trio.current_time()
+            if isinstance(message, Append) and now < slow_until.get(sent.name, 0.0):
+                return Delay(3 * APART_S)
             if type(message) not in EVALUATORS or sent.name == SYSTEM_PARTITION:
                 return None
             assert isinstance(message, PartitionRequest)
             if message.IDEMPOTENT:
-                if not is_held(type(message)) or rng.random() < 0.25:
+                if not is_held(type(message)) or rng.random() < 0.15:
                     return None
-                next_write = waiting.setdefault(sent.name, trio.Event())
-                return Delay(
-                    COLLISION_MAX_S, rng.random() < given_up_rate, next_write, rng.random() * BURST_S
+                next_write, after_s = (
+                    waiting.setdefault(sent.name, trio.Event()),
+                    rng.choice((0, 2 * APART_S)),
                 )
+                return Delay(COLLISION_MAX_S, rng.random() < given_up_rate, next_write, after_s)
             if sent.name not in waiting:
                 return None
             waiting.pop(sent.name).set()
-            return Delay(rng.random() * BURST_S)
+            slow_until[sent.name] = now + 3 * APART_S
+            return Delay(APART_S)
 
         self._add_rule(rule)
 
@@ -167,7 +176,7 @@ class ClusterChaos(Chaos):
             is_index = table is not None and table.index_of(partition) is not None
             return Delay(rng.uniform(0.5, 2.5)) if is_index and is_stalled(sent.message.source) else None
 
-        self._add_rule(rule)
+        self.cluster.delays.add(rule, self.rng.uniform(0, 4 * LATE_MEAN_S))  # no client waits for it
 
     # The network
 
@@ -207,11 +216,11 @@ class ClusterChaos(Chaos):
 
     # Splits
 
-    async def _split(self, slow_rate: float = 0.5) -> None:
+    async def _split(self) -> None:
         """A table or an index is split several times in a row, often with a copy that takes one item at a time."""
         found = self._splittable()
         if found:
-            arguments = self.rng.choice(found), self.rng.randint(2, 4), self.rng.random() < slow_rate
+            arguments = self.rng.choice(found), self.rng.randint(2, 4), self.rng.random() < 0.4
             self.cluster.spawn(self._split_in_a_row, *arguments)
 
     def _splittable(self) -> list[dict[str, Any]]:
@@ -234,12 +243,46 @@ class ClusterChaos(Chaos):
                 await self.cluster.control("split", request)
         forced.pop(SLOW_COPY, None)
 
+    def _split_one_partition(self) -> None:
+        """Begin to split one partition again and again, with a slow copy. The control API cannot name a partition."""
+        catalog, groups = self.cluster.catalog, self.cluster.groups()
+        large = [
+            route.partition
+            for table in catalog.tables.values()
+            if table.is_visible and not table.splits and len(table.partitions) < PARTITIONS_MAX
+            for route in table.partitions
+            if any(
+                each.state.applied.counts[0] >= ITEMS_MIN for each in groups.get(route.partition, {}).values()
+            )
+        ]
+        if large:
+            self.cluster.spawn(self._split_again_and_again, self.rng.choice(large))
+
+    async def _split_again_and_again(self, partition: PartitionId) -> None:
+        cluster, catalog = self.cluster, self.cluster.catalog
+        self.failpoints.forced[SLOW_COPY] = cluster.nodes
+        with trio.move_on_after(SPLIT_MAX_S), suppress(ApiError, OperatingError):
+            for _ in range(3):
+                table = catalog.tables_of.get(partition)
+                if table is None or not cluster.gateways:
+                    break
+                node, within = cluster.node(cluster.gateways[0]), not table.spec.local_indexes
+                start = await find_split_key(
+                    node.router, catalog.partitions[partition], within_collections=within
+                )
+                if start is None:
+                    break
+                await node.catalog.begin_split(table.table_id, start)
+                while any(source == partition for source, _ in _work(catalog)):
+                    await catalog.wait_change()
+        self.failpoints.forced.pop(SLOW_COPY, None)
+
     # An old catalog
 
     async def _lead_with_old_catalog(self) -> None:
         """A node hears no more of the catalog while work is in progress. Whenever there is new work, it gets the partitions."""
         cluster = self.cluster
-        await self._split(slow_rate=1.0)
+        self._split_one_partition()
         with trio.move_on_after(ALONE_MEAN_S):
             while not _work(cluster.catalog):
                 await cluster.catalog.wait_change()
@@ -266,7 +309,7 @@ class ClusterChaos(Chaos):
                 new = [work for work in _work(cluster.catalog) if work not in known]
                 known += new
                 cluster.spawn(
-                    self._transfer_after, self.rng.uniform(0, 0.05), [each for each, _ in new], stale
+                    self._transfer_after, self.rng.uniform(0, 0.03), [each for each, _ in new], stale
                 )
 
     async def _transfer_after(

@@ -4,9 +4,10 @@
 2. A move never lowers the number of voters below that of the replicas (docs/design/membership.md).
 3. The ledger keeps a committed transaction until no partition has a lock of it (docs/design/transactions.md).
 4. A group with locks does not hibernate: nobody would finish an abandoned transaction.
+5. A snapshot ends after all transactions that had locks in its tables when it began. Otherwise it may have half of one.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 
 import attrs
 
@@ -20,6 +21,7 @@ from trinamo.partition.item_commands import DeleteItem, ExpireItem, PutItem
 from trinamo.partition.key_range import SetRangeEnd
 from trinamo.partition.locks import LockItem
 from trinamo.raft import Membership
+from trinamo.sim.invariants import Member
 
 
 @attrs.define(eq=False)
@@ -58,6 +60,19 @@ class PartitionInvariants:
         is_removal = any(node not in after.members for node in before.voters)
         if is_removal and len(after.voters) < self._catalog.topology.replication_factor:
             yield f"p{partition} had the voters {before.voters}, and a move leaves it {after.voters}"
+
+    def prepared(self, members: Iterable[Member], region: str | None) -> set[tuple[PartitionId, bytes]]:
+        """Return the transactions that certainly have locks now in the tables of a Region, or of all, by partition."""
+        return {
+            (partition, transaction)
+            for member in members
+            for partition, replica in member.host.replicas.items()
+            if replica.state.locks and replica.core.lease_valid(member.clock.monotonic())
+            if (table := self._catalog.tables_of.get(partition))
+            and table.is_visible
+            and region in (None, table.region)
+            for transaction in replica.state.locks.transactions
+        }
 
     def on_leader(self, replica: Replica) -> Iterator[str]:
         locks = replica.state.locks

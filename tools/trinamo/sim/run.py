@@ -234,7 +234,8 @@ class _Run:
                 cluster=self._whole, faults=mix.faults, first=mix.first, failed=self._fail, **chaos
             )
             self._rare_states = RareStates(self._whole, self._failpoints)
-            observers = PartitionInvariants(self._whole.catalog), self._rare_states
+            self._partitions = PartitionInvariants(self._whole.catalog)
+            observers = self._partitions, self._rare_states
         self._invariants = InvariantChecker(cluster, observers, lambda: self._stop())  # it is set later
 
     def _make_workload(self, kind: type[Workload], kinds: Sequence[type[Workload]], knobs: Knobs) -> Workload:
@@ -242,7 +243,7 @@ class _Run:
         settings, position = self._settings, kinds.index(kind)
         context = WorkloadContext(
             perform=partial(self._perform, kind.region),
-            control=self._cluster.control,
+            control=self._control,
             live=lambda: self._cluster.gateways,
             rng=TaskRandom(f"trinamo/{settings.seed}/clients" + "+" * position),
             now=trio.current_time,
@@ -329,6 +330,19 @@ class _Run:
     ) -> dict[str, Any]:
         tree: dict[str, Any] = orjson.loads(await self._cluster.perform(node, operation, parameters, region))
         return tree
+
+    async def _control(self, name: str, body: dict[str, Any]) -> dict[str, Any]:
+        if name != "snapshot":
+            return await self._cluster.control(name, body)
+        before = self._partitions.prepared(self._cluster.members(), body.get("region"))
+        answer = await self._cluster.control(name, body)
+        for partition, transaction in sorted(
+            before & self._partitions.prepared(self._cluster.members(), None)
+        ):
+            self._fail(
+                f"a snapshot was taken while {transaction.hex()} had locks in p{partition} all the time"
+            )
+        return answer
 
     async def _check(self, workload: Workload) -> None:
         self._fail(*await workload.check())

@@ -46,7 +46,8 @@ SPREADS_S: Final = (0.005, 0.03, 0.1)  # of the requests of a round
 IMPATIENT_S: Final = 0.03  # a client that gives up within this time leaves locks behind
 JUMP: Final = "11m"  # tokens are valid for ten minutes
 JUMPS_MAX: Final = 30  # the streams of other workloads keep their records for a day
-GONE_WITHIN_S: Final = 10.0
+LAST_VOUCHERS: Final = 6
+GONE_WITHIN_S: Final = 15.0
 _ACTS: Final = ("transfer", "transfer", "transfer", "transfer", "audit", "audit", "audit", "stamp")
 
 Item = Mapping[str, Any]
@@ -113,6 +114,11 @@ class Funds(Workload):
             await self.until(partial(self._audit, "recovery", node, GROUPS[0]))
 
     async def check(self) -> list[str]:
+        # Once more without faults: a new leader would repair what the present one forgets.
+        for _ in range(LAST_VOUCHERS if "voucher" in self._acts else 0):
+            await self._put_voucher("recovery", self.context.live()[0])
+            for _ in range(3):
+                await self._check_vouchers("recovery", self.context.live()[0])
         for group in GROUPS:
             await self.until(partial(self._audit, "recovery", self.context.live()[0], group))
         until = self.context.now() + GONE_WITHIN_S
