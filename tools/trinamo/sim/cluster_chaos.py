@@ -140,7 +140,7 @@ class ClusterChaos(Chaos):
                 return None
             assert isinstance(message, PartitionRequest)
             if message.IDEMPOTENT:
-                if not is_held(type(message)) or rng.random() < 0.15:
+                if not is_held(type(message).__name__) or rng.random() < 0.15:
                     return None
                 next_write, after_s = (
                     waiting.setdefault(sent.name, trio.Event()),

@@ -43,8 +43,8 @@ class FaultMix:
     def draw(rng: random.Random, nodes: int) -> "FaultMix":
         """A quarter of the seeds have all faults of machines and networks, and a third almost none."""
         share = rng.choice((1.0, 1.0, 1.0, 0.4, 0.4, 0.4, 0.4, 0.4, 0.0, 0.0, 0.0, 0.0))
-        kinds = [kind for kind in dict.fromkeys(FAULTS) if rng.random() < share]
-        faults = [fault for fault in FAULTS if fault in kinds]
+        kinds: list[str] = [kind for kind in dict.fromkeys(FAULTS) if rng.random() < share]
+        faults: list[str] = [fault for fault in FAULTS if fault in kinds]
         faults += ["heal"] * 3 if 0 < share < 1 else []
         kinds = [kind for kind in dict.fromkeys(CLUSTER_FAULTS) if rng.random() < 0.8]
         faults += [fault for fault in CLUSTER_FAULTS if fault in kinds] if share < 1 else kinds
