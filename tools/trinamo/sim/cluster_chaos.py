@@ -7,7 +7,9 @@
    replicas. The cluster must then replace them, and end all its splits and moves.
 """
 
+import math
 import random
+from collections import Counter
 from collections.abc import Awaitable, Callable, Collection, Iterable
 from contextlib import suppress
 from functools import cache, partial
@@ -29,7 +31,7 @@ from trinamo.partition.registry import EVALUATORS
 from trinamo.raft.messages import Append
 from trinamo.sim.chaos import ALONE_MEAN_S, Chaos
 from trinamo.sim.cluster import SimulatedCluster
-from trinamo.sim.delays import Delay, Sent
+from trinamo.sim.delays import Delay, Rule, Sent
 from trinamo.sim.quiescence import unfinished
 
 CLUSTER_FAULTS: Final = (
@@ -61,6 +63,8 @@ class ClusterChaos(Chaos):
 
     cluster: SimulatedCluster
     failed: Callable[[str], None]
+    always_late: bool = False
+    """Whether some requests are late all the time."""
 
     def _faults(self) -> dict[str, Callable[[], Awaitable[None]]]:
         return super()._faults() | {
@@ -76,6 +80,10 @@ class ClusterChaos(Chaos):
             STAY_DEAD: self._kill_for_good,
         }
 
+    async def inject_faults(self, until: float) -> None:
+        self._keep_delaying()
+        await super().inject_faults(until)
+
     async def repair(self) -> None:
         self.cluster.delays.release()
         self.failpoints.forced.clear()
@@ -87,7 +95,7 @@ class ClusterChaos(Chaos):
         """Return random numbers for what goes on after the present fault."""
         return random.Random(self.rng.random())
 
-    def _add_rule(self, rule: Callable[[Sent], Delay | None]) -> None:
+    def _add_rule(self, rule: Rule) -> None:
         self.cluster.delays.add(rule, self.rng.uniform(0, 2 * LATE_MEAN_S))
 
     async def _delay_requests(self) -> None:
@@ -125,10 +133,39 @@ class ClusterChaos(Chaos):
         self._add_rule(rule)
 
     async def _collide_requests(self) -> None:
-        """Writes of workers and coordinators wait for a client's write to their partition. They arrive just before or after
-        it, and nothing is committed in between."""
+        """Most writes of some types collide with those of clients."""
         rng, given_up_rate = self._own_rng(), self.rng.choice((0.1, 0.5))
-        is_held = cache(lambda _kind: rng.random() < 0.7)
+        is_chosen = cache(lambda _kind: rng.random() < 0.7)
+
+        def is_held(sent: Sent) -> bool:
+            return is_chosen(type(sent.message).__name__) and rng.random() >= 0.15
+
+        self._add_rule(self._collisions(rng, is_held, given_up_rate))
+
+    def _keep_delaying(self) -> None:
+        """Until the repair some requests are a little late, and the first writes of each type to a partition collide.
+
+        A fault of a few seconds would seldom meet a request that is sent once in a split.
+        """
+        if not self.always_late:
+            return
+        rng, counts = random.Random(f"{self.seed}/always/{len(self.injected)}"), Counter[object]()
+
+        def is_held(sent: Sent) -> bool:
+            key = type(sent.message).__name__, sent.name
+            counts[key] += 1
+            return counts[key] <= 2
+
+        def rule(sent: Sent) -> Delay | None:
+            is_late = isinstance(sent.message, PartitionRequest) and sent.name != SYSTEM_PARTITION
+            return Delay(rng.random() * 0.15, rng.random() < 0.12) if is_late and rng.random() < 0.2 else None
+
+        self.cluster.delays.add(rule, math.inf)
+        self.cluster.delays.add(self._collisions(rng, is_held, 0.0), math.inf)
+
+    def _collisions(self, rng: random.Random, is_held: Callable[[Sent], bool], given_up_rate: float) -> Rule:
+        """Return a rule by which writes of workers and coordinators wait for a client's write to their partition. They
+        arrive just before or after it, and nothing is committed in between."""
         waiting: dict[object, trio.Event] = {}
         slow_until: dict[object, float] = {}
 
@@ -140,7 +177,7 @@ class ClusterChaos(Chaos):
                 return None
             assert isinstance(message, PartitionRequest)
             if message.IDEMPOTENT:
-                if not is_held(type(message).__name__) or rng.random() < 0.15:
+                if not is_held(sent):
                     return None
                 next_write, after_s = (
                     waiting.setdefault(sent.name, trio.Event()),
@@ -153,7 +190,7 @@ class ClusterChaos(Chaos):
             slow_until[sent.name] = now + 3 * APART_S
             return Delay(APART_S)
 
-        self._add_rule(rule)
+        return rule
 
     async def _delay_commits(self) -> None:
         """The entries of some groups reach the followers late, so leaders evaluate much on top of what is not applied."""
@@ -348,6 +385,7 @@ class ClusterChaos(Chaos):
                 cluster.spawn(self._split_in_a_row, request, 2, False)
             await self._wait_replaced(victims)
         self.failpoints.disabled = False
+        self._keep_delaying()
 
     def _victims(self) -> tuple[NodeId, ...]:
         """Return one of the largest sets of nodes that the cluster can lose."""

@@ -31,6 +31,11 @@ def draw_workloads(seed: int) -> list[str]:
     return [first, *(name for name in COMPANIONS if rng.random() < COMPANION_RATE and name != first)]
 
 
+def is_always_late(seed: int) -> bool:
+    """Whether some requests of a seed are late all the time: in every second turn of the workloads."""
+    return seed // len(WORKLOADS) % 2 == 1
+
+
 @attrs.frozen
 class FaultMix:
     """The faults of a seed. One that is listed twice is twice as likely."""

@@ -32,7 +32,7 @@ from trinamo.sim.invariants import InvariantChecker, Member, ObservedCluster, Ob
 from trinamo.sim.knobs import Knobs
 from trinamo.sim.logs import logs_to
 from trinamo.sim.machine import Machine
-from trinamo.sim.mix import FaultMix, draw_workloads
+from trinamo.sim.mix import FaultMix, draw_workloads, is_always_late
 from trinamo.sim.network import Hub
 from trinamo.sim.partition_invariants import PartitionInvariants
 from trinamo.sim.quiescence import frames_when_idle, locked, undecided, unfinished, violations
@@ -231,7 +231,12 @@ class _Run:
             self._chaos = Chaos(cluster=cluster, faults=settings.faults or FAULTS, **chaos)
         else:
             self._chaos = ClusterChaos(
-                cluster=self._whole, faults=mix.faults, first=mix.first, failed=self._fail, **chaos
+                cluster=self._whole,
+                faults=mix.faults,
+                first=mix.first,
+                failed=self._fail,
+                always_late=settings.faults is None and is_always_late(settings.seed),
+                **chaos,
             )
             self._rare_states = RareStates(self._whole, self._failpoints)
             self._partitions = PartitionInvariants(self._whole.catalog)
