@@ -8,7 +8,7 @@ from trinamo.sim.rare_states import RARE_STATES
 from trinamo.sim.workloads.registry import WORKLOADS
 
 SEEDS = 100
-RICH = (1, 7)
+RICH = (12, 9)
 """Seeds that reached most states when this was written. They are tried first, which only saves time."""
 
 

@@ -7,6 +7,7 @@
    replicas. The cluster must then replace them, and end all its splits and moves.
 """
 
+import enum
 import math
 import random
 from collections import Counter
@@ -46,6 +47,7 @@ DELAYS_MAX_S: Final = (0.05, 0.2, 0.2, 1.5, 4.5)  # a commit, an election, the r
 BURST_S: Final = 0.001  # less than a commit
 APART_S: Final = 0.003  # more than a frame takes
 COLLISION_MAX_S: Final = 0.5  # a request waits so long for another one
+SLOW_READ_MAX_S: Final = 0.03
 SLOW_COPY: Final = "read: slices of one"
 SPLIT_MAX_S: Final = 3.0
 PARTITIONS_MAX: Final = 6  # of a table or index that this splits; each costs processor time until the end
@@ -57,14 +59,23 @@ REPLACED_WITHIN_S: Final = 60.0
 POLL_S: Final = 0.1
 
 
+class Lateness(enum.Enum):
+    """The messages that are late all the time. A fault of a few seconds seldom meets a request that a split sends once."""
+
+    NONE = enum.auto()
+    REQUESTS = enum.auto()
+    """Some of all requests, and the first writes of each type to a partition collide with those of clients."""
+    WORKERS = enum.auto()
+    """All reads, so that workers take long between two writes, and the changes of some partitions to their indexes."""
+
+
 @attrs.define(eq=False, kw_only=True)
 class ClusterChaos(Chaos):
     """Injects faults into a whole cluster. `failed` is called if it does not survive nodes that stay dead."""
 
     cluster: SimulatedCluster
     failed: Callable[[str], None]
-    always_late: bool = False
-    """Whether some requests are late all the time."""
+    lateness: Lateness = Lateness.NONE
 
     def _faults(self) -> dict[str, Callable[[], Awaitable[None]]]:
         return super()._faults() | {
@@ -143,13 +154,25 @@ class ClusterChaos(Chaos):
         self._add_rule(self._collisions(rng, is_held, given_up_rate))
 
     def _keep_delaying(self) -> None:
-        """Until the repair some requests are a little late, and the first writes of each type to a partition collide.
+        """Make messages late until the repair."""
+        rng = random.Random(f"{self.seed}/always/{len(self.injected)}")
+        if self.lateness is Lateness.REQUESTS:
+            self._keep_requests_late(rng)
+        elif self.lateness is Lateness.WORKERS:
+            self._keep_workers_slow(rng)
 
-        A fault of a few seconds would seldom meet a request that is sent once in a split.
-        """
-        if not self.always_late:
-            return
-        rng, counts = random.Random(f"{self.seed}/always/{len(self.injected)}"), Counter[object]()
+    def _keep_workers_slow(self, rng: random.Random) -> None:
+        def rule(sent: Sent) -> Delay | None:
+            is_read = isinstance(sent.message, PartitionRequest) and type(sent.message) not in EVALUATORS
+            return (
+                Delay(rng.random() * SLOW_READ_MAX_S) if is_read and sent.name != SYSTEM_PARTITION else None
+            )
+
+        self.cluster.delays.add(rule, math.inf)
+        self.cluster.delays.add(self._stalls(rng), math.inf)
+
+    def _keep_requests_late(self, rng: random.Random) -> None:
+        counts = Counter[object]()
 
         def is_held(sent: Sent) -> bool:
             key = type(sent.message).__name__, sent.name
@@ -201,8 +224,12 @@ class ClusterChaos(Chaos):
         )
 
     async def _stall_indexes(self) -> None:
-        """The changes of some partitions take seconds to reach their global indexes."""
-        rng, catalog = self._own_rng(), self.cluster.catalog
+        rule = self._stalls(self._own_rng())
+        self.cluster.delays.add(rule, self.rng.uniform(0, 4 * LATE_MEAN_S))  # no client waits for it
+
+    def _stalls(self, rng: random.Random) -> Rule:
+        """Return a rule by which the changes of some partitions take seconds to reach their global indexes."""
+        catalog = self.cluster.catalog
         is_stalled = cache(lambda _source: rng.random() < 0.5)
 
         def rule(sent: Sent) -> Delay | None:
@@ -213,7 +240,7 @@ class ClusterChaos(Chaos):
             is_index = table is not None and table.index_of(partition) is not None
             return Delay(rng.uniform(0.5, 2.5)) if is_index and is_stalled(sent.message.source) else None
 
-        self.cluster.delays.add(rule, self.rng.uniform(0, 4 * LATE_MEAN_S))  # no client waits for it
+        return rule
 
     # The network
 
@@ -331,6 +358,7 @@ class ClusterChaos(Chaos):
         if not followers:
             return
         stale = self.rng.choice(followers)
+        copy_s = 0.03 + (3 * SLOW_READ_MAX_S if self.lateness is Lateness.WORKERS else 0)  # of a few items
         until = trio.current_time() + STALE_S
 
         def rule(sent: Sent) -> Delay | None:
@@ -346,7 +374,7 @@ class ClusterChaos(Chaos):
                 new = [work for work in _work(cluster.catalog) if work not in known]
                 known += new
                 cluster.spawn(
-                    self._transfer_after, self.rng.uniform(0, 0.03), [each for each, _ in new], stale
+                    self._transfer_after, self.rng.uniform(0, copy_s), [each for each, _ in new], stale
                 )
 
     async def _transfer_after(

@@ -11,7 +11,7 @@ from typing import Final
 import attrs
 
 from trinamo.sim.chaos import FAULTS, JOINS_AND_LEAVES
-from trinamo.sim.cluster_chaos import CLUSTER_FAULTS, STAY_DEAD
+from trinamo.sim.cluster_chaos import CLUSTER_FAULTS, STAY_DEAD, Lateness
 from trinamo.sim.workloads.registry import WORKLOADS
 
 COMPANIONS: Final = ("funds", "stock")
@@ -20,6 +20,7 @@ COMPANION_RATE: Final = 0.65
 NODES_CHANGE_RATE: Final = 0.4  # of the seeds have nodes that join and leave
 DEATH_RATE: Final = 0.7  # of the seeds with more nodes than replicas have nodes that stay dead
 REPLICAS: Final = 3
+LATENESS: Final = (Lateness.NONE, Lateness.REQUESTS, Lateness.WORKERS, Lateness.REQUESTS, Lateness.WORKERS)
 
 
 def draw_workloads(seed: int) -> list[str]:
@@ -31,9 +32,9 @@ def draw_workloads(seed: int) -> list[str]:
     return [first, *(name for name in COMPANIONS if rng.random() < COMPANION_RATE and name != first)]
 
 
-def is_always_late(seed: int) -> bool:
-    """Whether some requests of a seed are late all the time: in every second turn of the workloads."""
-    return seed // len(WORKLOADS) % 2 == 1
+def lateness_of(seed: int) -> Lateness:
+    """Return what is late all the time in a seed. It changes with each turn of the workloads, so each meets all."""
+    return LATENESS[seed // len(WORKLOADS) % len(LATENESS)]
 
 
 @attrs.frozen

@@ -25,14 +25,14 @@ from trinamo.base.collector import pause_collector, resume_collector
 from trinamo.sim.chaos import FAULTS, PAUSE_MEAN_S, Chaos, CrashableCluster
 from trinamo.sim.clock import EPOCH
 from trinamo.sim.cluster import SimulatedCluster
-from trinamo.sim.cluster_chaos import STAY_DEAD, ClusterChaos
+from trinamo.sim.cluster_chaos import STAY_DEAD, ClusterChaos, Lateness
 from trinamo.sim.deterministic import run_deterministically
 from trinamo.sim.failpoints import FailpointPlan
 from trinamo.sim.invariants import InvariantChecker, Member, ObservedCluster, Observer
 from trinamo.sim.knobs import Knobs
 from trinamo.sim.logs import logs_to
 from trinamo.sim.machine import Machine
-from trinamo.sim.mix import FaultMix, draw_workloads, is_always_late
+from trinamo.sim.mix import FaultMix, draw_workloads, lateness_of
 from trinamo.sim.network import Hub
 from trinamo.sim.partition_invariants import PartitionInvariants
 from trinamo.sim.quiescence import frames_when_idle, locked, undecided, unfinished, violations
@@ -235,7 +235,7 @@ class _Run:
                 faults=mix.faults,
                 first=mix.first,
                 failed=self._fail,
-                always_late=settings.faults is None and is_always_late(settings.seed),
+                lateness=lateness_of(settings.seed) if settings.faults is None else Lateness.NONE,
                 **chaos,
             )
             self._rare_states = RareStates(self._whole, self._failpoints)
