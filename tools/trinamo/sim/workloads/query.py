@@ -256,7 +256,9 @@ class Query(Workload):
         """Return the wrong and the missing items of a page."""
         yield from page.disorder()
         shown = {_key_of(item): item for item in page.items}
-        if len(shown) < len(page.items):
+        # A page is read in slices. Between two of them a write may move an item to a later position of an index.
+        positions = {(_key_of(item), str(item.get(page.view.sort_key))) for item in page.items}
+        if len(positions) < len(page.items):
             yield f"{page} shows an item twice"
         for key, item in shown.items():
             value = item["v"]["S"]
