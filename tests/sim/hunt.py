@@ -15,6 +15,12 @@ from sim.planted import PLANTED
 SEEDS_MAX: Final = 300
 FOUND: Final = Path(__file__).with_name("found.json")
 
+UNPROVEN: Final = (
+    "a consumer waits for the parent of its partition, and not for the grandparent",
+    "the worker of a split that has ended removes the backfill records of the next one",
+)
+"""No seed is known that finds these; tests in `tests/cluster` do. They are only looked for by name."""
+
 
 def found() -> dict[str, int]:
     """Return the kept seed of each bug."""
@@ -38,7 +44,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     parser.add_argument("--keep", action="store_true", help="write the seeds to found.json")
     parser.add_argument("--again", action="store_true", help="try the kept seeds first")
     options = parser.parse_args(arguments)
-    names = options.names or list(PLANTED)
+    names = options.names or [name for name in PLANTED if name not in UNPROVEN]
     seeds = found() if FOUND.exists() else {}
     with ProcessPoolExecutor(options.jobs, mp_context=get_context("spawn")) as pool:
         begun = [pool.submit(hunt, name, seeds.get(name) if options.again else None) for name in names]

@@ -82,11 +82,11 @@ def test_leaders_that_missed_a_move_do_not_undo_it(seed: int) -> None:
 
 
 def test_a_seed_is_the_same_run_in_a_worker_process() -> None:
-    """A worker gets a copy of the settings. In this seed a node joins, which depends on them."""
-    settings = Settings(12, chaos_s=2.0, pause_mean_s=0.2)
+    """A worker gets a copy of the settings. In this seed nodes stay dead, which depends on them."""
+    settings = Settings(5, chaos_s=2.0, pause_mean_s=0.2)
     here = run_seed(settings, SimulatedCluster)
     there = run_seed(pickle.loads(pickle.dumps(settings)), SimulatedCluster)
-    assert here.faults["node joins"]
+    assert here.faults["nodes stay dead"]
     assert here.digest == there.digest
 
 
