@@ -1,9 +1,8 @@
-"""docs/compatibility.md: all operations of DynamoDB, whether this version has them, and how many facts tests verify.
+"""docs/compatibility.md: all operations of DynamoDB, and whether this version has them.
 
-tools/test tests/dynamodb --compatibility docs/compatibility.md
+PYTHONPATH=tests .venv/bin/python -m dynamodb.compatibility > docs/compatibility.md
 """
 
-from collections.abc import Mapping
 from typing import Final
 
 from botocore.session import Session
@@ -14,12 +13,7 @@ _HEAD: Final = """\
 # Compatibility
 
 This table has all operations of DynamoDB, and says which of them Trinamo supports. `tests/dynamodb/facts` lists facts about the behaviour of
-the service. The last column is the number of these facts that black-box tests of the operation verify. The tests also compare every answer with
-botocore's model. They write this page:
-
-```sh
-tools/test tests/dynamodb --compatibility docs/compatibility.md
-```
+the service, which black-box tests verify. The tests also compare every answer with botocore's model.
 
 Operations that are not supported (—) answer `UnknownOperationException` with the message "not in this version". Some have limits:
 
@@ -30,8 +24,8 @@ Operations that are not supported (—) answer `UnknownOperationException` with 
 
 Resource policies are enforced with `--auth`. Statements with a `Condition` have no effect here, and principals are whole accounts.
 
-| operation | supported | facts verified |
-|---|---|---:|
+| operation | supported |
+|---|---|
 """
 # Operations with a limit, and its name on the page.
 _LIMITED: Final = {
@@ -63,16 +57,13 @@ def every_operation() -> list[str]:
     return sorted({name for model in models for name in model.operation_names})
 
 
-def page(facts: Mapping[str, int]) -> str:
-    """Return the page, given the number of verified facts about each operation."""
+def page() -> str:
     rows = [
-        f"| `{name}` | {_LIMITED.get(name, 'yes') if name in OPERATIONS else '—'} | {facts.get(name, 0) or ''} |"
+        f"| `{name}` | {_LIMITED.get(name, 'yes') if name in OPERATIONS else '—'} |"
         for name in every_operation()
     ]
     return _HEAD + "\n".join(rows) + "\n"
 
 
-def read(text: str) -> dict[str, int]:
-    """Return the number of verified facts of each operation on a page."""
-    cells = [line.split("|")[1:4] for line in text.splitlines() if line.startswith("| `")]
-    return {name.strip(" `"): int(held.strip() or 0) for name, there, held in cells if there.strip() != "—"}
+if __name__ == "__main__":
+    print(page(), end="")

@@ -6,7 +6,6 @@ from collections.abc import Iterator
 from typing import Any
 
 import pytest
-from botocore.client import BaseClient
 
 from dynamodb import clients, server
 from dynamodb.audit import Audit
@@ -18,20 +17,9 @@ _numbers = itertools.count(1)
 
 
 @pytest.fixture(autouse=True)
-def _facts_are_noted(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
-    """Record the facts that a test verifies, and the operations that it calls with boto3."""
-    asked: set[str] = set()
-    call = BaseClient._make_api_call
-
-    def call_and_note(self: Any, operation: str, parameters: Any) -> Any:
-        asked.add(operation)
-        return call(self, operation, parameters)
-
-    monkeypatch.setattr(BaseClient, "_make_api_call", call_and_note)
-    properties = request.node.user_properties
-    properties += [("fact", name) for name in sorted(held_by(request.node))]
-    yield
-    properties += [("operation", name) for name in sorted(asked)]
+def _facts_are_noted(request: pytest.FixtureRequest) -> None:
+    """Record the facts that a test verifies."""
+    request.node.user_properties += [("fact", name) for name in sorted(held_by(request.node))]
 
 
 @pytest.fixture(scope="package")

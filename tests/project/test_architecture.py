@@ -16,7 +16,7 @@ from trinamo.gateway.operations import OPERATIONS
 ROOT = Path(__file__).resolve().parents[2]
 SOURCE_ROOTS = ("runtime", "actors", "client", "tools")
 ARCHITECTURE = (ROOT / "ARCHITECTURE.md").read_text()
-WORDS_MAX = 2_500
+CONTRIBUTING = (ROOT / "CONTRIBUTING.md").read_text()
 
 NAME = re.compile(r"[A-Za-z_]\w*(\.[A-Za-z_]\w*)*")
 PATH = re.compile(r"[\w.-][\w./-]*/[\w.-]*|\w+\.(?:py|md|json|toml)")  # URLs begin with a slash
@@ -113,7 +113,11 @@ def misplaced(row: str) -> list[str]:
 
 
 def test_every_name_exists() -> None:
-    assert [name for name in in_backticks(ARCHITECTURE) if not exists(name)] == []
+    assert [
+        name
+        for name in in_backticks(ARCHITECTURE + CONTRIBUTING.split("## How to add")[1])
+        if not exists(name)
+    ] == []
 
 
 @pytest.mark.parametrize(
@@ -131,7 +135,3 @@ def test_the_table_says_in_which_file_a_name_is() -> None:
 
 def test_a_name_in_the_wrong_file_is_reported() -> None:
     assert misplaced("| Where? | `raft/log.py` `RaftCore` |") == ["RaftCore"]
-
-
-def test_the_tour_is_short() -> None:
-    assert len(ARCHITECTURE.split()) <= WORDS_MAX

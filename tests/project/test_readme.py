@@ -1,4 +1,5 @@
-"""The README is correct: its code blocks run in order and print what it shows, and its tables match the program.
+"""The README and the first steps are correct: their blocks run in order and print what is shown. The tables of flags and
+operations match the program.
 
 A block with the comment `<!-- not run: why -->` before it is skipped. `<!-- serves URL -->` marks the command that starts the
 server. The test starts it on a free port, and uses that instead of URL in the following blocks. A `text` block is the output
@@ -22,6 +23,7 @@ import pytest
 
 ROOT = Path(__file__).resolve().parents[2]
 README = (ROOT / "README.md").read_text()
+PAGES = README + (ROOT / "docs/first-steps.md").read_text()
 BLOCK = re.compile(
     r"(?:<!-- (?P<note>.*?) -->\n)?```(?P<language>\w+)\n(?P<code>.*?)^```$", re.DOTALL | re.MULTILINE
 )
@@ -36,7 +38,6 @@ class Block:
     language: str
     code: str
     note: str
-    line: int
     output: str | None
 
     @property
@@ -49,13 +50,12 @@ class Block:
 
 
 def blocks() -> list[Block]:
-    found = list(BLOCK.finditer(README))
+    found = list(BLOCK.finditer(PAGES))
     return [
         Block(
             language=match["language"],
             code=match["code"],
             note=match["note"] or "",
-            line=README.count("\n", 0, match.start("code")) + 1,
             output=after["code"] if after and after["language"] == "text" else None,
         )
         for match, after in zip(found, [*found[1:], None], strict=True)
@@ -71,7 +71,8 @@ class Server:
 @pytest.fixture(scope="module")
 def server() -> Iterator[Server]:
     """The server that the README starts, on a free port."""
-    (block,) = [block for block in blocks() if block.serves]
+    block, again = [block for block in blocks() if block.serves]
+    assert (again.code, again.serves) == (block.code, block.serves)
     command = ["bash", "-euc", f"exec {block.code.strip()} --port 0"]
     with subprocess.Popen(command, cwd=ROOT, stdout=subprocess.PIPE, text=True) as running:
         assert running.stdout is not None
@@ -93,7 +94,7 @@ def server() -> Iterator[Server]:
 
 def run(block: Block, server: Server) -> str:
     code = block.code.replace(server.documented_url, server.url)
-    if block.note.startswith("pytest: "):
+    if block.note.startswith("test file: "):
         return run_tests(block)
     command = ["bash", "-euc", code] if block.language == "sh" else [sys.executable, "-c", code]
     ended = subprocess.run(
@@ -105,14 +106,14 @@ def run(block: Block, server: Server) -> str:
         timeout=BLOCK_SECONDS_MAX,
         check=False,
     )
-    assert ended.returncode == 0, f"README.md:{block.line}: {ended.stderr}"
+    assert ended.returncode == 0, f"{block.code}: {ended.stderr}"
     return ended.stdout
 
 
 def run_tests(block: Block) -> str:
     """Run a block that is a test file, without AWS variables in the environment."""
     with tempfile.TemporaryDirectory() as folder:
-        Path(folder, block.note.removeprefix("pytest: ")).write_text(block.code)
+        Path(folder, block.note.removeprefix("test file: ")).write_text(block.code)
         ended = subprocess.run(
             [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider"],
             cwd=folder,
@@ -122,7 +123,7 @@ def run_tests(block: Block) -> str:
             timeout=BLOCK_SECONDS_MAX,
             check=False,
         )
-    assert ended.returncode == 0, f"README.md:{block.line}: {ended.stdout}"
+    assert ended.returncode == 0, f"{block.code}: {ended.stdout}"
     return ended.stdout
 
 
@@ -131,7 +132,7 @@ def test_blocks_run_in_order_and_print_what_is_shown(server: Server) -> None:
     assert len(ran) >= 4
     for block in ran:
         output = run(block, server)
-        assert block.output in {None, output}, f"README.md:{block.line} printed {output!r}"
+        assert block.output in {None, output}, f"{block.code} printed {output!r}"
 
 
 def test_skipped_blocks_have_a_reason() -> None:
@@ -141,10 +142,10 @@ def test_skipped_blocks_have_a_reason() -> None:
     assert unclear == []
 
 
-def listed_operations(title: str) -> set[str]:
-    """Return the operations in the table whose header is `title`."""
-    table = README.split(f"| {title} |", 1)[1].split("\n\n", 1)[0]
-    return set(re.findall(r"`([A-Z]\w+)`", table))
+def listed_operations(*, supported: bool) -> set[str]:
+    """Return the operations that docs/compatibility.md lists as supported, or as missing."""
+    rows = re.findall(r"^\| `(\w+)` \| (.+?) \|", (ROOT / "docs/compatibility.md").read_text(), re.MULTILINE)
+    return {name for name, support in rows if (support != "—") == supported}
 
 
 def call(server: Server, operation: str) -> tuple[int, dict[str, object]]:
@@ -168,7 +169,7 @@ def call(server: Server, operation: str) -> tuple[int, dict[str, object]]:
 
 
 def test_operations_listed_as_supported_are_supported(server: Server) -> None:
-    present = listed_operations("in this version")
+    present = listed_operations(supported=True)
     assert len(present) >= 12
     for operation in sorted(present):
         status, answer = call(server, operation)
@@ -177,7 +178,7 @@ def test_operations_listed_as_supported_are_supported(server: Server) -> None:
 
 
 def test_operations_listed_as_missing_are_refused(server: Server) -> None:
-    for operation in sorted(listed_operations("not in this version")):
+    for operation in sorted(listed_operations(supported=False)):
         status, answer = call(server, operation)
         assert status == 400, operation
         assert str(answer["__type"]).endswith("#UnknownOperationException"), operation
@@ -186,7 +187,7 @@ def test_operations_listed_as_missing_are_refused(server: Server) -> None:
 
 
 def test_the_table_has_all_flags_of_dev() -> None:
-    table = README.split("| flag |", 1)[1].split("\n\n", 1)[0]
+    table = (ROOT / "docs/server.md").read_text().split("| flag |", 1)[1].split("\n\n", 1)[0]
     documented = set(re.findall(r"^\| `(--[a-z-]+)`", table, re.MULTILINE))
     command = [sys.executable, "-m", "trinamo.cli.main", "dev", "--help"]
     wide = {**os.environ, "COLUMNS": "200"}

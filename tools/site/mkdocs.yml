@@ -40,13 +40,16 @@ markdown_extensions:
   - pymdownx.superfences
 nav:
   - Trinamo: index.md
+  - First steps: first-steps.md
   - Tutorial: tutorial.md
   - Guides:
       - Testing: testing.md
+      - Containers and CI: ci.md
       - Faults: faults.md
       - Transactions: transactions.md
       - The async client: client.md
       - Triggers: triggers.md
+      - Kinesis: kinesis.md
       - Console: console.md
       - The command line: cli.md
       - Several machines: nodes.md
@@ -54,11 +57,16 @@ nav:
       - The simulator: simulator.md
       - Examples: examples.md
   - Reference:
+      - The server: server.md
+      - The control API: control-api.md
       - The client: reference/client.md
       - Clusters in tests: reference/testing.md
       - Compatibility: compatibility.md
+      - Limits and platforms: limits.md
+      - Glossary: glossary.md
       - Deprecations: deprecations.md
       - Performance: performance.md
+      - Benchmarks: benchmarks.md
   - How it works:
       - Architecture: architecture.md
       - Storage: design/storage.md
@@ -73,4 +81,5 @@ nav:
       - Change feed: design/change-feed.md
       - Time: design/time.md
       - Simulation: design/simulation.md
+  - Contributing: contributing.md
   - Changes: changelog.md
