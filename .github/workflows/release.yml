@@ -16,6 +16,7 @@ jobs:
       - uses: actions/setup-python@v6
         with: {python-version: "3.13"}
       - run: tools/test
+      - run: tools/test --slow
       - run: tools/release "${GITHUB_REF_NAME#v}"
       - uses: pypa/gh-action-pypi-publish@release/v1
 

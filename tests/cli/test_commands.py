@@ -89,6 +89,17 @@ def test_dev_imports_no_unnecessary_modules() -> None:
     assert not unnecessary & set(shown)
 
 
+def test_the_help_lists_the_commands_without_importing_them():
+    program = "import sys; from trinamo.cli.main import run; run(['--help']); print(*sys.modules)"
+    shown = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True).stdout
+    *lines, modules = shown.splitlines()
+    assert any(line.split()[:3] == ["split", "Split", "a"] for line in lines)
+    assert {name for name in modules.split() if name.startswith("trinamo.")} == {
+        "trinamo.cli",
+        "trinamo.cli.main",
+    }
+
+
 LOG_OF_DEV = """
 import structlog
 from trinamo.cli.main import run

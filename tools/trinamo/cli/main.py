@@ -13,33 +13,37 @@ from typing import Final
 import click
 
 _COMMANDS: Final = {
-    "bench": ("trinamo.bench.cli", "bench"),
-    "clock": ("trinamo.cli.fault", "clock"),
-    "dev": ("trinamo.cli.dev", "dev"),
-    "export": ("trinamo.cli.transfer", "export"),
-    "fault": ("trinamo.cli.fault", "fault"),
-    "import": ("trinamo.cli.transfer", "import_"),
-    "item": ("trinamo.cli.item", "item"),
-    "node": ("trinamo.cli.node", "node"),
-    "nodes": ("trinamo.cli.nodes", "nodes"),
-    "query": ("trinamo.cli.query", "query"),
-    "reset": ("trinamo.cli.snapshots", "reset"),
-    "restore": ("trinamo.cli.snapshots", "restore"),
-    "scan": ("trinamo.cli.query", "scan"),
-    "sim": ("trinamo.sim.command", "sim"),
-    "snapshot": ("trinamo.cli.snapshots", "snapshot"),
-    "split": ("trinamo.cli.split", "split"),
-    "table": ("trinamo.cli.table", "table"),
-    "transactions": ("trinamo.cli.transactions", "transactions"),
-    "version": ("trinamo.cli.deprecated", "version"),
+    "bench": ("trinamo.bench.cli", "bench", "Measure how fast Trinamo is, beside other servers."),
+    "clock": ("trinamo.cli.fault", "clock", "Show or advance the clock of a running cluster."),
+    "dev": ("trinamo.cli.dev", "dev", "Run a cluster on this machine until Ctrl-C."),
+    "export": ("trinamo.cli.transfer", "export", "Write all items of a table into files."),
+    "fault": ("trinamo.cli.fault", "fault", "Inject faults into a running cluster, and end them."),
+    "import": ("trinamo.cli.transfer", "import_", "Write the items in files into a table."),
+    "item": ("trinamo.cli.item", "item", "Read and write items."),
+    "node": ("trinamo.cli.node", "node", "Run one node of a cluster until Ctrl-C."),
+    "nodes": ("trinamo.cli.nodes", "nodes", "List, add and remove the nodes of a running cluster."),
+    "query": ("trinamo.cli.query", "query", "Show the items that match a condition on the key."),
+    "reset": ("trinamo.cli.snapshots", "reset", "Remove all tables."),
+    "restore": ("trinamo.cli.snapshots", "restore", "Restore the tables of a snapshot."),
+    "scan": ("trinamo.cli.query", "scan", "Show all items of a table, or those that match a filter."),
+    "sim": ("trinamo.sim.command", "sim", "Run whole clusters in virtual time, with faults."),
+    "snapshot": ("trinamo.cli.snapshots", "snapshot", "Keep a copy of all tables as they are at one moment."),
+    "split": ("trinamo.cli.split", "split", "Split a partition of a table into two."),
+    "table": ("trinamo.cli.table", "table", "Create, show and delete tables."),
+    "transactions": (
+        "trinamo.cli.transactions",
+        "transactions",
+        "List the transactions that have locked items.",
+    ),
+    "version": ("trinamo.cli.deprecated", "version", None),
 }
-"""The module and attribute of each command, by name."""
+"""The module, the attribute and the line in the help of each command, by name. A deprecated one has no line."""
 
 _INTERRUPTED: Final = 130  # as shells report a program that SIGINT ended: 128 + 2
 
 
 class LazyGroup(click.Group):
-    """A group whose commands are imported when they are called or listed."""
+    """A group whose commands are imported when they are called."""
 
     def list_commands(self, context: click.Context) -> list[str]:
         return sorted(_COMMANDS)
@@ -47,10 +51,14 @@ class LazyGroup(click.Group):
     def get_command(self, context: click.Context, name: str) -> click.Command | None:
         if name not in _COMMANDS:
             return None
-        module, attribute = _COMMANDS[name]
+        module, attribute, _ = _COMMANDS[name]
         command = getattr(importlib.import_module(module), attribute)
         assert isinstance(command, click.Command)
         return command
+
+    def format_commands(self, context: click.Context, formatter: click.HelpFormatter) -> None:
+        with formatter.section("Commands"):
+            formatter.write_dl([(name, line) for name, (_, _, line) in _COMMANDS.items() if line is not None])
 
 
 _EPILOG: Final = """\b
