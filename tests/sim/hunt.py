@@ -15,10 +15,7 @@ from sim.planted import PLANTED
 SEEDS_MAX: Final = 300
 FOUND: Final = Path(__file__).with_name("found.json")
 
-UNPROVEN: Final = (
-    "a consumer waits for the parent of its partition, and not for the grandparent",
-    "the worker of a split that has ended removes the backfill records of the next one",
-)
+UNPROVEN: Final = ("a consumer waits for the parent of its partition, and not for the grandparent",)
 """No seed is known that finds these; tests in `tests/cluster` do. They are only looked for by name."""
 
 

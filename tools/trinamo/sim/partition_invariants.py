@@ -5,6 +5,7 @@
 3. The ledger keeps a committed transaction until no partition has a lock of it (docs/design/transactions.md).
 4. A group with locks does not hibernate: nobody would finish an abandoned transaction.
 5. A snapshot ends after all transactions that had locks in its tables when it began. Otherwise it may have half of one.
+6. No backfill record is removed before all required consumers have read it (docs/design/change-feed.md, rule 15).
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -17,11 +18,38 @@ from trinamo.cluster.records import decode_record
 from trinamo.cluster.transaction_ledger import TRANSACTIONS_PREFIX, TransactionRecord
 from trinamo.partition import Replica
 from trinamo.partition.command import Command
+from trinamo.partition.feed_commands import AdvanceCursor, RecordItem, TrimBackfill
 from trinamo.partition.item_commands import DeleteItem, ExpireItem, PutItem
 from trinamo.partition.key_range import SetRangeEnd
 from trinamo.partition.locks import LockItem
+from trinamo.partition.settings import ChangeSettings, decode_settings
 from trinamo.raft import Membership
 from trinamo.sim.invariants import Member
+
+
+@attrs.define(eq=False)
+class _Feed:
+    """What the log of a partition says about its feed: the cursors of required consumers, and the entries with backfill records."""
+
+    cursors: dict[str, int] = attrs.Factory(dict)
+    backfilled: set[int] = attrs.Factory(set)
+
+    def follow(self, index: int, commands: Sequence[Command]) -> Iterator[tuple[int, str]]:
+        """Apply an entry. Yields the entries whose backfill records it removes too early, with a consumer that needs them."""
+        removed: set[int] = set()
+        for command in commands:
+            if isinstance(command, RecordItem):
+                self.backfilled.add(index)
+            elif isinstance(command, AdvanceCursor) and command.name in self.cursors:
+                self.cursors[command.name] = max(self.cursors[command.name], command.position)
+            elif isinstance(command, ChangeSettings):
+                required = decode_settings(command.settings).required
+                self.cursors = {name: self.cursors.get(name, index) for name in required}
+            elif isinstance(command, TrimBackfill):
+                removed |= {entry for entry in self.backfilled if command.first <= entry < command.below}
+        self.backfilled -= removed
+        for entry in sorted(removed):
+            yield from ((entry, name) for name, position in self.cursors.items() if position < entry)
 
 
 @attrs.define(eq=False)
@@ -31,12 +59,15 @@ class PartitionInvariants:
     _catalog: CatalogView
     _ends: dict[PartitionId, tuple[int, bytes]] = attrs.Factory(dict)
     """The entry that ended the range of each partition last, and that end."""
+    _feeds: dict[PartitionId, _Feed] = attrs.Factory(dict)
     _committed: dict[bytes, bytes] = attrs.Factory(dict)
     """The committed transactions in the ledger, by their keys there."""
     _forgotten: set[bytes] = attrs.Factory(set)
     """The committed transactions that were removed from the ledger."""
 
     def on_commands(self, partition: PartitionId, index: int, commands: Sequence[Command]) -> Iterator[str]:
+        for entry, consumer in self._feeds.setdefault(partition, _Feed()).follow(index, commands):
+            yield f"entry {index} of p{partition} removes the backfill records of entry {entry}, which {consumer} has yet to read"
         for command in commands:
             if isinstance(command, SetRangeEnd):
                 self._ends[partition] = index, command.end
