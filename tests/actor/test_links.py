@@ -141,6 +141,7 @@ async def test_a_bounded_number_of_messages_waits_for_the_first_link(autojump_cl
         nursery.cancel_scope.cancel()
 
 
+@pytest.mark.slow
 async def test_messages_too_large_for_one_frame_are_sent_in_several(autojump_clock: MockClock) -> None:
     async with pair() as both:
         actor = Listener(echo)

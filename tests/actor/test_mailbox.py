@@ -121,6 +121,7 @@ class Faulty(Actor):
         raise AssertionError("an invariant is broken")
 
 
+@pytest.mark.slow
 async def test_a_failing_actor_is_started_again_after_growing_pauses(autojump_clock: MockClock) -> None:
     starts: list[float] = []
 

@@ -4,6 +4,8 @@ import json
 from contextlib import ExitStack
 from pathlib import Path
 
+import pytest
+
 from dynamodb.clients import connect, create_table
 from dynamodb.raw import dial, send, target
 from dynamodb.server import serving
@@ -11,6 +13,7 @@ from dynamodb.server import serving
 DESCRIPTORS = 128
 
 
+@pytest.mark.slow
 def test_more_connections_than_descriptors(tmp_path: Path) -> None:
     with serving("--data", str(tmp_path / "data"), descriptors=DESCRIPTORS) as server, ExitStack() as stack:
         client = connect(server.url)

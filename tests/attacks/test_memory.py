@@ -14,6 +14,8 @@ from dynamodb.raw import HEADERS, dial, send, target
 from dynamodb.server import Server
 from trinamo.wire.calls import CALLS_VERSION, Call, Hello, encode_messages
 
+pytestmark = pytest.mark.slow
+
 BODY_SIZE = 16 << 20
 
 

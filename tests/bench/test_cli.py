@@ -11,6 +11,8 @@ from trinamo.bench import stages, suites
 from trinamo.bench.cli import bench
 from trinamo.bench.systems import TRINAMO
 
+pytestmark = pytest.mark.slow
+
 SHORT = [
     "http",
     "--no-lifecycle",

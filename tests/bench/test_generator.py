@@ -76,6 +76,7 @@ def test_a_lost_connection_is_counted_and_replaced() -> None:
     assert (sample.requests, sample.errors) == (payload.KEYS - 1, 1)
 
 
+@pytest.mark.slow
 def test_a_connection_that_the_server_closes_after_its_answer_is_replaced() -> None:
     def reply(connection: socket.socket) -> None:
         connection.sendall(GOOD.replace(b"\r\n\r\n", b"\r\nConnection: close\r\n\r\n"))

@@ -8,6 +8,7 @@ from trinamo.bench.cli import bench
 from trinamo.bench.counted_server import perform
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("operation", payload.OPERATIONS)
 async def test_the_requests_of_each_operation_are_answered(operation: str) -> None:
     setup, counted, connections = instructions.requests_of([operation])

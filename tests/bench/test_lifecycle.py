@@ -11,6 +11,7 @@ def test_a_start_is_measured() -> None:
     assert 0 < ready < first_put
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("without_wrk")
 def test_every_operation_is_measured_without_errors(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(rounds, "FIRST_WARMUP", rounds.WARMUP)
@@ -24,6 +25,7 @@ def test_every_operation_is_measured_without_errors(monkeypatch: pytest.MonkeyPa
     assert all(row.rate > 0 and row.server_us is not None for row in rows)
 
 
+@pytest.mark.slow
 def test_an_idle_cluster_is_measured(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(lifecycle, "IDLE_SECONDS", 0.2)
     percent = lifecycle.idle_percent(30)

@@ -46,6 +46,7 @@ def test_systems_are_compared_with_the_first_under_the_same_load() -> None:
     }
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("without_wrk")
 def test_systems_are_measured_in_turn() -> None:
     turns: list[str] = []

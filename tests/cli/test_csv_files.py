@@ -32,6 +32,7 @@ def rows(text: bytes, dialect: Dialect = Dialect(), **keys: str) -> list[Any]:
     return [change.write["PutRequest"]["Item"] for change in read_csv(io.BytesIO(text), "f", dialect, keys)]
 
 
+@pytest.mark.slow
 @given(
     st.lists(st.sampled_from(sorted(SCALARS)), min_size=1, max_size=4).flatmap(
         lambda codes: st.lists(

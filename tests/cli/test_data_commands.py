@@ -150,6 +150,7 @@ def test_a_table_like_another_has_its_vector_indexes(cluster: Server, tmp_path: 
     assert {name: created[name] for name in definition} == definition
 
 
+@pytest.mark.slow
 def test_all_pages_of_tables_are_listed(cluster: Server) -> None:
     client = client_of(cluster.url)
     for number in range(102):
@@ -268,6 +269,7 @@ def test_a_file_must_hold_actions() -> None:
 # Queries.
 
 
+@pytest.mark.slow
 def test_query_shows_the_items_of_a_key(airports: Server) -> None:
     found = [json.loads(line) for line in output_of("query", "airports", 'state = "RI"')]
     assert [each["iata"] for each in found] == ["BID", "OQU", "PVD", "SFZ", "UUU", "WST"]
@@ -306,6 +308,7 @@ def test_all_pages_are_read(airports: Server) -> None:
 # Import and export.
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["export", "all.jsonl", "all.tsv.gz"])
 def test_an_exported_table_can_be_imported(airports: Server, tmp_path: Path, name: str) -> None:
     path = str(tmp_path / name)
@@ -636,6 +639,7 @@ def test_a_terminal_shows_the_first_100_items(airports: Server) -> None:
     assert on_terminal("scan", "airports", "--select", "iata", "--json").count("\n") == 3376
 
 
+@pytest.mark.slow
 def test_import_and_export_show_their_progress_on_a_terminal(airports: Server, tmp_path: Path) -> None:
     path = tmp_path / "all.jsonl"
     shown = on_terminal("export", "airports", str(path))

@@ -107,6 +107,7 @@ def described(dev: Dev) -> Sequence[str]:
     return names
 
 
+@pytest.mark.slow
 def test_the_ready_line_has_the_url_and_the_kind_of_cluster() -> None:
     with running() as dev:
         assert dev.url == f"http://127.0.0.1:{dev.port}"
@@ -157,6 +158,7 @@ def test_a_signal_stops_it_with_status_0_despite_idle_connections(number: signal
             dev.stop(number)
 
 
+@pytest.mark.slow
 def test_an_incomplete_request_does_not_delay_the_stop() -> None:
     with running() as dev, socket.create_connection(("127.0.0.1", dev.port)) as unfinished:
         unfinished.sendall(b"POST / HTTP/1.1\r\nContent-Length: 10\r\n\r\n{")
@@ -176,22 +178,26 @@ def test_a_second_signal_does_not_disturb_the_stop() -> None:
         dev.stop(signal.SIGINT)
 
 
+@pytest.mark.slow
 def test_a_port_in_use_is_an_error() -> None:
     with socket.create_server(("127.0.0.1", 0)) as other:
         port = other.getsockname()[1]
         assert error_of("--port", str(port)) == f"trinamo: port {port} on 127.0.0.1 is taken\n"
 
 
+@pytest.mark.slow
 def test_an_address_of_another_machine_is_an_error() -> None:
     # 192.0.2.0/24 is reserved for documentation (RFC 5737), so no machine has it.
     assert "cannot listen on port 0 of 192.0.2.1" in error_of("--host", "192.0.2.1", "--port", "0")
 
 
+@pytest.mark.slow
 def test_a_data_directory_in_use_is_an_error(tmp_path: Path) -> None:
     with running("--data", str(tmp_path)):
         assert "is in use by another process" in error_of("--port", "0", "--data", str(tmp_path))
 
 
+@pytest.mark.slow
 def test_a_data_directory_knows_its_nodes(tmp_path: Path) -> None:
     for flags in (["--nodes", "4"], []):
         with running("--data", str(tmp_path), *flags) as dev:
@@ -199,11 +205,13 @@ def test_a_data_directory_knows_its_nodes(tmp_path: Path) -> None:
             dev.stop()
 
 
+@pytest.mark.slow
 def test_a_data_directory_of_another_format_is_an_error(tmp_path: Path) -> None:
     _write_format(tmp_path / "n1", 99)
     assert "has format 99" in error_of("--port", "0", "--data", str(tmp_path))
 
 
+@pytest.mark.slow
 def test_a_cluster_with_one_complete_copy_of_three_does_not_start(tmp_path: Path) -> None:
     with running("--data", str(tmp_path)) as dev:
         dev.stop()
@@ -226,6 +234,7 @@ def _write_format(path: Path, number: int) -> None:
     engine.close()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("durability", ["os", "fsync"])
 def test_data_survives_a_restart(tmp_path: Path, durability: str) -> None:
     flags = ("--data", str(tmp_path), "--durability", durability)
@@ -240,6 +249,7 @@ def test_data_survives_a_restart(tmp_path: Path, durability: str) -> None:
         assert dev.call("GetItem", request) == {"Item": item}
 
 
+@pytest.mark.slow
 def test_initial_tables_and_items_exist_when_it_is_ready(tmp_path: Path) -> None:
     items = [{"iata": {"S": f"A{number:02}"}} for number in range(60)]
     path = tmp_path / "airports.json"
@@ -293,6 +303,7 @@ def test_control_requests_need_the_token() -> None:
         assert described(dev) == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "flags", [("--transport", "tcp"), ("--mode", "realistic"), ("--spread-leaders",), ("--partitions", "1")]
 )
@@ -303,6 +314,7 @@ def test_clusters_of_every_kind_serve_requests(flags: tuple[str, ...]) -> None:
         dev.stop()
 
 
+@pytest.mark.slow
 def test_shared_shows_the_same_tables_in_all_regions() -> None:
     for flags, seen in ([], []), (["--shared"], ["airports"]):
         with running(*flags) as dev:

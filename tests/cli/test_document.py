@@ -43,11 +43,13 @@ def run(document: str, folder: Path) -> int:
     return count
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("cluster")
 def test_the_commands_in_cli_md_work(tmp_path: Path) -> None:
     assert run("cli.md", tmp_path) == 11
 
 
+@pytest.mark.slow
 def test_the_commands_in_simulator_md_work(tmp_path: Path) -> None:
     assert run("simulator.md", tmp_path) == 3
 

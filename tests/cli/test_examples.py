@@ -87,6 +87,7 @@ def prepare(server: Server, path: str) -> None:
             file.write(json.dumps({"state": "RI", "iata": "XXX", "runways": 2}))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("path", TALKING)
 def test_the_examples_in_the_help_work(
     path: str, cluster: Server, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
@@ -103,6 +104,7 @@ def test_the_examples_in_the_help_work(
         output_of(*words)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("line", lines(ALL["dev"]))
 def test_the_examples_of_dev_start_clusters(
     line: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch

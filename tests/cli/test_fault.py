@@ -33,6 +33,7 @@ def error_of(*arguments: str) -> subprocess.CompletedProcess[str]:
     return done
 
 
+@pytest.mark.slow
 def test_a_fault_is_added_listed_and_removed(server: Server) -> None:
     id_ = output_of(server, "fault", "throttle", "--table", "orders", "--probability", "0.5", "--seed", "3")[
         "id"
@@ -51,6 +52,7 @@ def test_a_fault_is_added_listed_and_removed(server: Server) -> None:
     assert output_of(server, "fault", "remove", "--all") == {"removed": []}
 
 
+@pytest.mark.slow
 def test_fields_of_every_kind_have_an_option(server: Server) -> None:
     key = {"pk": {"S": "a"}, "sk": {"N": "1"}}
     output_of(server, "fault", "stale-reads", "--key", json.dumps(key), "--lag-ms", "50")

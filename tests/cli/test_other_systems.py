@@ -67,6 +67,7 @@ def python(*arguments: str, folder: Path = ROOT) -> str:
     return ended.stdout
 
 
+@pytest.mark.slow
 def test_every_module_can_be_imported_and_the_help_is_shown() -> None:
     assert "Start with:" in python("-c", EVERY_MODULE_AND_HELP)
 
@@ -82,6 +83,7 @@ def test_a_server_with_a_data_directory_answers(tmp_path: Path, flags: tuple[str
         assert server.stop() == 0, server.complaints()
 
 
+@pytest.mark.slow
 def test_the_fixtures_and_the_client_work(tmp_path: Path) -> None:
     (tmp_path / "test_a.py").write_text(
         "import asyncio\n\ndef test_a(dynamodb):\n"

@@ -65,6 +65,7 @@ def listening() -> Iterator[Endpoint]:
             thread.join()
 
 
+@pytest.mark.slow
 def test_changes_of_a_table_are_posted_to_a_url_until_accepted() -> None:
     with listening() as endpoint:
         endpoint.answers = [(500, None), (200, {"errorMessage": "no", "errorType": "ValueError"})]
@@ -80,6 +81,7 @@ def test_changes_of_a_table_are_posted_to_a_url_until_accepted() -> None:
     assert trigger["failures"] == 2
 
 
+@pytest.mark.slow
 def test_a_file_can_have_all_settings(tmp_path: Path) -> None:
     file = tmp_path / "triggers.json"
     with listening() as endpoint, listening() as destination:
@@ -105,6 +107,7 @@ def test_a_file_can_have_all_settings(tmp_path: Path) -> None:
     assert note["requestContext"]["approximateInvokeCount"] == 2
 
 
+@pytest.mark.slow
 def test_a_trigger_continues_after_the_process_was_killed(tmp_path: Path) -> None:
     with listening() as endpoint:
         flags = ("--data", str(tmp_path), "--trigger", f"orders={endpoint.url}")

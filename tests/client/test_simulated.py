@@ -7,6 +7,8 @@ import sys
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 from client import simulated
 from client.simulated import WRITERS, WRITES
 
@@ -27,6 +29,7 @@ def play(seed: str, hash_seed: str) -> Any:
     return json.loads(ended.stdout)
 
 
+@pytest.mark.slow
 def test_a_client_counts_correctly_through_a_crash_and_a_seed_repeats_the_run() -> None:
     results = play("client/1", "1")
     assert results["done"] + results["unknown"] == WRITERS * WRITES

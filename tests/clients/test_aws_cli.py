@@ -10,6 +10,8 @@ import pytest
 
 from clients.table_faults import TableFaults
 
+pytestmark = pytest.mark.slow
+
 AWS = Path(sysconfig.get_path("scripts")) / "aws"
 CALL_SECONDS_MAX = 60.0  # a call takes half a second, most of it to start
 SERVICE_REFUSED = 255

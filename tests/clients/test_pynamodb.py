@@ -244,6 +244,7 @@ def test_a_missing_table_is_an_exception(name: str) -> None:
     assert caught.value.cause_response_code == "ResourceNotFoundException"
 
 
+@pytest.mark.slow
 def test_temporary_errors_are_retried(sailings: Any, faults: TableFaults) -> None:
     for verb in ("throttle", "fail_before", "drop_reply"):
         faults.inject(verb, operation="PutItem", count=1)

@@ -161,6 +161,7 @@ steps = st.lists(
 )
 
 
+@pytest.mark.slow
 @settings(max_examples=30, deadline=None)
 @given(steps, st.sampled_from([1, 3]))
 def test_an_index_is_the_projection_of_its_table_whatever_happened(

@@ -94,6 +94,7 @@ async def _lose_data(cluster: Cluster, name: str, last: PartitionId) -> None:
     await restart(cluster, name)
 
 
+@pytest.mark.slow
 async def test_a_move_to_a_node_that_dies_is_cancelled(autojump_clock: MockClock) -> None:
     async with group() as one:
         await _begin_slow_move(one, N1, N2, N4)
@@ -103,6 +104,7 @@ async def test_a_move_to_a_node_that_dies_is_cancelled(autojump_clock: MockClock
         await one.until(lambda: not node(one.cluster, "n4").store.find_record(one.partition))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("full", "other"), [(N4, N5), (N5, N4)])
 async def test_a_replica_that_does_not_fit_on_a_node_is_placed_on_another(
     autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch, full: NodeId, other: NodeId

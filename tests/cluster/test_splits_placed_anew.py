@@ -43,6 +43,7 @@ class LostPartition:
         monkeypatch.setattr(Router, "_ask", fail)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("index", [None, "by-g"])
 @pytest.mark.parametrize("moment", [InheritCursors, Configure])
 async def test_the_index_and_the_stream_have_every_change_once(autojump_clock, monkeypatch, index, moment):

@@ -159,6 +159,7 @@ async def in_use(
         used = False
 
 
+@pytest.mark.slow
 async def test_a_split_is_invisible_to_reads_writes_indexes_and_streams(autojump_clock: MockClock) -> None:
     async with running() as cluster:
         await create(cluster)
@@ -608,6 +609,7 @@ async def test_a_split_leaves_no_copies_in_the_feed_of_a_stream(autojump_clock: 
         assert old.state.feed.size == before
 
 
+@pytest.mark.slow
 async def test_a_large_partition_with_one_item_is_left_alone(
     autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch
 ) -> None:

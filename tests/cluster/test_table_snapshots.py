@@ -226,6 +226,7 @@ async def test_a_long_restore_is_not_taken_for_an_abandoned_one(autojump_clock: 
         assert await items(cluster) == {"before"}
 
 
+@pytest.mark.slow
 async def test_a_large_snapshot_is_not_kept_in_memory(autojump_clock: MockClock) -> None:
     async with running(partitions=3) as cluster:
         await node(cluster, "n1").database.tables.create(HERE, spec())

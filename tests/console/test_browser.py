@@ -5,9 +5,13 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 from console.browser import Browser
 from console.calls import make_table
 from dynamodb.server import Server, serving
+
+pytestmark = pytest.mark.slow
 
 CONTROL = "\ue009"
 ENTER = "\ue007"

@@ -9,6 +9,8 @@ from console.calls import make_table, put
 from dynamodb.server import Server, serving
 from trinamo.console.pages import ASSETS
 
+pytestmark = pytest.mark.slow
+
 TABLE = "orders"
 STREAM = {"StreamSpecification": {"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"}}
 

@@ -8,6 +8,8 @@ from console.browser import Browser
 from console.calls import call, make_table, put
 from dynamodb.server import Server
 
+pytestmark = pytest.mark.slow
+
 PAGE = 1000  # items that the console reads at once
 TABLE = "orders"
 

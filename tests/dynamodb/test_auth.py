@@ -101,6 +101,7 @@ def either(request: pytest.FixtureRequest, url: str) -> str:
     return found
 
 
+@pytest.mark.slow
 @fact("protocol.64", "protocol.65", "protocol.66")
 @pytest.mark.parametrize("authorization", [None, "", "Basic abc", "AWS AKID:signature", "aws4-hmac-sha256 x"])
 def test_a_request_without_a_signature_is_refused(either: str, authorization: str | None) -> None:

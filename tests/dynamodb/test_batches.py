@@ -58,6 +58,7 @@ def asked(client: Any, **tables: Any) -> dict[str, Any]:
     return call(client, "BatchGetItem", {"RequestItems": tables})
 
 
+@pytest.mark.slow
 @fact("batches.33", "batches.41")
 def test_a_batch_of_more_than_25_writes_is_refused(client: Any, older: Any, table: str) -> None:
     puts = [{"PutRequest": {"Item": item(sk)}} for sk in range(26)]
@@ -112,6 +113,7 @@ def test_each_table_has_its_own_options(client: Any, table: str, other: str) -> 
     }
 
 
+@pytest.mark.slow
 @fact("batches.1", "batches.14", "batches.15", "batches.16", "batches.43")
 def test_a_batch_returns_16_mb_and_leaves_the_rest_unprocessed(client: Any, table: str, other: str) -> None:
     """16 MB have room for 40 items of 400 KB."""

@@ -312,6 +312,7 @@ def test_invalid_expressions_are_refused_with_the_service_text(
     assert refused(client, standing, kind, text, NAMES, VALUES) == (VE, f"Invalid {kind}: {reported}")
 
 
+@pytest.mark.slow
 @fact("expressions.7")
 def test_every_reserved_word_needs_a_placeholder_in_any_case(client: Any, standing: str) -> None:
     assert len(WORDS) == len(set(WORDS)) == 573

@@ -68,6 +68,7 @@ def get(db: Any, sk: int, **more: Any) -> Any:
 # -- requests -------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 def test_a_throttling_error_names_the_reason_and_the_resource(server: Server, db: Any) -> None:
     server.change("faults", verb="throttle", table=TABLE, operation="PutItem")
     error = refusal(db, "PutItem", {"TableName": TABLE, "Item": item(1)})

@@ -194,6 +194,7 @@ def hold(running: server.Server, seed: int, count: int) -> None:
     server.wait_until(lambda: look(running)[1] == tasks, f"{tasks_after} tasks are {tasks} again", 10.0)
 
 
+@pytest.mark.slow
 def test_every_answer_could_be_the_service_s(fuzzed: server.Server) -> None:
     hold(fuzzed, SEED, SHORT)
 

@@ -20,6 +20,8 @@ from trinamo.gateway.dispatcher import Dispatcher
 from trinamo.node.cluster import Cluster
 from trinamo.node.config import Config
 
+pytestmark = pytest.mark.slow
+
 SEED = 12
 HELD_MAX = 12
 """How many times as long as decoding an item of 100,000 numbers the event loop may be held. That takes 20 ms. The bugs that this

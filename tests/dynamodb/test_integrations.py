@@ -68,6 +68,7 @@ def test_point_in_time_recovery_is_enabled_and_disabled(client: Any, table: str)
     assert recovery_of(client, table) == {"PointInTimeRecoveryStatus": "DISABLED"}
 
 
+@pytest.mark.slow
 @fact("integrations.4", "integrations.5")
 def test_the_restorable_times_follow_the_clock(server: Server, db: Any) -> None:
     table = active(db, "recovery")
@@ -319,6 +320,7 @@ def test_contributor_insights_are_enabled_and_disabled(client: Any, table: str) 
         assert described == {**expected, "ContributorInsightsStatus": f"{action}D"}
 
 
+@pytest.mark.slow
 @fact("integrations.51")
 def test_in_realistic_mode_contributor_insights_take_time(db: Any) -> None:
     table = active(db, "insights")

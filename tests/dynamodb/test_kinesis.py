@@ -82,6 +82,7 @@ def counts(records: list[dict[str, Any]]) -> list[int]:
     return [int(record["dynamodb"]["NewImage"]["n"]["N"]) for record in records]
 
 
+@pytest.mark.slow
 @fact("kinesis.1", "kinesis.2")
 def test_a_destination_is_enabled_and_shown(db: Any, orders: str) -> None:
     assert destinations(db, orders) == []
@@ -349,6 +350,7 @@ def test_rejected_records_are_sent_again_in_order(db: Any, orders: str, kinesis:
     assert in_order(kinesis.records("orders-stream"))
 
 
+@pytest.mark.slow
 @fact("kinesis.22")
 def test_changes_are_delivered_while_leaders_change(
     server: Server, db: Any, orders: str, kinesis: Kinesis

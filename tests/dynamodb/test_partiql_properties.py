@@ -128,6 +128,7 @@ def _selected(client: Any, text: str, table: str, **more: Any) -> list[Any] | No
         return None
 
 
+@pytest.mark.slow
 @settings(deadline=None, max_examples=60, suppress_health_check=list(HealthCheck))
 @given(where=wheres, limit=st.integers(1, 12) | st.none(), descending=st.booleans())
 def test_a_select_finds_what_a_filter_finds(

@@ -131,6 +131,7 @@ def _sized(size: int, sk: int) -> Item:
     return item(sk, x={"S": "x" * (size - 8)})
 
 
+@pytest.mark.slow
 @fact("reading.21", "reading.24")
 def test_a_page_holds_one_megabyte_of_what_was_read(client: Any, table: str) -> None:
     load(client, table, [item(sk, x={"S": "x" * 300_000}) for sk in range(8)])

@@ -184,6 +184,7 @@ def test_a_scan_finds_every_airport_once(client: Any, airports: dict[str, list[I
     _assert_same(found, airports, "state", "iata")
 
 
+@pytest.mark.slow
 def test_a_scan_in_pages_returns_the_same_items(client: Any, temperatures: dict[str, list[Item]]) -> None:
     whole = every_item(client.scan, TableName=TEMPERATURES, ConsistentRead=True)
     assert every_item(client.scan, TableName=TEMPERATURES, Limit=500) == whole
@@ -207,6 +208,7 @@ def test_segments_cover_the_table_without_splitting_states(
     _assert_same(found, airports, "state", "iata")
 
 
+@pytest.mark.slow
 def test_every_day_has_its_temperatures_in_order(client: Any, temperatures: dict[str, list[Item]]) -> None:
     assert len(temperatures) == 365
     for day, expected in temperatures.items():

@@ -30,6 +30,7 @@ def contents(db: Any, table: str) -> list[Any]:
     return sorted((each for each in found), key=lambda each: (each["pk"]["S"], float(each["sk"]["N"])))
 
 
+@pytest.mark.slow
 def test_restore_brings_back_the_items_of_the_snapshot(server: Server, db: Any) -> None:
     clients.create_table(db, "orders", sort_type="N")
     clients.create_table(db, "dropped", sort_type="N")

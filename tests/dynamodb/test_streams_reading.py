@@ -110,6 +110,7 @@ def test_a_latest_iterator_returns_new_records(client: Any, streams: Any, name: 
             iterator = answer["NextShardIterator"]
 
 
+@pytest.mark.slow
 @fact("streams.37")
 def test_each_partition_has_a_shard() -> None:
     with server.serving("--nodes", "1", "--partitions", "4") as running:

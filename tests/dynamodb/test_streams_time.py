@@ -177,6 +177,7 @@ def test_records_of_time_to_live_name_the_service(settled: Server, db: Any, read
     assert not any("userIdentity" in record for record in records[:3])
 
 
+@pytest.mark.slow
 @fact("streams.3", "streams.77")
 def test_in_realistic_mode_streams_take_time_to_enable_and_have_two_readers() -> None:
     with serving("--mode", "realistic") as running:

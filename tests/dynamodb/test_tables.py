@@ -295,6 +295,7 @@ def test_without_tables_the_list_is_empty(client: Any) -> None:
     assert call(client, "ListTables", {"ExclusiveStartTableName": "zzzz"}) == {"TableNames": []}
 
 
+@pytest.mark.slow
 @fact("tables.89", "tables.91")
 def test_a_page_has_at_most_100_table_names(url: str) -> None:
     client = connect(url, account="1" * 12)

@@ -102,6 +102,7 @@ def test_a_table_in_creating_can_only_be_described(db: Any) -> None:
     while_passing(db, "CREATING", lambda: created(db), look)
 
 
+@pytest.mark.slow
 @fact("tables.26", "tables.30", "tables.31", "tables.33")
 def test_a_table_in_updating_accepts_items_and_tags_but_no_update(db: Any) -> None:
     def begin() -> str:
@@ -130,6 +131,7 @@ def test_a_table_in_updating_accepts_items_and_tags_but_no_update(db: Any) -> No
     assert tags == [{"Key": "k", "Value": "v"}]
 
 
+@pytest.mark.slow
 @fact("tables.27", "tables.29", "tables.31", "tables.34", "tables.35")
 def test_a_table_in_deleting_can_only_be_described(db: Any) -> None:
     def begin() -> str:
@@ -173,6 +175,7 @@ def index_state(db: Any, table: str) -> tuple[str, str, bool | None] | None:
     return None
 
 
+@pytest.mark.slow
 @fact("global.33", "protocol.59", "tables.38", "tables.109", "tables.153", "tables.156", "tables.157")
 def test_an_index_in_creating_can_be_deleted_once_it_is_backfilled(db: Any) -> None:
     deletion = {"GlobalSecondaryIndexUpdates": [{"Delete": {"IndexName": "idx"}}]}
@@ -252,6 +255,7 @@ def test_time_to_live_changes_once_an_hour(server: Server, db: Any) -> None:
     db.update_time_to_live(**change(False))
 
 
+@pytest.mark.slow
 @fact("vectors.3", "vectors.19")
 def test_a_new_vector_index_is_searched_when_it_is_active(db: Any) -> None:
     index = {

@@ -109,6 +109,7 @@ def test_an_item_is_deleted_when_its_time_is_past(settled: Server, db: Any) -> N
     assert held(db) == {f"{name}1" for name in (*stays, "none", "inside")}
 
 
+@pytest.mark.slow
 def test_in_settled_mode_an_item_is_deleted_within_seconds(db: Any) -> None:
     change(db, True)
     clients.load(db, TABLE, [expiring(1, 0), expiring(2, -HOUR_S), expiring(3, 2), expiring(4, DAY_S)])
@@ -202,6 +203,7 @@ def test_items_of_a_restored_table_expire(settled: Server, db: Any) -> None:
     assert held(db) == set()
 
 
+@pytest.mark.slow
 @fact("ttl.14", "ttl.18", "ttl.17")
 def test_in_realistic_mode_an_expired_item_is_deleted_minutes_later(realistic: Server, slow: Any) -> None:
     change(slow, True)
@@ -229,6 +231,7 @@ def test_in_realistic_mode_an_expired_item_is_deleted_minutes_later(realistic: S
     eventually(slow, {"a0", "a1"})
 
 
+@pytest.mark.slow
 @fact("ttl.11")
 def test_in_realistic_mode_a_change_takes_time(realistic: Server, slow: Any) -> None:
     change(slow, True)

@@ -389,6 +389,7 @@ def test_changed_and_deleted_items_are_found_as_they_are(client: Any) -> None:
 # --- searches
 
 
+@pytest.mark.slow
 @fact("vectors.12", "vectors.13")
 @pytest.mark.parametrize("function", FUNCTIONS)
 def test_the_nearest_items_are_found_in_order(client: Any, function: str) -> None:
@@ -437,6 +438,7 @@ def test_results_have_the_projected_attributes(client: Any) -> None:
     assert result["Item"] == {"c": {"S": "c"}, "v": vector(-2)}
 
 
+@pytest.mark.slow
 @fact("vectors.37")
 def test_a_response_has_at_most_16_megabytes(client: Any) -> None:
     name, _ = create(client, index("vec"))
@@ -741,6 +743,7 @@ def test_a_search_consumes_bytes(client: Any, one: str, requested: str) -> None:
 # --- the index as a part of the cluster
 
 
+@pytest.mark.slow
 def test_splits_snapshots_crashes_and_restarts_do_not_change_the_results(tmp_path: Path) -> None:
     vectors = {f"{number:03}": (number % 7, number % 11, number) for number in range(400)}
 

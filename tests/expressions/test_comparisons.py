@@ -18,6 +18,7 @@ from trinamo.model.values.items import AttributeValue, Item
 MANY: AttributeValue = {"L": [{"N": str(number)} for number in range(20_000)]}
 
 
+@pytest.mark.slow
 @patient
 @given(st.lists(values, min_size=1), values)
 def test_remembered_comparisons_agree_with_direct_ones(

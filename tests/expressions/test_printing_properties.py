@@ -1,5 +1,6 @@
 """parse(print(tree)) returns the tree, also with other spaces between the tokens."""
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -23,12 +24,14 @@ def test_projections_survive_printing_and_parsing(tree: ProjectionTree) -> None:
     assert parse_projection_text(print_tree(tree)) == tree
 
 
+@pytest.mark.slow
 @patient
 @given(updates())
 def test_updates_survive_printing_and_parsing(tree: UpdateTree) -> None:
     assert parse_update_text(print_tree(tree)) == tree
 
 
+@pytest.mark.slow
 @patient
 @given(conditions, st.sampled_from([" ", "\t", "\r\n", "   "]))
 def test_space_between_tokens_has_no_meaning(tree: ConditionTree, space: str) -> None:

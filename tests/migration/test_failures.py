@@ -113,6 +113,7 @@ def test_a_directory_that_the_old_release_has_open_is_left_alone(tmp_path: Path)
     engine.close()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("size_max", [0, 20_000])
 async def test_a_write_that_fails_is_one_line_and_changes_nothing(
     size_max: int, tmp_path: Path, autojump_clock: MockClock
@@ -163,6 +164,7 @@ def test_a_large_directory_shows_progress_and_takes_little_memory(tmp_path: Path
     assert sum(len(value) > 13_000 for value in rows(path).values()) == 3_000
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("flags", [[], ["--processes"]], ids=str)
 def test_dev_migrates_before_it_is_ready(flags: list[str], tmp_path: Path) -> None:
     path = unpack("format1-stopped", tmp_path).path

@@ -54,6 +54,7 @@ def _assert_same_result(moments: Sequence[int], folder: Path) -> None:
         shutil.rmtree(folder / "killed")
 
 
+@pytest.mark.slow
 def test_a_kill_in_each_phase_changes_no_row_of_the_result(calls: Sequence[str], tmp_path: Path) -> None:
     renames = _renames(calls)
     _assert_same_result([calls.index("Rdict.write") + 4, renames[2], renames[4], len(calls) - 20], tmp_path)
@@ -75,6 +76,7 @@ async def test_after_a_kill_the_next_start_has_everything(
     await assert_whole(directory)
 
 
+@pytest.mark.slow
 async def test_a_migration_that_is_killed_again_and_again_ends_whole(
     calls: Sequence[str], tmp_path: Path, autojump_clock: MockClock
 ) -> None:

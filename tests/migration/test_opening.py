@@ -36,6 +36,7 @@ def test_every_format_that_opens_has_fixtures() -> None:
         assert {f"format{number}-stopped", f"format{number}-killed"} <= set(NAMES)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", NAMES)
 async def test_every_answer_is_the_one_that_the_release_gave(
     name: str, tmp_path: Path, autojump_clock: MockClock
@@ -53,6 +54,7 @@ async def _orders_records(db: Opened) -> list[Tree]:
     return [record["dynamodb"] for shard in shards for record in shard["Records"]]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", CONTINUED)
 async def test_old_items_can_be_deleted_without_a_rest(
     name: str, tmp_path: Path, autojump_clock: MockClock
@@ -81,6 +83,7 @@ async def test_old_items_can_be_deleted_without_a_rest(
         assert int(record["SequenceNumber"]) > max(earlier)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", CONTINUED)
 async def test_unfinished_indexes_are_finished_and_items_expire(
     name: str, tmp_path: Path, autojump_clock: MockClock
@@ -139,6 +142,7 @@ async def test_tokens_are_remembered(name: str, tmp_path: Path, autojump_clock: 
         assert await read_everything(db.call) == directory.answers
 
 
+@pytest.mark.slow
 async def test_a_migrated_cluster_loses_a_node_and_gains_one(
     tmp_path: Path, autojump_clock: MockClock
 ) -> None:

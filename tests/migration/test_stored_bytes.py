@@ -169,6 +169,7 @@ def _kinds(path: Path) -> Iterator[str]:
             yield f"{key[8]} of {len(key)} bytes" if key[8] >= OWNED else str(key[8])
 
 
+@pytest.mark.slow
 async def test_this_version_writes_no_new_kind_of_key_or_file(
     tmp_path: Path, autojump_clock: MockClock
 ) -> None:

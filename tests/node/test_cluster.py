@@ -103,6 +103,7 @@ async def test_leadership_does_not_return_before_a_transfer_is_reported(autojump
             await until(cluster, lambda: core.committed_in_term)
 
 
+@pytest.mark.slow
 async def test_a_replica_that_is_filled_again_is_shown_as_a_learner_until_it_votes(
     autojump_clock: MockClock,
 ) -> None:

@@ -118,6 +118,7 @@ async def start_three(nursery: trio.Nursery) -> list[Process]:
     return [first, second, third]
 
 
+@pytest.mark.slow
 async def test_nodes_that_join_in_any_order_get_replicas_and_answer(nursery: trio.Nursery) -> None:
     with trio.fail_after(SECONDS_MAX):
         one, *others = await start_three(nursery)
@@ -139,6 +140,7 @@ async def test_a_name_or_an_address_that_is_taken_is_refused(nursery: trio.Nurse
             await start(nursery, "n3", join="n1", at="n2")
 
 
+@pytest.mark.slow
 async def test_a_node_that_has_lost_its_data_returns_under_its_name(nursery: trio.Nursery) -> None:
     with trio.fail_after(SECONDS_MAX):
         one, two, three = await start_three(nursery)
@@ -166,6 +168,7 @@ async def test_a_first_node_that_has_lost_its_data_does_not_disturb_its_old_clus
         assert await two.read() == KEY
 
 
+@pytest.mark.slow
 async def test_a_node_that_was_removed_ends_and_its_name_is_not_used_again(nursery: trio.Nursery) -> None:
     with trio.fail_after(SECONDS_MAX):
         _, two, three = await start_three(nursery)

@@ -2,6 +2,7 @@
 
 from typing import Any
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -114,6 +115,7 @@ actions = st.lists(
 )
 
 
+@pytest.mark.slow
 @settings(max_examples=300)
 @given(actions, st.integers(1, 6))
 def test_everything_goes_in_its_time_however_little_is_known(

@@ -185,6 +185,7 @@ steps = st.lists(
 )
 
 
+@pytest.mark.slow
 @settings(max_examples=25, deadline=None)
 @given(steps)
 def test_replaying_the_feed_makes_the_items(steps: list[tuple[str, list[tuple[bytes, int | None]]]]) -> None:

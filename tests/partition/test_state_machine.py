@@ -113,6 +113,7 @@ def as_evaluated(entries: Sequence[Sequence[Command]]) -> Log:
 _logs = st.lists(st.lists(_commands, min_size=1, max_size=4), min_size=1, max_size=12).map(as_evaluated)
 
 
+@pytest.mark.slow
 @settings(max_examples=200, deadline=None)
 @given(_logs, st.sets(st.integers(1, 11)), st.integers(1, 4))
 def test_batches_do_not_matter(entries: Log, cuts: set[int], trim_at_once: int) -> None:

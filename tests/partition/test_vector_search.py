@@ -97,6 +97,7 @@ def keys_of(entries: Entries, function: str, sought: Vector, keys: list[bytes]) 
     return [round(score(function, sought, entries.vectors[key]), 5) for key in keys]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("function", FUNCTIONS)
 @pytest.mark.parametrize(("entries_max", "size_max"), [(ENTRIES_MAX, SIZE_MAX), (6, SIZE_MAX), (6, 9_000)])
 def test_searches_between_writes_find_the_nearest(function: str, entries_max: int, size_max: int) -> None:

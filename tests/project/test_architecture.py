@@ -112,6 +112,7 @@ def misplaced(row: str) -> list[str]:
     return [name for name in names if not any(name in defined_in(file) for file in files)]
 
 
+@pytest.mark.slow
 def test_every_name_exists() -> None:
     assert [
         name

@@ -6,6 +6,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 from dynamodb.server import serving
 from trinamo.faults.verbs import KNOWN
 
@@ -24,6 +26,7 @@ def shown() -> list[tuple[str, str]]:
     return [(name, code) for (_, name), code in files.items()]
 
 
+@pytest.mark.slow
 def test_the_tests_on_the_pages_pass(tmp_path: Path) -> None:
     """One process runs them all, each in a folder of its own, because starting pytest takes longer than the tests."""
     files = shown()
@@ -50,6 +53,7 @@ TUTORIAL = re.compile(
 )
 
 
+@pytest.mark.slow
 def test_the_tests_of_the_tutorial_pass(tmp_path: Path) -> None:
     """Save all its files, and run its last command, without AWS variables in the environment."""
     files = list(TUTORIAL.finditer((DOCS / "tutorial.md").read_text()))
@@ -76,6 +80,7 @@ def test_the_tests_of_the_tutorial_pass(tmp_path: Path) -> None:
     assert "6 passed" in ended.stdout
 
 
+@pytest.mark.slow
 def test_the_website_is_built_without_broken_links(tmp_path: Path) -> None:
     build = DOCS.parent / "tools/site/build"
     ended = subprocess.run(
@@ -91,6 +96,7 @@ def test_the_website_is_built_without_broken_links(tmp_path: Path) -> None:
     assert (tmp_path / "site/compatibility/index.html").exists()
 
 
+@pytest.mark.slow
 def test_the_examples_pass() -> None:
     """They run as in a user's project, with the fixtures that come with the package."""
     command = [

@@ -127,6 +127,7 @@ def run_tests(block: Block) -> str:
     return ended.stdout
 
 
+@pytest.mark.slow
 def test_blocks_run_in_order_and_print_what_is_shown(server: Server) -> None:
     ran = [block for block in blocks() if block.is_run and not block.serves]
     assert len(ran) >= 4

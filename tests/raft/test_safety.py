@@ -32,6 +32,7 @@ def test_invariants_hold_in_any_order_of_events(block: int) -> None:
     assert elections > 30
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(30))
 def test_invariants_hold_under_faults(seed: int) -> None:
     simulation = Simulation(seed)

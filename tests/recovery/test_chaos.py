@@ -14,6 +14,8 @@ from dynamodb.clients import connect, create_table, every_item
 from dynamodb.server import Server, serving, wait_until
 from recovery.cluster_view import alive, stragglers
 
+pytestmark = pytest.mark.slow
+
 NODES = ("n1", "n2", "n3")
 USERS = 4
 CATCH_UP_SECONDS_MAX = 20.0

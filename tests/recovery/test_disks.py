@@ -138,6 +138,7 @@ async def load(path: Path, items: int, nodes: int = 3) -> None:
             await cluster.ask("BatchWriteItem", {"RequestItems": {"tab": puts}})
 
 
+@pytest.mark.slow
 async def test_reads_of_a_damaged_block_move_to_another_node_and_the_damaged_store_is_rebuilt(
     tmp_path: Path,
 ) -> None:
@@ -172,6 +173,7 @@ async def test_a_single_node_with_a_damaged_block_serves_the_rest_and_says_so(tm
     assert health["problems"] == ["the data of n1 is damaged, and there are too few nodes to rebuild it"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("lost", ["MANIFEST-*", "*"])
 async def test_a_damaged_or_missing_directory_is_copied_from_the_other_nodes(
     tmp_path: Path, lost: str
@@ -186,6 +188,7 @@ async def test_a_damaged_or_missing_directory_is_copied_from_the_other_nodes(
     assert "is copied from the other nodes" in told[0]
 
 
+@pytest.mark.slow
 async def test_entries_behind_damage_in_the_log_of_a_killed_process_are_copied_from_the_other_nodes(
     tmp_path: Path,
 ) -> None:

@@ -79,6 +79,7 @@ def _crash_and_return(server: Server, node: str, table: str) -> None:
     client.delete_table(TableName=table)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("node", NODES)
 def test_any_node_of_a_spread_cluster_may_crash_under_load(spread: Server, node: str) -> None:
     _crash_and_return(spread, node, f"spread.{node}")
@@ -96,10 +97,12 @@ def test_every_node_of_a_spread_cluster_leads_something(spread: Server) -> None:
         client.delete_table(TableName=name)
 
 
+@pytest.mark.slow
 def test_the_node_that_leads_everything_may_crash_under_load(together: Server) -> None:
     _crash_and_return(together, "n1", "together")
 
 
+@pytest.mark.slow
 def test_each_node_may_crash_in_turn_and_all_that_was_acknowledged_stays(together: Server) -> None:
     """Every replica is lost once, so at the end all data was copied from node to node."""
     client = connect(together.url)
@@ -139,6 +142,7 @@ def test_a_fault_that_makes_no_sense_is_refused(together: Server) -> None:
     assert all(alive(together).values())
 
 
+@pytest.mark.slow
 def test_a_request_to_a_node_that_crashes_fails_only_with_an_internal_error(together: Server) -> None:
     """The outcome is unknown (docs/design/routing.md, rule 3), so the answer is a 500.
 

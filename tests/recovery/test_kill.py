@@ -14,6 +14,8 @@ from dynamodb.server import serving, wait_until
 from recovery.cluster_view import stragglers
 from recovery.writers import History, broken_promises, writing
 
+pytestmark = pytest.mark.slow
+
 SEED = 20260101
 WRITERS = 4
 LOAD_SECONDS_MIN, LOAD_SECONDS_MAX = 0.05, 0.6

@@ -22,6 +22,8 @@ from recovery.test_processes import RETURN_SECONDS_MAX, is_redundant, progress
 from recovery.writers import History, broken_promises, writing
 from world.networks import own_host
 
+pytestmark = pytest.mark.slow
+
 TABLE = "nodes"
 PAUSE_SECONDS = 0.02
 

@@ -15,6 +15,8 @@ from dynamodb.server import Server, serving, wait_until
 from recovery.cluster_view import alive, stragglers
 from recovery.writers import History, broken_promises, writing
 
+pytestmark = pytest.mark.slow
+
 WRITERS = 3
 RETURN_SECONDS_MAX = 30.0
 TABLE = "killed"

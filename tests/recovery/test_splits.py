@@ -19,6 +19,8 @@ from dynamodb.streaming import specification
 from recovery.accounts import Accounts, Worker
 from recovery.stream_consumer import Consumer, check_history, images, working
 
+pytestmark = pytest.mark.slow
+
 NODES = ("n1", "n2", "n3")
 ITEMS = 40
 COLLECTION = [{"pk": {"S": "one"}, "sk": {"N": str(number)}} for number in range(ITEMS)]

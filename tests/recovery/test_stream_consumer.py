@@ -90,6 +90,7 @@ def watch(cycles: int, seed: int) -> Consumer:
     return consumer
 
 
+@pytest.mark.slow
 def test_a_consumer_sees_every_change_once_and_in_order() -> None:
     consumer = watch(cycles=4, seed=1)
     assert sum(map(len, consumer.taken.values())) > WRITES_MIN

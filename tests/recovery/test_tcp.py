@@ -9,6 +9,8 @@ from dynamodb.clients import connect, create_table, every_item, load
 from dynamodb.server import Server, serving, wait_until
 from recovery.cluster_view import alive, stragglers
 
+pytestmark = pytest.mark.slow
+
 CATCH_UP_SECONDS_MAX = 10.0
 TABLE = "program"
 

@@ -74,6 +74,7 @@ def transfer_while_nodes_crash(clients: int, cycles: int) -> None:
     )
 
 
+@pytest.mark.slow
 def test_transfers_keep_the_sum_while_nodes_crash() -> None:
     transfer_while_nodes_crash(clients=8, cycles=4)
 

@@ -72,6 +72,7 @@ def test_partitions_get_more_replicas_when_a_small_cluster_grows() -> None:
     assert all(set(nodes) == set(named(3)) for nodes in rebalance(present, named(3), REPLICAS))
 
 
+@pytest.mark.slow
 @given(st.integers(0, 40), st.integers(1, 6), st.sets(st.integers(1, 9), min_size=1), st.data())
 def test_replicas_are_distinct_and_the_result_is_final(
     partitions: int, before: int, after: set[int], draw: st.DataObject

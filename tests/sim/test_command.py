@@ -27,6 +27,7 @@ def _traces_here(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
 
 
+@pytest.mark.slow
 def test_a_seed_that_passes() -> None:
     result = run("--seed", "1")
     assert result.exit_code == 0
@@ -35,6 +36,7 @@ def test_a_seed_that_passes() -> None:
     )
 
 
+@pytest.mark.slow
 def test_a_seed_that_fails_says_how_to_run_it_again(tmp_path: Path) -> None:
     with PLANTED[BUG].planted():
         result = run("--seed", "0", "--workload", "index")
@@ -49,6 +51,7 @@ def test_a_seed_that_fails_says_how_to_run_it_again(tmp_path: Path) -> None:
     assert story.count("\n") > 1_000
 
 
+@pytest.mark.slow
 def test_many_seeds_are_summed_up() -> None:
     result = run("--seeds", "0..4", "--workload", "counter")
     assert result.exit_code == 0
@@ -62,6 +65,7 @@ def test_many_seeds_are_summed_up() -> None:
     assert re.search(r"\d\.\d\d virtual hours in \d+ s: \d+ seeds a minute", lines[-1])
 
 
+@pytest.mark.slow
 def test_one_of_many_fails() -> None:
     with PLANTED[BUG].planted():
         result = run("--seeds", "0..2", "--workload", "index")
@@ -70,6 +74,7 @@ def test_one_of_many_fails() -> None:
     assert result.output.count("reproduce: ") == 2
 
 
+@pytest.mark.slow
 def test_processes_find_the_same() -> None:
     every = [Settings(seed, chaos_s=1.0) for seed in range(3)]
     assert [report.digest for report in run_many(every, 2)] == [run_one(each).digest for each in every]
@@ -93,12 +98,14 @@ def test_what_cannot_be_run(arguments: tuple[str, ...], complaint: str) -> None:
     assert complaint in result.output
 
 
+@pytest.mark.slow
 def test_a_seed_is_run_twice() -> None:
     result = run("--seeds", "0..2", "--twice", "1")
     assert result.exit_code == 0
     assert "run twice: 2, of which 0 differ" in result.output
 
 
+@pytest.mark.slow
 def test_what_does_not_replay_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
     """A network that draws other random numbers here than in another process."""
     begin = Hub.__init__
@@ -113,6 +120,7 @@ def test_what_does_not_replay_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
     assert re.fullmatch(r"event \d+ is '.*', and under PYTHONHASHSEED=\d+ '.*'", difference)
 
 
+@pytest.mark.slow
 def test_a_failure_shrinks() -> None:
     """The requests before and after the faults suffice to find this bug, so all clients can be left out."""
     with PLANTED[BUG].planted():

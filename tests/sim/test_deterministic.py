@@ -4,6 +4,7 @@ import logging
 import random
 import threading
 
+import pytest
 import structlog
 import trio
 from trio.testing import MockClock
@@ -66,6 +67,7 @@ def test_a_trio_in_another_thread_changes_nothing() -> None:
         thread.join()
 
 
+@pytest.mark.slow
 def test_what_other_threads_log_is_no_part_of_it() -> None:
     settings, log = Settings(3, chaos_s=1.0, workload="register"), structlog.get_logger("elsewhere")
     stop = threading.Event()
@@ -93,6 +95,7 @@ def test_what_other_threads_log_is_no_part_of_it() -> None:
     assert told
 
 
+@pytest.mark.slow
 def test_how_logging_is_configured_makes_no_difference() -> None:
     settings = Settings(0, chaos_s=1.0)
     expected = run_seed(settings, SimulatedCluster)

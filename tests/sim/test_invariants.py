@@ -210,6 +210,7 @@ def test_a_state_is_not_what_its_log_makes() -> None:
     assert "holds for p2 what the log does not make" in fault
 
 
+@pytest.mark.slow
 def test_whoever_is_watched_does_not_notice(monkeypatch: pytest.MonkeyPatch) -> None:
     settings = Settings(11, chaos_s=3.0)
     watched = run_seed(settings, SimulatedCluster)

@@ -24,6 +24,7 @@ PLAIN_SEEDS = 100
 """The same for the bugs that get no workload and no faults of their own."""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "seed"), CASES)
 def test_a_planted_bug_is_found(name: str, seed: int) -> None:
     others = range(PLAIN_SEEDS if PLANTED[name].run is run_plain else SEEDS)
@@ -35,6 +36,7 @@ def test_every_planted_bug_is_found() -> None:
     assert list(FOUND) == [name for name in PLANTED if name not in UNPROVEN]
 
 
+@pytest.mark.slow
 def test_nothing_is_found_where_nothing_is_planted() -> None:
     seeds = {seed for name, seed in FOUND.items() if PLANTED[name].run is run_partition}
     for seed in sorted(seeds):

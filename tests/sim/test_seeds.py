@@ -47,6 +47,7 @@ def check(seeds: range, build: Build, workload: str) -> None:
         assert report.metrics.operations > 30, "a seed in which nothing happens shows nothing"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("workload", WORKLOADS)
 def test_the_cluster_keeps_its_promises(workload: str) -> None:
     """Each workload has seeds of its own, because the seed also decides about nodes, settings and faults."""
@@ -54,6 +55,7 @@ def test_the_cluster_keeps_its_promises(workload: str) -> None:
     check(range(first, first + SEEDS), SimulatedCluster, workload)
 
 
+@pytest.mark.slow
 def test_a_partition_keeps_its_promises() -> None:
     check(range(10), SimulatedGroup, "register")
 
@@ -65,6 +67,7 @@ def test_damaged_stores_are_rebuilt_while_nodes_crash() -> None:
     assert not report.failures, "\n".join([str(report), *report.failures])
 
 
+@pytest.mark.slow
 def test_replicas_move_while_nodes_join_leave_and_crash() -> None:
     faults = (*JOINS_AND_LEAVES, "node leaves", "crash", "crash during catch-up", "isolate", "heal", "heal")
     report = run_seed(Settings(1, nodes=4, pause_mean_s=0.5, faults=faults), SimulatedCluster)
@@ -81,6 +84,7 @@ def test_leaders_that_missed_a_move_do_not_undo_it(seed: int) -> None:
     assert not report.failures, "\n".join([str(report), *report.failures])
 
 
+@pytest.mark.slow
 def test_a_seed_is_the_same_run_in_a_worker_process() -> None:
     """A worker gets a copy of the settings. In this seed nodes stay dead, which depends on them."""
     settings = Settings(5, chaos_s=2.0, pause_mean_s=0.2)
@@ -90,6 +94,7 @@ def test_a_seed_is_the_same_run_in_a_worker_process() -> None:
     assert here.digest == there.digest
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("build", "settings"), FOUND)
 def test_seeds_that_found_a_bug_pass(build: Build, settings: Settings) -> None:
     report = run_seed(settings, build)
@@ -106,6 +111,7 @@ def printed(seed: int, hash_seed: str) -> str:
     return done.stdout
 
 
+@pytest.mark.slow
 def test_a_seed_replays_whatever_the_hash_seed() -> None:
     first = printed(3, "1")
     assert "seed 3 passed: trace " in first

@@ -230,6 +230,7 @@ LIES: dict[str, Sequence[Lie]] = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("workload", "lie"),
     [pytest.param(name, lie, id=f"{name}: {lie.__doc__}") for name, lies in LIES.items() for lie in lies],
@@ -240,6 +241,7 @@ def test_a_lie_is_noticed(workload: str, lie: Lie) -> None:
     assert any(told and report.failures for report, told in runs)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("workload", WORKLOADS)
 def test_the_truth_is_believed(workload: str) -> None:
     report, _ = play(workload, lambda _operation, _answer: False)

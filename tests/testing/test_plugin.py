@@ -197,6 +197,7 @@ def pytest_run(folder: Path, *arguments: str, **environment: str) -> str:
     return ended.stdout + ended.stderr
 
 
+@pytest.mark.slow
 def test_the_fixtures_work_in_another_test_suite(tmp_path: Path) -> None:
     (tmp_path / "test_suite.py").write_text(SUITE)
     printed = pytest_run(tmp_path, "--dynamodb-seed", "12345", "test_suite.py")
@@ -205,6 +206,7 @@ def test_the_fixtures_work_in_another_test_suite(tmp_path: Path) -> None:
     assert "to get the same random numbers: --dynamodb-seed=12345" in printed
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("arguments", [(), ("-n1",)], ids=["alone", "xdist"])
 def test_no_test_reaches_aws_through_a_client_made_at_import_time(
     tmp_path: Path, arguments: tuple[str, ...]
@@ -218,6 +220,7 @@ def test_no_test_reaches_aws_through_a_client_made_at_import_time(
     assert "4 passed" in printed, printed
 
 
+@pytest.mark.slow
 def test_tables_can_be_filled_once_for_a_module(tmp_path: Path) -> None:
     (tmp_path / "test_countries.py").write_text(PREPARED)
     (tmp_path / "test_others.py").write_text(OTHERS)
@@ -239,6 +242,7 @@ def test_the_cluster_answers_if_a_fixture_is_used(dynamodb_url):
 """
 
 
+@pytest.mark.slow
 def test_moto_keeps_the_tests_that_use_no_fixture(tmp_path: Path) -> None:
     """Moto stands aside for clients with an endpoint. An empty module of its name is enough to see that there is none."""
     (tmp_path / "moto.py").touch()
@@ -252,6 +256,7 @@ def test_projects_without_the_fixtures_keep_their_environment(tmp_path: Path) ->
     assert "1 passed" in (printed := pytest_run(tmp_path)), printed
 
 
+@pytest.mark.slow
 def test_a_mistake_in_the_mark_is_refused_with_a_hint(tmp_path: Path) -> None:
     marks = {
         "tables={'TableName': 'orders'}": "must be a list: tables=[ORDERS]",
@@ -279,6 +284,7 @@ Resources:
 """
 
 
+@pytest.mark.slow
 def test_tables_and_items_come_from_the_files_of_a_project(tmp_path: Path) -> None:
     (tmp_path / "template.yaml").write_text(TEMPLATE)
     (tmp_path / "items.json").write_text('{"items": {"orders-test": [{"id": {"S": "a"}}]}}')
@@ -339,6 +345,7 @@ def test_after():
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("arguments", [(), ("-pmoto", "-n1")], ids=["alone", "moto-and-xdist"])
 def test_only_tests_that_use_the_cluster_lose_the_endpoint_of_the_project(
     tmp_path: Path, arguments: tuple[str, ...]

@@ -54,6 +54,7 @@ def _rows(draw: st.DrawFn) -> tuple[KeySchema, list[Item]]:
     return schema, [{"pk": pk, "sk": sk} for pk, sk in pairs]
 
 
+@pytest.mark.slow
 @given(_rows())
 def test_byte_order_of_keys_is_the_order_of_sort_values(rows: tuple[KeySchema, list[Item]]) -> None:
     schema, items = rows
