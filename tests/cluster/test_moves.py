@@ -202,3 +202,22 @@ def test_a_repair_does_not_wait_for_other_moves() -> None:
     routes = [_route(2 + number, N1, N2, N4, N3, move=ReplicaMove(N4, N3)) for number in range(MOVES_MAX)]
     routes += [_route(20, N1, N2, N3), _route(21, N1, N2, N5)]
     assert _begun(topology, routes, [N5]) == [21]
+
+
+async def test_a_node_that_learns_of_its_replica_only_when_it_moves_away_still_votes(autojump_clock):
+    """It was down when the partition began. Without its vote, the loss of one other node would end the group."""
+    async with running(nodes=4) as cluster:
+        first = cluster.nodes[0]
+        for name in (N3, N4):
+            await crash(cluster, name)
+        await trio.sleep(2)
+        await first.database.tables.create(HERE, spec())
+        await cluster.ask("PutItem", {"TableName": HERE.name, "Item": {"pk": {"S": "k"}}})
+        group = Group(cluster, first.view.tables[HERE].partitions[0].partition)
+        assert {*group.route.replicas} == {N1, N2, N3}
+        await group.move(N1, N2, N4)
+        await crash(cluster, N2)
+        await restart(cluster, N3)
+        await trio.sleep(3)
+        key = {"TableName": HERE.name, "Key": {"pk": {"S": "k"}}, "ConsistentRead": True}
+        assert "Item" in await cluster.ask("GetItem", key)

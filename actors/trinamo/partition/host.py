@@ -327,8 +327,12 @@ class Host:
         self._assignments[partition] = assignment
         self._unfulfilled[partition] = None
         if self.store.find_record(partition) is None:
-            if assignment.removed == self.node:
-                return  # an earlier replica may have voted, so a new one would have to join as a new member
+            # After a cancelled move or a lost disk an earlier replica may have voted, so a new one would have to join as a
+            # new member. Otherwise this node has missed the beginning of the group, which needs its vote until the move ends.
+            if assignment.removed == self.node and (
+                assignment.added is None or self.store.is_older(partition)
+            ):
+                return
             record = self._new_record(assignment)
             await self.commit.write(
                 partition, self.next_incarnation(), lambda batch: self.store.create_replica(batch, record)
