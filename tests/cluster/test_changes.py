@@ -166,3 +166,22 @@ async def test_a_table_changes_its_time_to_live_while_an_index_is_being_filled(
         assert cluster.clock.monotonic() - begin < 5
         record = node(cluster, "n1").view.tables[HERE]
         assert (record.expiry, record.indexes[0].status) == ("at", TableStatus.CREATING)
+
+
+@pytest.mark.parametrize("cut_s", [0.1, 2.0])
+async def test_a_deleted_table_is_gone_on_a_node_that_only_the_deleting_one_cannot_reach(
+    autojump_clock, cut_s
+):
+    """That node still reaches the catalog, so it trusts its copy. After a second the other one suspects it."""
+    async with running() as cluster:
+        deleting, other = node(cluster, "n2").database.tables, node(cluster, "n3").database.tables
+        await deleting.create(HERE, spec())
+        await other.get(HERE)
+        cluster.faults.partition(["n2"], ["n3"])
+        await trio.sleep(cut_s)
+        await node(cluster, "n3").catalog.refresh()
+        node(cluster, "n3").view.confirmed_at = cluster.clock.monotonic()
+        cluster.faults.drop(from_="n1", to="n3")  # it does not learn of the removal from the leader either
+        await deleting.delete(HERE)
+        with pytest.raises(ApiError):
+            await other.get(HERE)

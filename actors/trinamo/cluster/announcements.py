@@ -4,13 +4,16 @@ A node that lacks this version then reads the catalog before it answers a reques
 acknowledged, although only a number was sent.
 """
 
-from contextlib import suppress
+from collections.abc import Iterable
+from typing import Final
 
 import attrs
 
 from trinamo.actor import ActorSystem, Request
-from trinamo.base import OperatingError
+from trinamo.base import NodeId, OperatingError
 from trinamo.wire import Message
+
+RETRY_S: Final = 0.05  # a tick
 
 
 @attrs.frozen
@@ -29,14 +32,26 @@ class AnnounceVersion(Request[VersionNoted]):
 
 
 async def announce_version(
-    system: ActorSystem, actor: str, version: int, now: float, deadline: float
+    system: ActorSystem, actor: str, version: int, nodes: Iterable[NodeId], deadline: float, *, leads: bool
 ) -> None:
-    """Return when each other node has noted the version, or is suspected to have failed, or at `deadline`."""
-    asked = [
-        system.ask(node, actor, AnnounceVersion(version), deadline)
-        for node in system.peers
-        if not system.suspects(node, now)
-    ]
-    for reply in asked:
-        with suppress(OperatingError):  # a node that is cut off stops trusting its view by itself
-            await reply.wait()
+    """Return when each of these nodes has noted the version, or no longer trusts its view. At `deadline` none does.
+
+    Nodes confirm their views with the leader of the system partition. So only if this node `leads` that partition does its
+    suspicion of a node prove anything: that node may reach the leader, and not this one.
+    """
+    clock, unaware = system.world.clock, list(nodes)
+    while (now := clock.monotonic()) < deadline:
+        asked = {
+            node: system.ask(node, actor, AnnounceVersion(version), deadline)
+            for node in unaware
+            if not (leads and system.suspects(node, now))
+        }
+        unaware = []
+        for node, reply in asked.items():
+            try:
+                await reply.wait()
+            except OperatingError:
+                unaware.append(node)
+        if not unaware:
+            return
+        await clock.sleep_until(min(clock.monotonic() + RETRY_S, deadline))

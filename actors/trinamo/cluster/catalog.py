@@ -19,6 +19,7 @@ from trinamo.cluster.records import (
     TABLES_END,
     CatalogChanged,
     Counters,
+    NodeState,
     PartitionRecord,
     TableRecord,
     Topology,
@@ -103,9 +104,18 @@ class Catalog:
             with suppress(OperatingError):  # some may be down; the caller asks again
                 self.view.learn_topology(await reply.wait())
 
-    async def announce(self, now: float, deadline: float) -> None:
+    async def announce(self, deadline: float) -> None:
         """Return when the other nodes know that this node's version exists, or at `deadline`."""
-        await announce_version(self._system, CATALOG_FOLLOWER, self.view.version, now, deadline)
+        own = self._system.node
+        others = [
+            each.node
+            for each in self.view.topology.nodes
+            if each.node != own and each.state is not NodeState.DOWN
+        ]
+        leads = self._router.leader(SYSTEM_PARTITION) == own
+        await announce_version(
+            self._system, CATALOG_FOLLOWER, self.view.version, others, deadline, leads=leads
+        )
 
     async def _read_counters(self) -> tuple[Counters, bytes | None]:
         route = self._router.system_route

@@ -288,8 +288,7 @@ class ClusterTables:
                     raise conflict.error from None
             await translate_errors(self._records.wait_for_change(deadline))
         if self.settled:
-            committed = self._clock.monotonic()
-            await self._catalog.announce(committed, committed + UNCONFIRMED_MAX_S)
+            await self._catalog.announce(self._clock.monotonic() + UNCONFIRMED_MAX_S)
         return _table(record, now)
 
     def _check_operations(self, tables: Sequence[TableRecord]) -> None:
