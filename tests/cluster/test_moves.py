@@ -6,10 +6,12 @@ from contextlib import asynccontextmanager
 import attrs
 import pytest
 import trio
+from structlog.testing import capture_logs
 from trio.testing import MockClock
 
 from cluster.clusters import HERE, crash, node, restart, running, spec, until
 from trinamo.base import NodeId, PartitionId
+from trinamo.cluster import CatalogView
 from trinamo.cluster.rebalancer import MOVES_MAX, next_change
 from trinamo.cluster.records import NodeRecord, NodeState, PartitionRecord, ReplicaMove, TableRecord, Topology
 from trinamo.cluster.topology import with_leaving_node, with_state
@@ -221,3 +223,27 @@ async def test_a_node_that_learns_of_its_replica_only_when_it_moves_away_still_v
         await trio.sleep(3)
         key = {"TableName": HERE.name, "Key": {"pk": {"S": "k"}}, "ConsistentRead": True}
         assert "Item" in await cluster.ask("GetItem", key)
+
+
+async def test_a_replica_that_was_deleted_by_an_old_catalog_returns_as_a_new_member(
+    autojump_clock, monkeypatch
+):
+    """Its node hears late that it was removed, and never that it was added again. Meanwhile the old replica has voted."""
+    async with group() as one:
+        late, news = node(one.cluster, "n3"), []
+        with monkeypatch.context() as patch:
+            patch.setattr(late.view, "apply", lambda change: news.append(change) or True)
+            patch.setattr(late.catalog, "refresh", trio.lowlevel.checkpoint)
+            for target in ((N1, N2, N4), (N1, N2, N3)):
+                await one.move(*target)
+                await one.until(lambda: one.route.move is None)
+            removal = next(at for at, each in enumerate(news) if each.tables[0].partitions[0].move is None)
+            for change in news[: removal + 1]:
+                CatalogView.apply(late.view, change)
+            await one.until(lambda: late.store.find_record(one.partition) is None)
+        with capture_logs() as logs:
+            await late.catalog.refresh()
+            await trio.sleep(3)
+        events = [each["event"] for each in logs if each.get("node") == "n3"]
+        assert events == ["replica asks to join its group", "replica joined its group"]
+        await one.until_on(N1, N2, N3)

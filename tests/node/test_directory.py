@@ -1,5 +1,6 @@
 """Claims about the data directory of a cluster."""
 
+from functools import partial
 from pathlib import Path
 from shutil import rmtree
 
@@ -8,6 +9,7 @@ import pytest
 
 from lsm.nodes import record, write_log
 from trinamo.base import NodeId, PartitionId, StorageError
+from trinamo.cluster.records import NodeRecord, Topology, encode_record
 from trinamo.lsm import Store
 from trinamo.node.config import Config
 from trinamo.node.directory import record_new_stores, storages
@@ -85,3 +87,17 @@ def test_a_cluster_with_too_few_nodes_does_not_start(tmp_path: Path) -> None:
 def test_a_first_start_that_was_interrupted_can_be_repeated(tmp_path: Path) -> None:
     _older(tmp_path, fill=1)
     assert not any(_older(tmp_path).values())
+
+
+def test_nodes_whose_replicas_have_moved_away_have_lost_nothing(tmp_path):
+    """After `kill -9`, the stored voters may be those from before the moves."""
+    _older(tmp_path, fill=1)
+    opened = storages(Config(nodes=3, data=tmp_path))
+    topology = encode_record(Topology.of_new_cluster(map(NodeRecord, opened)))
+    for node in ("n2", "n3"):
+        store = Store.open(opened[node])
+        write_log(store, partial(store.put_topology, topology=topology))
+        write_log(store, partial(store.put_older_partitions, last=PartitionId(1)))
+    for storage in opened.values():
+        storage.close()
+    assert _older(tmp_path) == {"n1": False, "n2": True, "n3": True}

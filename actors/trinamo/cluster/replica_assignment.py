@@ -98,14 +98,19 @@ class ReplicaAssignment(TableLoop):
         if self.context.node in topology.system.replicas:
             await assign_system_replica(host, topology)
         else:
-            await host.dismiss(SYSTEM_PARTITION)
+            await host.dismiss(SYSTEM_PARTITION, SYSTEM_PARTITION)
         self._topology_version = topology.version
 
     async def reconcile_table(self, table_id: str, table: TableRecord | None) -> bool:
         host, held = self.context.host, self._held.setdefault(table_id, set())
         assigned = {} if table is None else {each.partition: each for each in self._assignments(table)}
         for partition in held - assigned.keys():
-            await host.dismiss(partition)
+            has_moved = (
+                self.context.view.has(partition)
+                and table is not None
+                and table.status is not TableStatus.DELETING
+            )
+            await host.dismiss(partition, await self._create_all(partition) if has_moved else None)
             held.remove(partition)
         for partition, assignment in assigned.items():
             held.add(partition)
@@ -113,6 +118,24 @@ class ReplicaAssignment(TableLoop):
         if not held:
             del self._held[table_id]
         return True
+
+    async def _create_all(self, moved: PartitionId) -> PartitionId:
+        """Create the missing replicas of all tables. Returns the last partition for which that is done, at least `moved`.
+
+        Any later replica of these is added by a move, even if this node misses the move (docs/design/membership.md, rule 7).
+        """
+        host, view = self.context.host, self.context.view
+        if host.store.is_older(moved):
+            return moved
+        assert view.counters is not None, "the catalog is known"
+        last = PartitionId(view.counters.partition - 1)
+        for table in list(view.tables.values()):
+            for assignment in self._assignments(table):
+                if host.store.find_record(assignment.partition) is None:
+                    self._held.setdefault(table.table_id, set()).add(assignment.partition)
+                    self._due[table.table_id] = None
+                    await host.assign(assignment)
+        return last
 
     def _assignments(self, table: TableRecord) -> Iterator[Assignment]:
         deleting = table.status is TableStatus.DELETING

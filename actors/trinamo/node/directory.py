@@ -167,7 +167,8 @@ def _is_lost(store: Store, record: ReplicaRecord) -> bool:
     held = store.find_record(record.partition)
     if held is not None:
         return bool(held.rejoining)
-    return store.is_new or store.is_older(record.partition)
+    # A store with a topology has followed the catalog, so a replica that it lacks has moved away.
+    return store.is_new or (store.is_older(record.partition) and store.topology is None)
 
 
 def _describe(damaged: Mapping[NodeId, StorageDamaged], lost: Sequence[NodeId] = ()) -> str:

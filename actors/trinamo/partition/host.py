@@ -55,7 +55,7 @@ from trinamo.partition.ticker import Ticker
 from trinamo.partition.vector_search import BlockMemory
 from trinamo.raft import HeartbeatAck, RaftConfig, RaftCore
 from trinamo.wire import Message
-from trinamo.world import World
+from trinamo.world import Batch, World
 
 TICK_S: Final = 0.08
 ELECTION_TICKS: Final = 5  # an election begins 0.4 to 0.8 s after the last heartbeat
@@ -406,8 +406,11 @@ class Host:
             replica.core.propose_membership(membership)
         replica.drain_ready()
 
-    async def dismiss(self, partition: PartitionId) -> None:
-        """Stop a replica of this node and delete its data."""
+    async def dismiss(self, partition: PartitionId, older: PartitionId | None = None) -> None:
+        """Stop a replica of this node and delete its data.
+
+        Replicas of the partitions up to `older` that are created from now on must be accepted by their groups.
+        """
         self._assignments.pop(partition, None)
         replica, runner = self.replicas.get(partition), self._runners.pop(partition, None)
         if replica is not None:
@@ -422,11 +425,13 @@ class Host:
             await self.commit.retire(partition, replica.incarnation)
         self.commit.forget(partition)
         garbage: list[KeyspaceId] = []
-        await self.commit.write(
-            partition,
-            self.next_incarnation(),
-            lambda batch: garbage.append(self.store.drop_replica(batch, partition)),
-        )
+
+        def drop(batch: Batch) -> None:
+            garbage.append(self.store.drop_replica(batch, partition))
+            if older is not None:
+                self.store.put_older_partitions(batch, older)
+
+        await self.commit.write(partition, self.next_incarnation(), drop)
         self.failpoints.crash_point("replica: dropped, data there")
         for keyspace in garbage:
             self.store.garbage.discard(keyspace)

@@ -203,13 +203,18 @@ class Store:
         if self.durability is not Durability.MEMORY:
             self.engine.sync()  # even without fsync: without this record the store would look like an emptied one
 
+    def put_older_partitions(self, batch: Batch, last: PartitionId) -> None:
+        """Make `is_older` true for at least the partitions up to `last`."""
+        if not self.is_older(last):
+            batch.put(OLDER_PARTITIONS_KEY, U64.pack(last))
+
     @property
     def is_new(self) -> bool:
         """Whether `record_older_partitions` was never called for this store."""
         return not self._records and self.engine.get(Family.LOG, OLDER_PARTITIONS_KEY) is None
 
     def is_older(self, partition: PartitionId) -> bool:
-        """Whether the partition existed before this store."""
+        """Whether this node may have had a replica of the partition that this store lacks: in an earlier store, or a deleted one."""
         last = self.engine.get(Family.LOG, OLDER_PARTITIONS_KEY)
         return last is not None and partition <= U64.unpack(last)[0]
 
