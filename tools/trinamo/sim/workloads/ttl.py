@@ -170,11 +170,12 @@ class Ttl(Workload):
 
     async def _wrong(self) -> list[str]:
         node = self.context.live()[0]
+        # The time of the scan: reading the stream may take half a minute.
+        wall, error = self.context.wall(), self.context.wall_error_s
         held = await self._held(node)
         reader = StreamReader(self.sender, TABLE)
         if held is None or not await reader.read_all(node):
             return [f"{node} does not answer"]
-        wall, error = self.context.wall(), self.context.wall_error_s
         wrong = [
             f"{item} has expired, but still existed at {wall}"
             for item in self.items
