@@ -27,6 +27,7 @@ from trinamo.cluster.control_context import LedPartition
 from trinamo.cluster.partition_workers import WorkerKey
 from trinamo.cluster.splitting import SplitWorker, SplitWorkers
 from trinamo.gateway.http.protocol import DEFAULT_ACCOUNT, STREAMS, ApiRequest
+from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.specs import TableStatus
 from trinamo.model.tables.streams import read_shard_id
 from trinamo.node.cluster import Cluster
@@ -299,3 +300,14 @@ async def test_a_node_with_an_old_catalog_does_not_deny_the_shard_of_a_new_parti
         assert new.partition not in stale.view.partitions
         answer = await stale.handle(ApiRequest(operation, STREAMS, request, DEFAULT_ACCOUNT, "us-east-1"))
         assert b"ShardIterator" in answer
+
+
+async def test_a_deleted_table_that_is_kept_for_its_stream_is_not_split(autojump_clock):
+    """No worker would perform the split."""
+    async with running() as cluster:
+        await create(cluster, StreamSpecification=STREAM)
+        table_id, catalog = record(cluster).table_id, cluster.nodes[0].catalog
+        await cluster.ask("DeleteTable", {"TableName": "tab"})
+        assert catalog.view.routes[table_id].record.is_retired
+        with pytest.raises(ApiError, match="ResourceNotFound"):
+            await catalog.begin_split(table_id, key_of("k"))

@@ -242,7 +242,7 @@ class Catalog:
         def decide(counters: Counters, tables: Tables) -> Change | None:
             nonlocal new
             record = next((each for each in tables.values() if each.table_id == table_id), None)
-            if record is None:
+            if record is None or not record.is_visible:
                 raise resource_not_found()
             owner = record if index is None else record.index(index)
             if owner is None or owner.status is TableStatus.DELETING:
