@@ -6,7 +6,6 @@ from contextlib import asynccontextmanager
 import attrs
 import pytest
 import trio
-from structlog.testing import capture_logs
 from trio.testing import MockClock
 
 from cluster.clusters import HERE, crash, node, restart, running, spec, until
@@ -241,9 +240,9 @@ async def test_a_replica_that_was_deleted_by_an_old_catalog_returns_as_a_new_mem
             for change in news[: removal + 1]:
                 CatalogView.apply(late.view, change)
             await one.until(lambda: late.store.find_record(one.partition) is None)
-        with capture_logs() as logs:
-            await late.catalog.refresh()
-            await trio.sleep(3)
-        events = [each["event"] for each in logs if each.get("node") == "n3"]
-        assert events == ["replica asks to join its group", "replica joined its group"]
-        await one.until_on(N1, N2, N3)
+        one.cluster.faults.delay_frames(ms=20, node="n3", seconds=1)
+        await late.catalog.refresh()
+        await one.until(lambda: late.store.find_record(one.partition) is not None)
+        assert late.store.record(one.partition).rejoining
+        await one.until(lambda: not late.store.record(one.partition).rejoining, voters_min=2)
+        await one.until_on(N1, N2, N3, voters_min=2)

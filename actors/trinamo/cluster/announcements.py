@@ -32,19 +32,27 @@ class AnnounceVersion(Request[VersionNoted]):
 
 
 async def announce_version(
-    system: ActorSystem, actor: str, version: int, nodes: Iterable[NodeId], deadline: float, *, leads: bool
+    system: ActorSystem,
+    actor: str,
+    version: int,
+    nodes: Iterable[NodeId],
+    deadline: float,
+    *,
+    leads: bool,
+    once: bool,
 ) -> None:
     """Return when each of these nodes has noted the version, or no longer trusts its view. At `deadline` none does.
 
     Nodes confirm their views with the leader of the system partition. So only if this node `leads` that partition does its
-    suspicion of a node prove anything: that node may reach the leader, and not this one.
+    suspicion of a node prove anything: that node may reach the leader, and not this one. With `once`, each node that is not
+    suspected is asked one time.
     """
     clock, unaware = system.world.clock, list(nodes)
     while (now := clock.monotonic()) < deadline:
         asked = {
             node: system.ask(node, actor, AnnounceVersion(version), deadline)
             for node in unaware
-            if not (leads and system.suspects(node, now))
+            if not ((leads or once) and system.suspects(node, now))
         }
         unaware = []
         for node, reply in asked.items():
@@ -52,6 +60,6 @@ async def announce_version(
                 await reply.wait()
             except OperatingError:
                 unaware.append(node)
-        if not unaware:
+        if once or not unaware:
             return
         await clock.sleep_until(min(clock.monotonic() + RETRY_S, deadline))

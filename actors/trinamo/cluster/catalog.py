@@ -104,7 +104,7 @@ class Catalog:
             with suppress(OperatingError):  # some may be down; the caller asks again
                 self.view.learn_topology(await reply.wait())
 
-    async def announce(self, deadline: float) -> None:
+    async def announce(self, deadline: float, *, once: bool) -> None:
         """Return when the other nodes know that this node's version exists, or at `deadline`."""
         own = self._system.node
         others = [
@@ -114,7 +114,7 @@ class Catalog:
         ]
         leads = self._router.leader(SYSTEM_PARTITION) == own
         await announce_version(
-            self._system, CATALOG_FOLLOWER, self.view.version, others, deadline, leads=leads
+            self._system, CATALOG_FOLLOWER, self.view.version, others, deadline, leads=leads, once=once
         )
 
     async def _read_counters(self) -> tuple[Counters, bytes | None]:

@@ -288,7 +288,9 @@ class ClusterTables:
                     raise conflict.error from None
             await translate_errors(self._records.wait_for_change(deadline))
         if self.settled:
-            await self._catalog.announce(self._clock.monotonic() + UNCONFIRMED_MAX_S)
+            # A node that lacks a new table reads the catalog by itself, so a crashed node need not delay its creation.
+            is_new = record.status is TableStatus.CREATING
+            await self._catalog.announce(self._clock.monotonic() + UNCONFIRMED_MAX_S, once=is_new)
         return _table(record, now)
 
     def _check_operations(self, tables: Sequence[TableRecord]) -> None:
