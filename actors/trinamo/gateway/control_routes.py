@@ -45,7 +45,7 @@ Order of checks: path (404), method (405), token or signature (401), origin and 
 """
 
 import hmac
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import Any, Final, Protocol
 from urllib.parse import parse_qsl
 
@@ -146,6 +146,8 @@ _ONE_NODE: Final = b"nodes/"
 _ONE_SNAPSHOT: Final = b"snapshot/"
 View = Callable[[], Awaitable[dict[str, Any]]]
 Act = Callable[[dict[str, Any]], Awaitable[dict[str, Any]]]
+Routes = Mapping[tuple[str, str], Act]
+"""Control requests that a feature answers itself, by method and name: `("GET", "usage")`. A GET gets the query string."""
 
 
 class ControlRouter:
@@ -163,6 +165,7 @@ class ControlRouter:
         statistics: Callable[[], ServerStatistics],
         request_log: RequestLog | None = None,
         delegation: Delegation | None = None,
+        routes: Routes | None = None,
     ) -> None:
         self._request_log = request_log
         self._control = control
@@ -194,6 +197,11 @@ class ControlRouter:
             b"faults": {b"POST": control.fault, b"DELETE": self._remove_all},
             b"clock": {b"POST": control.advance_clock},
         }
+        for (method, name), act in (routes or {}).items():
+            if method == "GET":
+                self._queries[name.encode()] = act
+            else:
+                self._changes.setdefault(name.encode(), {})[method.encode()] = act
 
     async def answer(self, request: HttpRequest) -> Answer:
         """Return the answer to a request whose path begins with `CONTROL_PREFIX`."""
@@ -201,7 +209,7 @@ class ControlRouter:
         view, change = self._views.get(name), self._changes_of(name)
         if name == b"requests" or name.startswith(_ONE_REQUEST):
             return self._show_requests(name, request)
-        if name in self._queries:
+        if name in self._queries and request.method not in change:
             return await self._answer_query(name, request)
         if view is None and not change:
             return _error(404, f"there is no {request.path.decode('latin-1')}")
@@ -222,7 +230,7 @@ class ControlRouter:
 
     async def _answer_query(self, name: bytes, request: HttpRequest) -> Answer:
         if request.method not in (b"GET", b"HEAD"):
-            return _method_not_allowed(b"GET")
+            return _method_not_allowed(b", ".join([b"GET", *self._changes_of(name)]))
         refusal = self._refuse_view(request)
         if refusal is not None:
             return refusal

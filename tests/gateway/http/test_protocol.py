@@ -44,6 +44,8 @@ async def test_an_operation_gets_the_content_of_the_request() -> None:
         "account": "000000000000",
         "region": "eu-west-1",
         "large": False,
+        "background": False,
+        "notes": [],
     }
 
 

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Literal, Unpack
 
 import trio
 
-from trinamo.gateway.control_routes import BadControlRequest, ControlPolicy, ControlRouter
+from trinamo.gateway.control_routes import BadControlRequest, ControlPolicy
 from trinamo.gateway.dispatcher import Dispatcher
 from trinamo.gateway.http import HttpServer, ReplyDropped
 from trinamo.gateway.http.protocol import Admission
@@ -20,7 +20,7 @@ from trinamo.server.control.wall_clock import parse_duration
 from trinamo.server.service.cluster import Cluster
 from trinamo.server.service.cluster_faults import ClusterFaults
 from trinamo.server.service.config import Config
-from trinamo.server.service.control_api import ClusterControl
+from trinamo.server.service.control_api import make_router
 from trinamo.server.service.status import cluster_status
 from trinamo.server.triggers.trigger import Trigger
 from trinamo.server.triggers.triggers import Handler
@@ -230,7 +230,7 @@ async def serving(config: Config, address: socket | None) -> AsyncIterator[tuple
     running = Cluster(config, clock=clock or FreezableClock())
     server: HttpServer
     admission = Admission(running.clock, region=running.config.region)
-    control = ControlRouter(ClusterControl(running), ControlPolicy(), lambda: server.statistics())
+    control = make_router(running, ControlPolicy(), lambda: server.statistics())
     server = HttpServer(
         running.clock,
         running.random,

@@ -100,9 +100,9 @@ function time(at) {
   return `${new Date(at * 1000).toLocaleTimeString("en-GB")}.${milliseconds}`;
 }
 
-function outcome({ error, message }) {
-  if (!error) return "OK";
-  return message ? `${error}: ${message}` : error;
+function outcome({ error, message, notes = [] }) {
+  const answer = message ? `${error}: ${message}` : error || "OK";
+  return [answer, ...notes].join(" · ");
 }
 
 async function showRequest(row) {
@@ -114,7 +114,7 @@ async function showRequest(row) {
   const content = h(
     "div.request",
     h("p.faint", `${time(row.at)} · ${milliseconds(row.ms)} ms · status ${row.status || "none"}${units}`),
-    row.error && h("p.problem", outcome(row)),
+    (row.error || row.notes) && h(row.error ? "p.problem" : "p", outcome(row)),
     bodies
       ? h("div.pair-view", body("Request", bodies.request), body("Answer", bodies.answer))
       : h("p.faint", NOT_KEPT),

@@ -77,7 +77,7 @@ _DESCRIBE_ENDPOINTS: Final = TARGETS[f"{DYNAMODB}.DescribeEndpoints".encode()]
 
 @attrs.define(eq=False)
 class ApiRequest:
-    """A request for an operation. Its fields are never assigned; not frozen because that costs 0.5 µs.
+    """A request for an operation. Only `background` and `notes` are ever assigned.
 
     `parameters` is the parsed body. Nothing in it has been checked. The operation may change it in place, but leaves it valid if
     the request may be repeated.
@@ -90,6 +90,10 @@ class ApiRequest:
     region: str
     large: bool = False
     """Whether the parameters take long to check (`trinamo.gateway.large_requests`)."""
+    background: bool = False
+    """Whether the console sent it by itself, so that it says nothing about the user's program."""
+    notes: tuple[str, ...] = ()
+    """What layers did to the request, for the request log (`trinamo.gateway.layers`)."""
 
 
 Handle = Callable[[ApiRequest], Awaitable[bytes | ApiError]]

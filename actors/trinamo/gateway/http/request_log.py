@@ -55,8 +55,8 @@ class Failure(NamedTuple):
     message: str | None
 
 
-Entry = tuple[float, float, Subject, Failure | None]
-"""When a request began and ended by the monotonic clock, and what it was. A plain tuple, since each request makes one."""
+Entry = tuple[float, float, Subject, Failure | None, tuple[str, ...]]
+"""When a request began and ended by the monotonic clock, what it was, and its notes. A plain tuple, since each request makes one."""
 
 
 Observe = Callable[[Subject, float, Failure | None], None]
@@ -104,13 +104,15 @@ class RequestLog:
             outcome = internal_server_error()
             raise
         finally:
-            self.add(started, subject, body, outcome)
+            self.add(started, subject, body, outcome, request.notes)
 
-    def add(self, started: float, subject: Subject, request: bytes, outcome: Outcome) -> None:
+    def add(
+        self, started: float, subject: Subject, request: bytes, outcome: Outcome, notes: tuple[str, ...] = ()
+    ) -> None:
         """Record a request that began at `started` and has ended now."""
         ended = self._clock.monotonic()
         failure = None if isinstance(outcome, bytes) else _describe(outcome)
-        self._entries.append((started, ended, subject, failure))
+        self._entries.append((started, ended, subject, failure, notes))
         duration = ended - started
         self.durations.add(subject.operation, "OK" if failure is None else failure.error, duration)
         if self._observe is not None:
@@ -158,7 +160,7 @@ class RequestLog:
         return {"id": number, "request": _parse(bodies.request), "answer": _parse(bodies.answer)}
 
     def _tree(self, number: int, entry: Entry, clock_start: float) -> dict[str, Any]:
-        started, ended, subject, failure = entry
+        started, ended, subject, failure, notes = entry
         bodies = self._bodies.get(number)
         units = None if bodies is None else _UNITS.search(bodies.answer)
         status, error, message = failure or (200, None, None)
@@ -173,6 +175,7 @@ class RequestLog:
             "message": message,
             "units": None if units is None else float(units[1]),
             "bodies": bodies is not None,
+            **({"notes": list(notes)} if notes else {}),
         }
 
 

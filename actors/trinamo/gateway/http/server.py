@@ -228,7 +228,7 @@ class HttpServer(ConnectionServer[HttpConnection]):
         layout = request.layout
         content_type = json_type(request.headers.get(layout.content_type, b""))
         headers = b""
-        subject = None
+        subject = asked = None
         started, result = connection.started or self._clock.monotonic(), connection.result
         connection.started = connection.result = None
         outcome: bytes | ApiError | Answer | ApiRequest
@@ -248,7 +248,8 @@ class HttpServer(ConnectionServer[HttpConnection]):
                 else:
                     outcome = self._admission.admit(request, content_type)
                 if isinstance(outcome, ApiRequest):
-                    subject = subject_of(outcome)
+                    subject, asked = subject_of(outcome), outcome
+                    asked.background = request.url == BACKGROUND_URL
                     await self._reserve_memory(connection, memory_of(outcome.operation, body_size))
                     if result is not None:
                         outcome = result
@@ -261,7 +262,7 @@ class HttpServer(ConnectionServer[HttpConnection]):
         except ApiError as error:
             outcome = error
         except ReplyDropped:
-            self._log_request(request, started, subject, None)
+            self._log_request(request, started, subject, None, asked)
             raise trio.BrokenResourceError from None
         except Exception:  # noqa: BLE001 - a bug ends this request, not the others
             self._failures += 1
@@ -275,18 +276,25 @@ class HttpServer(ConnectionServer[HttpConnection]):
             status, body = outcome.status, outcome.body()
         else:
             return self._render(request, outcome, keep_alive, headers)
-        self._log_request(request, started, subject, outcome)
+        self._log_request(request, started, subject, outcome, asked)
         if len(body) >= COMPRESSED_SIZE_MIN and takes_gzip(request):
             body = await compress(body)
             headers += GZIP_LINE
         return self._renderer.render(status, content_type or JSON, body, keep_alive, headers)
 
     def _log_request(
-        self, request: HttpRequest, started: float, subject: Subject | None, outcome: Outcome
+        self,
+        request: HttpRequest,
+        started: float,
+        subject: Subject | None,
+        outcome: Outcome,
+        asked: ApiRequest | None,
     ) -> None:
         if self._request_log is not None and request.url != BACKGROUND_URL:
             subject = subject or refused_subject(request)
-            self._request_log.add(started, subject, request.body, outcome)
+            self._request_log.add(
+                started, subject, request.body, outcome, () if asked is None else asked.notes
+            )
 
     def _refuse_page(self, reason: str) -> ApiError:
         """Return the error for a request of a browser, and log each reason once."""

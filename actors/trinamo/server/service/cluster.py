@@ -17,6 +17,7 @@ from trinamo.cluster.records import Topology
 from trinamo.cluster.topology import with_leaving_node
 from trinamo.faults import InvalidFault
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
+from trinamo.gateway.control_routes import Act
 from trinamo.gateway.http.protocol import DYNAMODB, STREAMS, TARGETS, ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.node.kinesis import sink_of
@@ -101,11 +102,14 @@ class Cluster:
         self._deployment = self._deploy(single, machines)
         self.processes = self._deployment.processes
         self.router = RequestRouter(self._slots, self.barrier, self._injector, config.wording)
-        self.start_fast = self.router.start_fast
-        self.handle: Handle = self.router.answer
-        """Answers a request of the API, even if nodes crash meanwhile."""
+        self.layers = self.router.layers
         if self.processes is not None:
-            self.handle = partial(answer_in_first_process, self.router, self.processes)
+            self.layers.replace_engine(partial(answer_in_first_process, self.router, self.processes))
+        self.start_fast = self.router.start_fast
+        self.handle: Handle = self.layers.handle
+        """Answers a request of a client, even if nodes crash meanwhile."""
+        self.routes: dict[tuple[str, str], Act] = {}
+        """The control requests of features (`Routes`)."""
         self._nursery: trio.Nursery | None = None
 
     def _deploy(self, single: SingleNode | None, machines: Machines | None) -> Deployment:
@@ -262,11 +266,14 @@ class Cluster:
     async def ask(
         self, operation: str, parameters: dict[str, Any], region: str | None = None
     ) -> dict[str, Any]:
-        """Perform an operation of the API for the default account. Parameters and result are JSON trees. Raises `ApiError`."""
+        """Perform an operation of the API for the default account, past the layers. Parameters and result are JSON trees.
+
+        Raises `ApiError`.
+        """
         service = STREAMS if f"{STREAMS}.{operation}".encode() in TARGETS else DYNAMODB
         body: dict[str, Any] = orjson.loads(orjson.dumps(parameters))  # a copy: operations change it
         request = ApiRequest(operation, service, body, DEFAULT_ACCOUNT, region or self.config.region)
-        answer = await self.handle(request)
+        answer = await self.layers.engine(request)
         if isinstance(answer, ApiError):
             raise answer
         tree: dict[str, Any] = orjson.loads(answer) if answer else {}  # TagResource answers with no body

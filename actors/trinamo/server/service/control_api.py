@@ -213,7 +213,9 @@ def make_router(
     """Return the router for the control requests of a process, which also performs those that others have received."""
     processes = cluster.processes
     delegation = None if processes is None else ControlDelegation(cluster, processes)
-    router = ControlRouter(ClusterControl(cluster), policy, statistics, request_log, delegation)
+    router = ControlRouter(
+        ClusterControl(cluster), policy, statistics, request_log, delegation, cluster.routes
+    )
 
     async def perform(parameters: dict[str, Any]) -> dict[str, Any]:
         if not cluster.router.can_perform:

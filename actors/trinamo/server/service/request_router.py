@@ -8,6 +8,7 @@ from functools import partial
 
 from trinamo.base import NodeId, OperatingError
 from trinamo.gateway.http.protocol import ApiRequest, Done
+from trinamo.gateway.layers import Layers
 from trinamo.model.requests.errors import ApiError, internal_server_error, service_unavailable
 from trinamo.node.node import Node
 from trinamo.server.control.request_barrier import RequestBarrier
@@ -25,6 +26,8 @@ class RequestRouter:
         self._barrier = barrier
         self._injector = injector
         self._wording = wording
+        self.layers = Layers(self.answer)
+        """What requests of clients pass before `answer`."""
 
     @property
     def counts_requests(self) -> bool:
@@ -39,10 +42,10 @@ class RequestRouter:
     def start_fast(self, requests: Iterable[tuple[ApiRequest, Done]], gateway: Node | None = None) -> None:
         """Begin requests on the fast path of a node, or of `gateway`. This is a `StartFast`.
 
-        Only the general path injects faults, isolates accounts, and waits for a quorum or at the barrier.
+        Only the general path has layers, injects faults, isolates accounts, and waits for a quorum or at the barrier.
         """
         node = gateway or self._connected_node()
-        if node is None or self._injector.affects_requests or node.config.isolated:
+        if node is None or self._injector.affects_requests or self.layers.active or node.config.isolated:
             for _, done in requests:
                 done(None)
         else:

@@ -1,0 +1,61 @@
+"""Layers: optional steps around every request of a client, such as permissions or the adviser.
+
+A layer sees requests and answers as JSON, so it works the same in front of our nodes and of another engine. Without a
+layer a request costs nothing more. With one, all requests take the general path.
+"""
+
+from collections.abc import Awaitable, Callable
+from enum import IntEnum, auto
+from functools import partial
+
+from trinamo.gateway.http.protocol import ApiRequest, Handle
+from trinamo.model.requests.errors import ApiError
+
+Layer = Callable[[Handle, ApiRequest], Awaitable[bytes | ApiError]]
+"""Answers a request, mostly with the `Handle` of the next layer. That may return or raise an `ApiError`, raise `ReplyDropped`,
+and change the parameters in place."""
+
+
+class Place(IntEnum):
+    """The places of layers, in the order in which a request passes them."""
+
+    PERMISSIONS = auto()
+    ADVISER = auto()
+    CHAOS = auto()
+    COMPARISON = auto()
+
+
+class Layers:
+    """The layers of a process, at most one in each place. They can change while requests are served."""
+
+    def __init__(self, engine: Handle) -> None:
+        self.engine = engine
+        """Answers a request without any layer."""
+        self.active = False
+        self._layers: dict[Place, Layer] = {}
+        self._first = engine
+
+    def __repr__(self) -> str:
+        return f"<Layers {' '.join(place.name for place in sorted(self._layers)) or 'none'}>"
+
+    def set(self, place: Place, layer: Layer | None) -> None:
+        """Put a layer in a place, or empty it. Requests that have begun keep their layers."""
+        if layer is None:
+            self._layers.pop(place, None)
+        else:
+            self._layers[place] = layer
+        self._connect()
+
+    def replace_engine(self, engine: Handle) -> None:
+        self.engine = engine
+        self._connect()
+
+    def _connect(self) -> None:
+        first = self.engine
+        for each in sorted(self._layers, reverse=True):
+            first = partial(self._layers[each], first)
+        self._first, self.active = first, bool(self._layers)
+
+    def handle(self, request: ApiRequest) -> Awaitable[bytes | ApiError]:
+        """Answer a request through all layers. This is a `Handle`."""
+        return self._first(request)
