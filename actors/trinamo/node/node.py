@@ -56,6 +56,8 @@ class NodeConfig:
     partitions: int = 1
     spread_leaders: bool = False
     settled: bool = True
+    throttling: bool = False
+    partition_limit: int = 1_000  # DynamoDB: the write units of a partition in a second
     shared: bool = False
     shared_account: str = DEFAULT_ACCOUNT
     isolated: bool = False

@@ -190,6 +190,8 @@ def mock_dynamodb(
     parameters: Mapping[str, str] | None = None,
     mode: "Mode | None" = None,
     account: str | None = None,
+    throttling: bool | None = None,
+    partition_limit: int | None = None,
 ) -> MockDynamoDB: ...
 
 
@@ -201,15 +203,26 @@ def mock_dynamodb(
     parameters: Mapping[str, str] | None = None,
     mode: "Mode | None" = None,
     account: str | None = None,
+    throttling: bool | None = None,
+    partition_limit: int | None = None,
 ) -> T | MockDynamoDB:
     """Let a cluster answer the DynamoDB requests of botocore and aiobotocore, in place of moto's `mock_aws`.
 
     Use it as `@mock_dynamodb` on a function or a class, as `with mock_dynamodb() as cluster:`, or call `start()` and
-    `stop()` of `mock_dynamodb()`. `tables`, `parameters` and `mode` are those of the pytest mark. `account` is the one in ARNs.
+    `stop()` of `mock_dynamodb()`. `account` is the one in ARNs. The other keywords are those of the pytest mark.
     """
     if target is not None and not callable(target):
         raise TypeError(
             "mock_dynamodb decorates a function or a class; tables are a keyword: tables=[ORDERS]"
         )
-    mock = MockDynamoDB(Options("mock_dynamodb", tables, parameters, mode, account).checked())
+    options = Options(
+        "mock_dynamodb",
+        tables,
+        parameters,
+        mode,
+        account,
+        throttling=throttling,
+        partition_limit=partition_limit,
+    )
+    mock = MockDynamoDB(options.checked())
     return mock if target is None else mock(target)

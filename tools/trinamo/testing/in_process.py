@@ -209,15 +209,25 @@ async def cluster(
     shared: bool = False,
     address: socket | None = None,
     s3: StoreChoice = None,
+    throttling: bool = False,
+    partition_limit: int = 1000,
 ) -> AsyncIterator[TrioCluster]:
     """Run a cluster in memory, in this event loop, until the end of the block.
 
     `seed` is that of its random numbers. If it is `shared`, all accounts and Regions have the same tables. `address` is
     a bound socket to listen on; by default, the system chooses a port. `s3` is a directory or a URL with the buckets of
-    exports and imports; by default they are those of moto's `mock_aws`.
+    exports and imports; by default they are those of moto's `mock_aws`. With `throttling`, requests beyond a capacity are
+    refused, and a partition accepts `partition_limit` write units a second, and three times as many read units.
     """
     config = Config(
-        nodes=nodes, partitions=partitions, mode=mode, seed=seed, shared=shared, s3=choose_store(s3)
+        nodes=nodes,
+        partitions=partitions,
+        mode=mode,
+        seed=seed,
+        shared=shared,
+        s3=choose_store(s3),
+        throttling=throttling,
+        partition_limit=partition_limit,
     )
     async with serving(config, address) as (running, _):
         yield running

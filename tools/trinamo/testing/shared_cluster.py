@@ -15,10 +15,10 @@ import sys
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
-from typing import TYPE_CHECKING, Any, cast
+from typing import TYPE_CHECKING, cast
 
 from trinamo.testing import environment
-from trinamo.testing.options import Options
+from trinamo.testing.options import Kind, Options
 from trinamo.testing.routing.patches import installed
 from trinamo.testing.routing.router import Router
 
@@ -56,7 +56,7 @@ class SharedCluster:
         self._variables = self._resources.enter_context(ExitStack())
         self._running = self._resources.enter_context(ExitStack())
         self._cluster: ThreadCluster | None = None
-        self._kind: tuple[Any, str | None] = ("", None)  # the mode and the account
+        self._kind = defaults.kind(Kind())
         self._baselines: list[_Baseline] = []
         self._blocks = 0
         self._faults_ended = False
@@ -177,24 +177,23 @@ class SharedCluster:
     def reset(self, options: Options) -> None:
         """Begin anew, also inside a block."""
         with self._lock:
-            mode, account = self._kind
-            self._load(self._renewed(options._replace(mode=mode, account=account)), options)
+            self._load(self._renewed(options._replace(**self._kind._asdict())), options)
 
     def _prepared(self, options: Options, *, reset: bool) -> "ThreadCluster":
         if self._cluster is None or (reset and not self._blocks):
             cluster = self._renewed(options)
         else:
             cluster = self._cluster
-            self._require_kind(options.mode or self._kind[0], options.account or self._kind[1])
+            self._require_kind(options.kind(self._kind))
         self._load(cluster, options)
         return cluster
 
     def _renewed(self, options: Options) -> "ThreadCluster":
         """Return the cluster, with the data of the latest baseline and nothing else."""
-        kind = options.mode or self.defaults.mode or "settled", options.account or self.defaults.account
+        kind = options.kind(self.defaults.kind(Kind()))
         if self._cluster is None or (kind != self._kind and not self._baselines):
-            return self._start(*kind)
-        self._require_kind(*kind)
+            return self._start(kind)
+        self._require_kind(kind)
         if not self._baselines:
             self._cluster.reset()
         elif (latest := self._baselines[-1]).snapshot is None:
@@ -203,19 +202,19 @@ class SharedCluster:
             self._cluster.reset(latest.snapshot)
         return self._cluster
 
-    def _require_kind(self, mode: str, account: str | None) -> None:
-        for name, wanted, present in zip(("mode", "account"), (mode, account), self._kind, strict=True):
+    def _require_kind(self, kind: Kind) -> None:
+        for name, wanted, present in zip(Kind._fields, kind, self._kind, strict=True):
             if wanted != present:
                 raise WrongOptions(
                     f"tests that begin with prepared data must have the {name} in which it was prepared:"
                     f" {present or 'the default'}, not {wanted or 'the default'}"
                 )
 
-    def _start(self, mode: Any, account: str | None) -> "ThreadCluster":
-        if self._socket is None and (mode, account) != (
-            self.defaults.mode or "settled",
-            self.defaults.account,
-        ):
+    def _start(self, kind: Kind) -> "ThreadCluster":
+        mode, account, throttling, partition_limit = kind
+        if self._socket is None and throttling:
+            raise WrongOptions(f"a test cannot change the server at {self.url}: start that with --throttling")
+        if self._socket is None and kind != self.defaults.kind(Kind()):
             raise WrongOptions(f"a test cannot change the mode or the account of the server at {self.url}")
         self._cluster = None
         self._running.close()
@@ -241,9 +240,11 @@ class SharedCluster:
                     account=account,
                     address=self._socket,
                     s3=self.defaults.s3,
+                    throttling=throttling,
+                    partition_limit=partition_limit,
                 )
             )
-        self._cluster, self._kind = cluster, (mode, account)
+        self._cluster, self._kind = cluster, kind
         return cluster
 
     def _load(self, cluster: "ThreadCluster", options: Options) -> None:
@@ -251,7 +252,7 @@ class SharedCluster:
         for each in options, self.defaults:
             if not each.tables:
                 continue
-            account = {"AWS::AccountId": self._kind[1]} if self._kind[1] else {}
+            account = {"AWS::AccountId": self._kind.account} if self._kind.account else {}
             parameters = {**account, **(self.defaults.parameters or {}), **(each.parameters or {})}
             try:
                 cluster.load(*each.tables, parameters=parameters)

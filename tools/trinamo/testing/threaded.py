@@ -315,6 +315,8 @@ def cluster_in_thread(
     address: socket | None = None,
     account: str | None = None,
     s3: StoreChoice = None,
+    throttling: bool = False,
+    partition_limit: int = 1000,
 ) -> Iterator[ThreadCluster]:
     """Run a cluster in memory, in a thread, until the end of the block. The arguments are those of `cluster`.
 
@@ -322,7 +324,11 @@ def cluster_in_thread(
     """
     if account is not None and not shared:
         raise ValueError("account needs shared=True; otherwise an access key of twelve digits is the account")
-    chosen = {"s3": choose_store(s3), **({} if account is None else {"shared_account": account})}
+    chosen: dict[str, Any] = {
+        "s3": choose_store(s3),
+        **({} if account is None else {"shared_account": account}),
+    }
+    chosen |= {"throttling": throttling, "partition_limit": partition_limit}
     thread = _Thread(
         {"nodes": nodes, "partitions": partitions, "mode": mode, "seed": seed, "shared": shared, **chosen},
         address,

@@ -75,6 +75,8 @@ class Cluster:
             partitions=config.partitions,
             spread_leaders=config.spread_leaders,
             settled=config.mode == "settled",
+            throttling=config.throttling,
+            partition_limit=config.partition_limit,
             shared=config.shared,
             shared_account=config.shared_account,
             isolated=config.auth is not None and not config.shared,

@@ -52,8 +52,8 @@ def _history_bytes(config: "Config") -> int:
 
 
 def _split_heat(config: "Config") -> int:
-    """Return DynamoDB's limit in realistic mode. Otherwise splits would only cost time: all partitions share a processor."""
-    return WRITES_PER_S if config.mode == "realistic" else 0
+    """Return a partition's limit where it matters. Otherwise splits would only cost time: all partitions share a processor."""
+    return config.partition_limit if config.mode == "realistic" or config.throttling else 0
 
 
 @attrs.frozen(kw_only=True)
@@ -78,6 +78,10 @@ class Config:
     durability: Durability = attrs.field(default=attrs.Factory(_durability, takes_self=True))
     transport: Transport = "memory"
     mode: Mode = "settled"
+    throttling: bool = False
+    """Whether requests beyond the capacity of a table, an index or a partition are refused (docs/capacity.md)."""
+    partition_limit: int = WRITES_PER_S
+    """The write units a second that a partition accepts with `throttling`. It accepts three times as many read units."""
     region: str = "us-east-1"
     """The region of requests without one."""
     seed: int | None = None
@@ -125,6 +129,9 @@ class Config:
             raise ValueError(f"--history-bytes must be at least 1, not {self.history_bytes}")
         if self.split_bytes < 1:
             raise ValueError(f"--split-bytes must be at least 1, not {self.split_bytes}")
+        _check_count("--partition-limit", self.partition_limit, WRITES_PER_S)
+        if self.partition_limit != WRITES_PER_S and not self.throttling:
+            raise ValueError("--partition-limit needs --throttling")
         if self.split_heat < 0:
             raise ValueError(f"--split-heat must be at least 0, not {self.split_heat}")
         if not self.replace_after_s > 0:

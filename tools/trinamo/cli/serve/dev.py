@@ -31,6 +31,7 @@ if TYPE_CHECKING:
         "trinamo dev",
         "trinamo dev --port 8001 --data ./data",
         "trinamo dev --mode realistic --partitions 4 --spread-leaders",
+        "trinamo dev --throttling --partition-limit 20",
         "trinamo dev --processes --partitions 6",
         "trinamo dev --init template.yaml --parameter Stage=test",
         "trinamo dev --trigger orders=http://127.0.0.1:9000/",
@@ -99,6 +100,19 @@ if TYPE_CHECKING:
     help="settled: every read sees all acknowledged writes. realistic: eventually consistent reads may be stale, as on AWS.",
 )
 @click.option(
+    "--throttling",
+    is_flag=True,
+    help="Refuse requests beyond the capacity of a table, an index or a partition, as DynamoDB does.",
+)
+@click.option(
+    "--partition-limit",
+    type=int,
+    default=1000,
+    show_default=True,
+    metavar="WRITES",
+    help="With --throttling: the write units a second that a partition accepts, and a third of its read units.",
+)
+@click.option(
     "--shard-hours",
     type=float,
     default=4.0,
@@ -124,7 +138,7 @@ if TYPE_CHECKING:
     type=int,
     metavar="WRITES",
     help="A partition is split when it has more writes a second for 10 seconds, or three times as many reads."
-    " [default: never; 1000 in realistic mode]",
+    " [default: never; --partition-limit in realistic mode or with --throttling]",
 )
 @click.option(
     "--replace-after",
@@ -198,6 +212,8 @@ def dev(
     transport: Literal["memory", "tcp"],
     processes: bool,
     mode: Literal["settled", "realistic"],
+    throttling: bool,
+    partition_limit: int,
     auth: Path | None,
     cors: tuple[str, ...],
     allowed_hosts: tuple[str, ...],
@@ -250,6 +266,8 @@ def dev(
             data=data,
             transport=transport,
             mode=mode,
+            throttling=throttling,
+            partition_limit=partition_limit,
             auth=auth,
             cors=cors,
             allowed_hosts=allowed_hosts,

@@ -9,8 +9,8 @@ from trinamo.testing.pytest_hooks.usage import MARK_KEYWORDS, names_mark
 
 MARK: Final = (
     f"dynamodb({', '.join(MARK_KEYWORDS)}): tables to create before the test (CreateTable requests, or files of"
-    " CloudFormation, SAM, Serverless or Terraform), the parameters of such files, and the mode of the cluster,"
-    " settled or realistic"
+    " CloudFormation, SAM, Serverless or Terraform), the parameters of such files, the mode of the cluster,"
+    " settled or realistic, and whether it throttles"
 )
 RUN_FIXTURE: Final = "_dynamodb_run"
 """All fixtures of the plugin depend on it."""

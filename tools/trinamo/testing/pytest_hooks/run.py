@@ -198,6 +198,9 @@ class Run:
         if options.mode is None and self._item is not None:
             of_test = _options_of(self._item)
             options = options._replace(mode=of_test.mode, account=of_test.account)
+        if options.throttling is None and self._item is not None:
+            of_test = _options_of(self._item)
+            options = options._replace(throttling=of_test.throttling, partition_limit=of_test.partition_limit)
         with ExitStack() as stack:
             with _usage_errors():
                 cluster = stack.enter_context(self.shared.baseline(options))
@@ -245,7 +248,7 @@ def _options_of(node: Any) -> Options:
     if unknown := mark.kwargs.keys() - MARK_KEYWORDS or mark.args:
         wrong = ", ".join(sorted(unknown)) if not mark.args else "positional arguments"
         raise pytest.UsageError(
-            f"the mark dynamodb takes the keywords tables, parameters and mode, not {wrong}"
+            f"the mark dynamodb takes the keywords tables, parameters, mode, throttling and partition_limit, not {wrong}"
         )
     try:
         return Options("the mark dynamodb", **mark.kwargs).checked()
