@@ -31,6 +31,7 @@ from trinamo.gateway.http import compression, sigv4
 from trinamo.gateway.http.requests import HttpRequest
 from trinamo.gateway.http.responses import Answer
 from trinamo.model.requests import errors
+from trinamo.model.requests.arns import aws_domain
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.requests.operations import DYNAMODB as DYNAMODB
 from trinamo.model.requests.operations import HOST, SERVICES
@@ -257,7 +258,9 @@ class Admission:
         if request.method == b"GET" and (page := self._find_page(request)) is not None:
             return page
         if request.method == b"GET" and request.path == b"/":
-            return Answer(200, f"healthy: dynamodb.{self._region}.amazonaws.com ".encode(), PLAIN_TEXT)
+            return Answer(
+                200, f"healthy: dynamodb.{self._region}.{aws_domain(self._region)} ".encode(), PLAIN_TEXT
+            )
         return NOT_FOUND
 
 

@@ -16,6 +16,7 @@ from typing import NamedTuple
 import attrs
 
 from trinamo.base import frozen
+from trinamo.model.requests.arns import make_arn
 from trinamo.model.tables.keys import KeyAttribute, KeySchema
 from trinamo.wire import Message
 
@@ -258,7 +259,7 @@ class TableAddress(NamedTuple):
     @property
     def arn(self) -> str:
         """The table's Amazon Resource Name."""
-        return f"arn:aws:dynamodb:{self.region}:{self.account}:table/{self.name}"
+        return make_arn("dynamodb", self.region, self.account, f"table/{self.name}")
 
 
 _ADDRESSES_MAX = 1_024  # that are cached: most requests name one of a few tables

@@ -6,6 +6,7 @@ stream has no stream label.
 
 from typing import Any, Final
 
+from trinamo.model.requests.arns import make_arn
 from trinamo.model.tables.keys import KeyAttribute
 from trinamo.model.tables.specs import (
     BillingMode,
@@ -140,7 +141,7 @@ def _encryption(encryption: Encryption, address: TableAddress) -> dict[str, Any]
     key = encryption.key or "alias/aws/dynamodb"
     if not key.startswith("arn:"):
         path = key if key.startswith("alias/") else f"key/{key}"
-        key = f"arn:aws:kms:{address.region}:{address.account}:{path}"
+        key = make_arn("kms", address.region, address.account, path)
     return {"Status": "ENABLED", "SSEType": encryption.type, "KMSMasterKeyArn": key}
 
 

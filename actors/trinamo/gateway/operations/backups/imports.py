@@ -9,6 +9,7 @@ from trinamo.gateway.database import Database
 from trinamo.gateway.operations.backups import jobs
 from trinamo.gateway.operations.backups.jobs import BUCKET, BUCKET_OWNER, CLIENT_TOKEN, PAGE_MAX
 from trinamo.gateway.operations.common.operation import Operation
+from trinamo.model.requests.arns import make_arn
 from trinamo.model.requests.scalar_shapes import Integer, String
 from trinamo.model.requests.shapes import List, Member, Request, Structure
 from trinamo.model.tables.create_table import CREATE_TABLE, table_spec
@@ -84,7 +85,7 @@ async def _import(database: Database, caller: Caller, request: Request) -> bytes
         "InputCompressionType": "NONE",
         **request,
         "S3BucketSource": {"S3BucketOwner": account, **source},
-        "CloudWatchLogGroupArn": f"arn:aws:logs:{region}:{account}:log-group:/aws-dynamodb/imports:*",
+        "CloudWatchLogGroupArn": make_arn("logs", region, account, "log-group:/aws-dynamodb/imports:*"),
         **_NO_COUNTS,
     }
     compared = {**request, "S3BucketSource": source["S3Bucket"]}  # DynamoDB: another prefix is no conflict

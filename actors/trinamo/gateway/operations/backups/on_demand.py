@@ -11,6 +11,7 @@ from trinamo.gateway.database import Database
 from trinamo.gateway.database.backups import KnownBackup
 from trinamo.gateway.operations.common.operation import Operation
 from trinamo.gateway.operations.common.table_names import EXISTING_TABLE_NAME
+from trinamo.model.requests.arns import aws_partition
 from trinamo.model.requests.errors import validation
 from trinamo.model.requests.scalar_shapes import NAME_PATTERN, Integer, String, TableName, Timestamp
 from trinamo.model.requests.shapes import Member, Request, Structure
@@ -51,9 +52,9 @@ def backup_address(database: Database, caller: Caller, arn: str) -> BackupAddres
     if match is None:
         raise validation("Invalid Backup ARN")
     partition, service, region, account, table, id_ = match.groups()
-    if (partition, service) != ("aws", "dynamodb") or not (
-        region == caller.region or _REGION.fullmatch(region)
-    ):
+    partitions = aws_partition(region), "aws"  # backups of earlier releases have `aws` in every Region
+    is_region = region == caller.region or _REGION.fullmatch(region)
+    if partition not in partitions or service != "dynamodb" or not is_region:
         raise validation("Invalid Request: BackupArn is not valid")
     if not is_own(database, caller, account):
         raise foreign_backup()

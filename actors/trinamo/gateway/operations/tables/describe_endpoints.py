@@ -11,6 +11,7 @@ import orjson
 from trinamo.gateway.caller import Caller
 from trinamo.gateway.database import Database
 from trinamo.gateway.operations.common.operation import Operation
+from trinamo.model.requests.arns import aws_domain
 from trinamo.model.requests.operations import HOST
 from trinamo.model.requests.scalar_shapes import String
 from trinamo.model.requests.shapes import Member, Request, Structure
@@ -21,7 +22,7 @@ CACHE_MINUTES: Final = 1440  # observed
 
 async def _perform(_database: Database, caller: Caller, request: Request) -> bytes:
     endpoint = {
-        "Address": request.get(HOST, f"dynamodb.{caller.region}.amazonaws.com"),
+        "Address": request.get(HOST, f"dynamodb.{caller.region}.{aws_domain(caller.region)}"),
         "CachePeriodInMinutes": CACHE_MINUTES,
     }
     return orjson.dumps({"Endpoints": [endpoint]})

@@ -15,6 +15,7 @@ import orjson
 
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.http.protocol import DEFAULT_REGION
+from trinamo.model.requests.arns import aws_domain, aws_partition, make_arn
 from trinamo.server.init.declarations.reading import Reading, advice, members, table_arn, text_of
 from trinamo.server.init.declarations.source import Source, Unresolved
 
@@ -326,14 +327,15 @@ class Template:
                     f"{self.source.name}: the name of the stack is {_STACK_NAME} here; or {advice(name)}"
                 )
             return self.stack_name()
+        region = self.region or DEFAULT_REGION
         if name == "AWS::StackId":
-            region = self.region or DEFAULT_REGION
-            return f"arn:aws:cloudformation:{region}:{DEFAULT_ACCOUNT}:stack/{self.stack_name()}/00000000-0000-0000-0000-000000000000"
+            stack = f"stack/{self.stack_name()}/00000000-0000-0000-0000-000000000000"
+            return make_arn("cloudformation", region, DEFAULT_ACCOUNT, stack)
         values = {
             "AccountId": DEFAULT_ACCOUNT,
             "NoValue": None,
-            "Partition": "aws",
-            "URLSuffix": "amazonaws.com",
+            "Partition": aws_partition(region),
+            "URLSuffix": aws_domain(region),
         }
         if name.removeprefix("AWS::") not in values:
             raise ValueError(f"{source}: there is no parameter or resource {name}")
@@ -421,12 +423,12 @@ def _compared(node: Node) -> Any:
 
 
 def _arn(kind: Any, name: str, region: str | None) -> str:
-    where = f"{region or DEFAULT_REGION}:{DEFAULT_ACCOUNT}"
+    region = region or DEFAULT_REGION
     match kind:
         case "AWS::Lambda::Function" | "AWS::Serverless::Function":
-            return f"arn:aws:lambda:{where}:function:{name}"
+            return make_arn("lambda", region, DEFAULT_ACCOUNT, f"function:{name}")
         case "AWS::KMS::Key":
-            return f"arn:aws:kms:{where}:key/{name}"
+            return make_arn("kms", region, DEFAULT_ACCOUNT, f"key/{name}")
         case "AWS::IAM::Role":
-            return f"arn:aws:iam::{DEFAULT_ACCOUNT}:role/{name}"
+            return f"arn:{aws_partition(region)}:iam::{DEFAULT_ACCOUNT}:role/{name}"
     return table_arn(region, name)

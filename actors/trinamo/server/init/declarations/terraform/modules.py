@@ -12,6 +12,7 @@ import attrs
 
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.http.protocol import DEFAULT_REGION
+from trinamo.model.requests.arns import aws_partition
 from trinamo.server.init.declarations.reading import TABLES_MAX, Reading, advice, table_arn
 from trinamo.server.init.declarations.source import Source, Unbounded, Unresolved
 from trinamo.server.init.declarations.terraform.expressions import Invalid, Scope
@@ -247,7 +248,7 @@ class Module:
             case "aws_caller_identity", "account_id" | "id":
                 return DEFAULT_ACCOUNT
             case "aws_partition", "partition" | "id":
-                return "aws"
+                return aws_partition(self.region(body) or DEFAULT_REGION)
             case "aws_region", "name" | "region" | "id":
                 return self.region(body) or DEFAULT_REGION
         if body is None:
