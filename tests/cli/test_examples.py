@@ -103,6 +103,9 @@ def test_the_examples_in_the_help_work(
         if "--aws" in words:  # the cluster takes the place of AWS
             at = words.index("--aws")
             del words[at : at + 2]
+        if path == "copy":  # two Regions of the cluster take the places of both sides
+            there, here = ("--source-region", "--target-region")[:: 1 if "aws:" in words[1] else -1]
+            words[1:3] = cluster.url, cluster.url, there, "eu-west-1", here, "us-east-1"
         if path == "restore":  # the cluster may have had other snapshots before
             words[1:] = output_of("snapshot")
         output_of(*words)

@@ -25,7 +25,7 @@ SOURCE_ROOTS = ("runtime", "actors", "client", "tools")
 
 RUNTIME = {"base", "wire", "world", "lsm", "raft", "actor"}
 PURE_ACTORS = {"model", "expressions", "partiql", "ring", "faults", "triggers"}
-TOOLS = {"cli", "sim", "bench", "testing"}
+TOOLS = {"cli", "sim", "bench", "testing", "copying"}
 MAY_IMPORT: dict[str, set[str]] = {
     "base": set(),
     "wire": {"base"},

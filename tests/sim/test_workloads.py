@@ -150,6 +150,11 @@ def record_missing(operation: str, answer: Answer) -> int:
     return operation == "GetRecords" and len(answer["Records"]) > 1 and answer["Records"].pop(0) is not None
 
 
+def no_records(operation: str, answer: Answer) -> int:
+    """A stream tells none of its records."""
+    return operation == "GetRecords" and bool(answer["Records"]) and not answer["Records"].clear()
+
+
 def record_twice(operation: str, answer: Answer) -> int:
     """A stream tells one record twice."""
     if operation != "GetRecords" or not answer["Records"]:
@@ -204,7 +209,7 @@ def end_not_seen(operation: str, answer: Answer) -> int:
     return False
 
 
-ALWAYS: Sequence[Lie] = (entry_missing, deleted_by_nobody, nothing_there_at_all)
+ALWAYS: Sequence[Lie] = (entry_missing, deleted_by_nobody, nothing_there_at_all, no_records)
 """Lies that are told every time: a single one may be taken for an earlier state."""
 
 LIES: dict[str, Sequence[Lie]] = {
@@ -212,6 +217,7 @@ LIES: dict[str, Sequence[Lie]] = {
     "backup": (nothing_there_at_all,),
     "bank": (money_missing, entry_missing),
     "batch": (batch_lacks_one, nothing_there),
+    "copy": (no_records,),
     "counter": (one_less, nothing_there),
     "eventual": (nothing_there,),
     "funds": (money_missing,),

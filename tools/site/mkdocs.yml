@@ -54,6 +54,7 @@ nav:
       - Triggers: triggers.md
       - Kinesis: kinesis.md
       - Export and import: export-import.md
+      - Copying tables: copy.md
       - Console: console.md
       - The command line: cli.md
       - Several machines: nodes.md

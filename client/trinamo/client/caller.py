@@ -61,3 +61,8 @@ class _Ended:
 def end(client: Caller) -> None:
     """Make all further operations of a client an error."""
     client._transport = _Ended()
+
+
+def with_retries(client: Caller, retries: Policy) -> Caller:
+    """Return a caller for the same connections, with another policy."""
+    return Caller(client._transport, client.environment, retries)

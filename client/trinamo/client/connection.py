@@ -24,7 +24,7 @@ from trinamo.client.transport import Transport
 from trinamo.model.requests.signing import Credentials
 
 if TYPE_CHECKING:
-    from trinamo.client.http import CredentialSource
+    from trinamo.client.http import CredentialSource, HttpTransport
 
 _TARGETS: Final = "tcp://HOST:PORT, http(s)://HOST[:PORT], aws://REGION or an in-process cluster"
 
@@ -76,7 +76,7 @@ def _opened(
     parts = _split(target)
     if parts.scheme == "tcp":
         return _over_tcp(parts, environment, credentials, region)
-    return _over_http(parts, environment, credentials, region, profile)
+    return over_http(target, environment, credentials, region, profile)
 
 
 @asynccontextmanager
@@ -101,13 +101,16 @@ async def _over_tcp(
 
 
 @asynccontextmanager
-async def _over_http(
-    parts: SplitResult,
+async def over_http(
+    target: str,
     environment: Environment,
     credentials: Credentials | None,
     region: str | None,
     profile: str | None,
-) -> AsyncIterator[Transport]:
+    *,
+    configured: bool = True,
+) -> AsyncIterator["HttpTransport"]:
+    """Without `configured`, `aws://` ignores the URLs in the environment and the profile. Raises `ValueError`."""
     from trinamo.client.credentials import (
         LOCAL_CREDENTIALS,
         DiscoveredCredentials,
@@ -118,9 +121,11 @@ async def _over_http(
     from trinamo.client.http import HttpTransport
     from trinamo.client.http_client import HttpClient
 
-    client = HttpClient(environment)
+    parts, client = _split(target), HttpClient(environment)
     if parts.scheme == "aws":
-        destination = await at_aws(parts.netloc or region, profile, environment, client.scheduler)
+        destination = await at_aws(
+            parts.netloc or region, profile, environment, client.scheduler, configured=configured
+        )
     else:
         destination = at_url(parts.geturl(), region, profile, environment)
     source: CredentialSource

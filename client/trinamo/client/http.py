@@ -38,6 +38,10 @@ class HttpTransport:
     def __repr__(self) -> str:
         return f"<HttpTransport {self._destination.url}>"
 
+    @property
+    def destination(self) -> Destination:
+        return self._destination
+
     async def call(self, operation: str, parameters: Mapping[str, Any]) -> dict[str, Any]:
         body = dump(parameters)
         service = SERVICES[operation]

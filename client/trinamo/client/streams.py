@@ -229,18 +229,39 @@ class Stream:
     async def __anext__(self) -> Change:
         await self.begin()
         while not self._changes:
-            if self._ended is not None:
-                self._shards.finish(self._ended)
-                self._iterators.pop(self._ended, None)
-                self._ended = None
-                await self._list_shards()
-            if not self._turns:
-                await self._next_round()
-            else:
-                await self._read(self._turns.pop(0))
+            await self._step()
+        return self._take()
+
+    async def next_changes(self) -> list[Change]:
+        """Return the changes of the next answer that has any, or none if every shard was asked in vain.
+
+        The checkpoint is then after all of them. Raises `StopAsyncIteration` where an iteration would end.
+        """
+        await self.begin()
+        rounds = 0
+        while not self._changes:
+            if not self._turns and self._ended is None:
+                if rounds and self._idle:
+                    return []
+                rounds += 1
+            await self._step()
+        return [self._take() for _ in range(len(self._changes))]
+
+    def _take(self) -> Change:
         change = self._changes.pop()
         self._shards.at[change.shard] = change.number
         return change
+
+    async def _step(self) -> None:
+        if self._ended is not None:
+            self._shards.finish(self._ended)
+            self._iterators.pop(self._ended, None)
+            self._ended = None
+            await self._list_shards()
+        elif not self._turns:
+            await self._next_round()
+        else:
+            await self._read(self._turns.pop(0))
 
     async def _next_round(self) -> None:
         """Begin another round through all readable shards, after a pause if the last one found no changes."""

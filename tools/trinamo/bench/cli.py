@@ -13,6 +13,7 @@ from rich.console import Console
 
 from trinamo.bench import plots, report
 from trinamo.bench.benchmarks import backups as backups_benchmark
+from trinamo.bench.benchmarks import copy as copy_benchmark
 from trinamo.bench.benchmarks import feed as feed_benchmark
 from trinamo.bench.benchmarks import hot as hot_benchmark
 from trinamo.bench.benchmarks import instructions as instructions_benchmark
@@ -361,6 +362,19 @@ def backups(items: int, connections: int, seconds: float, rounds_: int, as_json:
         click.echo(backups_benchmark.as_json(found))
     else:
         backups_benchmark.show(found, Console())
+
+
+@bench.command(epilog=examples("trinamo bench copy --items 10000"))
+@options.number("--items", large_benchmark.SMALL_ITEMS, 10**8, 1_000_000, "The number of items.")
+@options.as_json
+def copy(items: int, as_json: bool) -> None:
+    """Measure the time and the peak memory of `trinamo copy`, for a tenth of the items and for all of them."""
+    with measuring() as progress:
+        found = copy_benchmark.measure(items, progress)
+    if as_json:
+        click.echo(copy_benchmark.as_json(found))
+    else:
+        copy_benchmark.show(found, Console())
 
 
 @bench.command(epilog=examples("trinamo bench hot --split-heat 100 --seconds 20"))

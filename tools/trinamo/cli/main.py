@@ -20,6 +20,7 @@ _COMMANDS: Final = {
     ),
     "bench": ("trinamo.bench.cli", "bench", "Measure how fast Trinamo is, beside other servers."),
     "clock": ("trinamo.cli.admin.fault", "clock", "Show or advance the clock of a running cluster."),
+    "copy": ("trinamo.cli.data.copy", "copy", "Copy tables from one endpoint to another, and verify them."),
     "dev": ("trinamo.cli.serve.dev", "dev", "Run a cluster on this machine until Ctrl-C."),
     "export": ("trinamo.cli.data.import_export", "export", "Write all items of a table into files."),
     "fault": ("trinamo.cli.admin.fault", "fault", "Inject faults into a running cluster, and end them."),

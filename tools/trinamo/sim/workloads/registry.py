@@ -7,6 +7,7 @@ from trinamo.sim.workloads.append import Append
 from trinamo.sim.workloads.backup import Backup
 from trinamo.sim.workloads.bank import Bank
 from trinamo.sim.workloads.batch import Batch
+from trinamo.sim.workloads.copy import Copy
 from trinamo.sim.workloads.counter import Counter
 from trinamo.sim.workloads.eventual import Eventual
 from trinamo.sim.workloads.funds import Funds
@@ -46,4 +47,5 @@ WORKLOADS: Final[Mapping[str, type[Workload]]] = {
     "ttl": Ttl,
     "unique": Unique,
     "backup": Backup,  # a new one goes last: tests give each the seed of its position
+    "copy": Copy,
 }

@@ -1,0 +1,210 @@
+"""One run of `trinamo copy`: its connections, signals, state file and output."""
+
+import hashlib
+import signal
+import threading
+from collections.abc import Callable, Mapping
+from contextlib import AsyncExitStack
+from functools import partial
+from pathlib import Path
+from typing import Any, Final, NoReturn
+from urllib.parse import urlsplit
+
+import attrs
+import click
+import trio
+
+from trinamo.base.text import printable
+from trinamo.cli.common.output import is_interactive, print_json, progress, warn
+from trinamo.cli.common.values import display_item
+from trinamo.client.client import Client
+from trinamo.client.connection import over_http
+from trinamo.client.environment import SystemEnvironment
+from trinamo.client.errors import ClientError
+from trinamo.client.retries import Policy
+from trinamo.copying.definitions import Table, find_table
+from trinamo.copying.items import Pace
+from trinamo.copying.progress import CopyFailed, Progress, read_progress, write_progress
+from trinamo.copying.table_copy import Plan, TableCopy, check_target
+
+SAVE_S: Final = 1.0
+FOLLOWING: Final = "trinamo: following the source; stop its writers, then press Ctrl-C to finish and verify"
+_RETRIES: Final = Policy(tries_max=30, pause_s=0.05)
+"""About a minute: a small provisioned table throttles, and a copy should outlast a restart of either side."""
+
+
+class _Side(Client):
+    """A client whose errors say to which side they belong."""
+
+    side = ""
+    place = ""
+    """Names the tables that it reaches."""
+
+    async def call(self, operation: str, parameters: Mapping[str, Any]) -> dict[str, Any]:
+        try:
+            return await super().call(operation, parameters)
+        except ClientError as error:
+            error.add_note(f"{operation} at the {self.side}")
+            raise
+
+
+@attrs.frozen
+class Endpoint:
+    """A side of a copy, as the command names it."""
+
+    url: str
+    region: str | None
+    profile: str | None
+
+    async def open(self, side: str, stack: AsyncExitStack) -> _Side:
+        if self.url.startswith("aws://") and self.url != "aws://" and self.region is not None:
+            raise click.UsageError(f"{self.url} names the Region: --{side}-region is for URLs")
+        environment = SystemEnvironment()
+        try:
+            if urlsplit(self.url).scheme not in ("http", "https", "aws") or "@" in self.url:
+                raise ValueError("give a URL such as http://127.0.0.1:8000, without a user, or aws://REGION")
+            # AWS_ENDPOINT_URL often names the local cluster, which `aws://` must not mean.
+            transport = await stack.enter_async_context(
+                over_http(self.url, environment, None, self.region, self.profile, configured=False)
+            )
+        except (ValueError, ClientError) as error:
+            raise click.UsageError(f"the {side}: {error}") from None
+        client = _Side(transport, environment, _RETRIES)
+        destination = transport.destination
+        client.side, client.place = side, f"{destination.url.rstrip('/')} in {destination.region}"
+        return client
+
+
+@attrs.define(kw_only=True)
+class Copier:
+    """Performs the command. `tables` has the name in the source for each name in the target; empty means all."""
+
+    source: Endpoint
+    target: Endpoint
+    tables: dict[str, str]
+    follow: bool
+    rate: int | None
+    segments: int
+    repair: bool
+    state: Path | None
+    as_json: bool
+    _progress: Progress = attrs.Factory(dict)
+    _following: bool = False
+    _stopped: bool = False
+
+    def run(self) -> None:
+        """Raises `click.ClickException`, and `click.Abort` after a signal."""
+        try:
+            trio.run(self._run)
+        except BaseExceptionGroup as group:
+            cause: BaseException = group
+            while isinstance(cause, BaseExceptionGroup):
+                cause = cause.exceptions[0]  # tasks that work side by side fail alike
+            self._fail(cause)
+        except (ClientError, CopyFailed) as error:
+            self._fail(error)
+
+    def _fail(self, error: BaseException) -> NoReturn:
+        if not isinstance(error, ClientError | CopyFailed):
+            raise error
+        text = ": ".join([*getattr(error, "__notes__", ()), str(error)])
+        resumable = self._progress and isinstance(error, ClientError)
+        raise click.ClickException(f"{text} (the same command continues the copy)" if resumable else text)
+
+    async def _run(self) -> None:
+        async with AsyncExitStack() as stack:
+            source, target = await self.source.open("source", stack), await self.target.open("target", stack)
+            between = f"from {source.place} to {target.place}"
+            # Commands for different tables may run side by side, so each has a file of its own.
+            digest = hashlib.sha256(ascii((between, sorted(self.tables.items()))).encode()).hexdigest()
+            path = self.state or Path(f"trinamo-copy-{digest[:8]}.json")
+            self._progress = read_progress(path, between)
+            save = partial(self._save, path, between)
+            plan = Plan(target, Pace(target.environment, self.rate), self.segments, self.follow, warn)
+            sources = await self._find_sources(source)
+            for name, table in sources.items():  # before anything is written
+                await check_target(table, name, plan, self._progress)
+            try:
+                async with trio.open_nursery() as nursery:
+                    await nursery.start(self._watch_signals)
+                    nursery.start_soon(_keep_saving, save)
+                    await self._copy(sources, plan, save)
+                    nursery.cancel_scope.cancel()
+            finally:
+                save()
+            if not self._progress:
+                path.unlink(missing_ok=True)
+
+    def _save(self, path: Path, between: str) -> None:
+        if self._progress or path.exists():
+            write_progress(path, between, self._progress)
+
+    async def _find_sources(self, source: _Side) -> dict[str, Table]:
+        names = self.tables or {table.name: table.name async for table in source.tables()}
+        if not names:
+            raise CopyFailed(f"there are no tables at {source.place}")
+        found: dict[str, Table] = {}
+        for name, original in names.items():
+            if (table := await find_table(source, original)) is None:
+                raise CopyFailed(f"there is no table {original} at {source.place}")
+            found[name] = table
+        return found
+
+    async def _copy(self, sources: dict[str, Table], plan: Plan, save: Callable[[], None]) -> None:
+        copies: list[TableCopy] = []
+        for name, table in sources.items():
+            copy = await TableCopy.open(table, name, plan, self._progress)
+            save()
+            with progress(f"copy {name}", table.described.get("ItemCount") or None, unit="items") as advance:
+                advance(copy.progress.items)
+                await copy.scan(advance)
+            copies.append(copy)
+        if self.follow:
+            self._following = True
+            click.echo(FOLLOWING, err=True)
+        async with trio.open_nursery() as nursery:  # without --follow, this ends an earlier run that had it
+            for copy in copies:
+                nursery.start_soon(copy.follow, lambda: self._stopped or not self.follow)
+        differing = [copy.target.name for copy in copies if not await self._verify(copy)]
+        if differing:
+            raise CopyFailed(
+                f"the target differs from the source in {', '.join(differing)}. If either was written to meanwhile, stop"
+                " that; the same command with --repair then makes the target equal"
+            )
+        for name in sources:
+            del self._progress[name]
+
+    async def _verify(self, copy: TableCopy) -> bool:
+        name = copy.target.name
+        with progress(f"verify {name}", 2 * copy.progress.items or None, unit="items") as advance:
+            verdict = await copy.verify(repair=self.repair, on_items=advance)
+        for key in verdict.examples:
+            warn(f"{name} differs at the key {display_item(key)}")
+        changes = {} if copy.progress.checkpoint is None else {"changes": copy.progress.changes}
+        if is_interactive(self.as_json):
+            result = f"{verdict.differing:,} differ" if verdict.differing else "equal to the source"
+            followed = f", {copy.progress.changes:,} changes followed" if changes else ""
+            click.echo(printable(f"{name}: {verdict.items:,} items{followed}, {result}"))
+        else:
+            print_json({"table": name, "items": verdict.items, **changes, "differing": verdict.differing})
+        return not verdict.differing
+
+    async def _watch_signals(self, *, task_status: trio.TaskStatus[None]) -> None:
+        """The first signal ends the following. Any other one ends the command."""
+        if threading.current_thread() is not threading.main_thread():
+            task_status.started()
+            return
+        with trio.open_signal_receiver(signal.SIGINT, signal.SIGTERM) as signals:
+            task_status.started()
+            async for _ in signals:
+                if self._stopped or not self._following:
+                    click.echo("trinamo: interrupted; the same command continues the copy", err=True)
+                    raise click.Abort
+                self._stopped = True
+                click.echo("trinamo: applying the last changes; Ctrl-C again ends this at once", err=True)
+
+
+async def _keep_saving(save: Callable[[], None]) -> None:
+    while True:
+        await trio.sleep(SAVE_S)
+        save()

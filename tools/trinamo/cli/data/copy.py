@@ -1,0 +1,97 @@
+"""`trinamo copy`: copies tables from one endpoint to another."""
+
+from pathlib import Path
+
+import click
+
+from trinamo.cli.common.examples import examples
+from trinamo.cli.common.output import json_option
+
+
+def _tables(context: click.Context, parameter: click.Parameter, values: tuple[str, ...]) -> dict[str, str]:
+    """Return the name in the source for each name in the target."""
+    names: dict[str, str] = {}
+    for value in values:
+        source, renamed, target = value.partition("=")
+        if not source or (renamed and not target):
+            raise click.BadParameter(f"{value!r} is neither NAME nor NAME=NEW")
+        if names.setdefault(target or source, source) != source:
+            raise click.BadParameter(f"two tables would be copied into {target or source}")
+    return names
+
+
+@click.command(
+    epilog=examples(
+        "trinamo copy http://127.0.0.1:8000 aws://eu-west-1",
+        "trinamo copy aws://eu-west-1 http://127.0.0.1:8000 --table orders=orders2 --rate 500",
+    )
+)
+@click.argument("source")
+@click.argument("target")
+@click.option(
+    "--table",
+    "tables",
+    multiple=True,
+    callback=_tables,
+    metavar="NAME[=NEW]",
+    help="A table to copy, and its name in the target. May be repeated. [default: all tables]",
+)
+@click.option("--follow", is_flag=True, help="Then apply the source's streams until Ctrl-C.")
+@click.option(
+    "--rate", type=click.IntRange(1), metavar="N", help="At most N items a second. [default: no limit]"
+)
+@click.option(
+    "--segments",
+    type=click.IntRange(1, 64),
+    default=4,
+    show_default=True,
+    help="The scans that run in parallel.",
+)
+@click.option(
+    "--repair", is_flag=True, help="Overwrite or delete the items of the target that differ at the end."
+)
+@click.option(
+    "--state",
+    type=click.Path(path_type=Path, dir_okay=False),
+    help="The file from which an interrupted copy continues. [default: trinamo-copy-HASH.json]",
+)
+@click.option(
+    "--source-region", metavar="REGION", help="The Region of the tables at a URL. [default: AWS_REGION]"
+)
+@click.option("--target-region", metavar="REGION", help="The same for the target.")
+@click.option("--source-profile", metavar="NAME", help="A profile from ~/.aws/credentials or ~/.aws/config.")
+@click.option("--target-profile", metavar="NAME", help="The same for the target.")
+@json_option
+def copy(
+    source: str,
+    target: str,
+    tables: dict[str, str],
+    follow: bool,
+    rate: int | None,
+    segments: int,
+    repair: bool,
+    state: Path | None,
+    source_region: str | None,
+    target_region: str | None,
+    source_profile: str | None,
+    target_profile: str | None,
+    as_json: bool,
+) -> None:
+    """Copy tables from SOURCE to TARGET, and verify them. Each is a URL or aws://REGION.
+
+    Definitions, indexes, time to live, tags and items are copied; settings that the target lacks are named. A table in the
+    target must be missing or empty. The source is only read. The same command continues an interrupted copy.
+    """
+    from trinamo.cli.data.copier import Copier, Endpoint
+
+    Copier(
+        source=Endpoint(source, source_region, source_profile),
+        target=Endpoint(target, target_region, target_profile),
+        tables=tables,
+        follow=follow,
+        rate=rate,
+        segments=segments,
+        repair=repair,
+        state=state,
+        as_json=as_json,
+    ).run()

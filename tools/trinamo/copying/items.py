@@ -1,0 +1,115 @@
+"""Moves items: by a parallel scan, or by their keys.
+
+Every write gives the target what the source has at that moment, by a strong read. So any of them may be repeated, and
+the order of changes in a stream does not matter.
+"""
+
+import hashlib
+from collections.abc import AsyncGenerator, Iterable, Mapping, Sequence
+from typing import Any, Final
+
+import attrs
+import orjson
+
+from trinamo.client.batches import WRITES_MAX, get_all, write_all
+from trinamo.client.environment import Environment
+from trinamo.copying.definitions import Table
+from trinamo.model.values.numbers import canonical
+
+Item = dict[str, Any]
+
+PAGE_ITEMS_MAX: Final = 500
+_PAGES_A_SECOND: Final = 10  # with a rate, so that the load is even
+
+
+@attrs.define
+class Pace:
+    """Keeps all tasks of a copy together within `rate` items a second. None is no limit."""
+
+    environment: Environment
+    rate: float | None = None
+    _free_at: float = 0.0
+
+    @property
+    def page_items(self) -> int:
+        return (
+            PAGE_ITEMS_MAX
+            if self.rate is None
+            else max(1, min(PAGE_ITEMS_MAX, int(self.rate / _PAGES_A_SECOND)))
+        )
+
+    async def take(self, items: int) -> None:
+        """Return when so many more items are within the rate."""
+        if self.rate is not None:
+            now = self.environment.monotonic()
+            begin = max(now, self._free_at)
+            self._free_at = begin + items / self.rate
+            await self.environment.sleep(begin - now)
+
+
+async def scan(
+    table: Table, pace: Pace, segment: int, segments: int, after: Item | None = None
+) -> AsyncGenerator[tuple[list[Item], Item | None], None]:
+    """Yield each page of a segment with the key to continue after, which is None for the last one."""
+    request: dict[str, Any] = {"TableName": table.name, "ConsistentRead": True, "Limit": pace.page_items}
+    if segments > 1:
+        request |= {"Segment": segment, "TotalSegments": segments}
+    while True:
+        page = await table.caller.call("Scan", request | ({"ExclusiveStartKey": after} if after else {}))
+        await pace.take(len(page["Items"]))
+        after = page.get("LastEvaluatedKey")
+        yield page["Items"], after
+        if not after:
+            return
+
+
+async def put_all(table: Table, items: Iterable[Item]) -> None:
+    await write_all(table.caller, table.name, [{"PutRequest": {"Item": item}} for item in items])
+
+
+async def read_keys(table: Table, keys: Sequence[Item]) -> dict[bytes, Item]:
+    """Return the items that exist, by the `fingerprint` of their keys."""
+    items = await get_all(table.caller, table.name, keys, {"ConsistentRead": True})
+    names = table.key
+    return {fingerprint(key_of(item, names)): item for item in items}
+
+
+async def synchronize(source: Table, target: Table, keys: Sequence[Item], pace: Pace) -> None:
+    """Make the target have what the source has for these keys, which differ from each other: an item, or none."""
+    for start in range(0, len(keys), WRITES_MAX):
+        some = keys[start : start + WRITES_MAX]
+        await pace.take(len(some))
+        found = await read_keys(source, some)
+        writes = [
+            {"DeleteRequest": {"Key": key}}
+            if (item := found.get(fingerprint(key))) is None
+            else {"PutRequest": {"Item": item}}
+            for key in some
+        ]
+        await write_all(target.caller, target.name, writes)
+
+
+def key_of(item: Item, names: Iterable[str]) -> Item:
+    return {name: item[name] for name in names}
+
+
+def fingerprint(item: Item) -> bytes:
+    """Return a hash that is the same for equal items, however a server orders names and sets, or writes numbers."""
+    text = orjson.dumps({name: _normal(value) for name, value in item.items()}, option=orjson.OPT_SORT_KEYS)
+    return hashlib.blake2b(text, digest_size=16).digest()
+
+
+def _normal(value: Mapping[str, Any]) -> Any:
+    [(code, content)] = value.items()
+    match code:
+        case "N":
+            return code, canonical(content)
+        case "NS":
+            return code, sorted(map(canonical, content))
+        case "SS" | "BS":
+            return code, sorted(content)
+        case "L":
+            return code, [_normal(each) for each in content]
+        case "M":
+            return code, {name: _normal(each) for name, each in content.items()}
+    return code, content

@@ -1,0 +1,167 @@
+"""The copy of one table.
+
+    open → scan → follow, if asked → verify
+
+1. Only a table that is missing, is empty, or is known from the progress is written to.
+2. The position in the stream is taken before the scan begins, and the follower begins when the scan has ended. So the last
+   write of each key follows its last change.
+3. Progress is recorded after the target has acknowledged the writes.
+"""
+
+from collections.abc import Callable
+from contextlib import aclosing
+from typing import Final
+
+import attrs
+import trio
+
+from trinamo.client.batches import WRITES_MAX
+from trinamo.client.caller import Caller
+from trinamo.client.errors import ResourceNotFound, TrimmedData
+from trinamo.client.streams import Stream
+from trinamo.client.values import to_item
+from trinamo.copying.definitions import Table, Warn, copy_settings, create_like, expiry_attribute, find_table
+from trinamo.copying.items import Pace, fingerprint, put_all, scan, synchronize
+from trinamo.copying.progress import CopyFailed, Progress, Segment, TableProgress
+from trinamo.copying.verification import Verdict, Verification
+
+POLL_S: Final = 0.25  # AWS allows five GetRecords a second for each shard
+_AGAIN: Final = "delete the table in the target, and copy it again"
+
+
+@attrs.frozen
+class Plan:
+    """What all tables of a copy share."""
+
+    target: Caller
+    pace: Pace
+    segments: int
+    follow: bool
+    warn: Warn
+
+
+async def check_target(source: Table, name: str, plan: Plan, progress: Progress) -> Table | None:
+    """Return the table in the target, None if it is to be created. Changes nothing. Raises `CopyFailed`."""
+    target, known = await find_table(plan.target, name), progress.get(name)
+    if plan.follow and not source.has_stream:
+        raise CopyFailed(f"--follow needs a stream on {source.name} in the source; any view type will do")
+    if target is None:
+        return None
+    if known is not None and known.target_identity == target.identity:
+        if (known.source, known.source_identity) != (source.name, source.identity):
+            raise CopyFailed(
+                f"{name} in the target is a copy of another table than today's {source.name}: {_AGAIN}"
+            )
+        if plan.follow and known.checkpoint is None:
+            raise CopyFailed(f"the copy of {source.name} was begun without --follow: {_AGAIN}")
+        return target
+    if list(target.key.items()) != list(source.key.items()):
+        raise CopyFailed(f"{name} exists in the target with another key")
+    async with aclosing(scan(target, attrs.evolve(plan.pace, rate=None), 0, 1)) as pages:
+        async for items, _ in pages:
+            if items:
+                raise CopyFailed(
+                    f"{name} in the target has items: delete it, or give --table {source.name}=NEW"
+                )
+    return target
+
+
+@attrs.define
+class TableCopy:
+    """Copies one table, and records in `progress` how far it is. All methods raise `CopyFailed` and the client's errors."""
+
+    source: Table
+    target: Table
+    plan: Plan
+    progress: TableProgress
+    expiry: str | None
+
+    @classmethod
+    async def open(cls, source: Table, name: str, plan: Plan, progress: Progress) -> "TableCopy":
+        """Begin or resume a copy. The caller must save `progress` before it calls `scan`."""
+        target = await check_target(source, name, plan, progress)
+        if target is None:
+            await create_like(source, plan.target, name)
+            progress.pop(name, None)
+            target = await check_target(source, name, plan, progress)  # another may have created it first
+            if target is None:
+                raise CopyFailed(f"{name} was deleted in the target")
+        expiry = await expiry_attribute(source, plan.warn)
+        if name not in progress or progress[name].target_identity != target.identity:
+            await copy_settings(source, target, expiry, plan.warn)
+            checkpoint = await _newest_position(source) if plan.follow else None
+            segments = [Segment() for _ in range(plan.segments)]
+            progress[name] = TableProgress(
+                source.name, source.identity, target.identity, segments, checkpoint
+            )
+        return cls(source, target, plan, progress[name], expiry)
+
+    async def scan(self, on_items: Callable[[int], None] = lambda _: None) -> None:
+        """Copy the items that the scan has not reached yet."""
+        segments = self.progress.segments
+
+        async def copy(number: int, segment: Segment) -> None:
+            async with aclosing(
+                scan(self.source, self.plan.pace, number, len(segments), segment.after)
+            ) as pages:
+                async for items, after in pages:
+                    await put_all(self.target, items)
+                    segment.after, segment.done = after, not after
+                    self.progress.items += len(items)
+                    on_items(len(items))
+
+        async with trio.open_nursery() as nursery:
+            for number, segment in enumerate(segments):
+                if not segment.done:
+                    nursery.start_soon(copy, number, segment)
+
+    async def follow(self, is_stopped: Callable[[], bool]) -> None:
+        """Apply the changes of the source until the stream has no more, in a round that began after the stop."""
+        if self.progress.checkpoint is None:
+            return
+        stream = Stream(self.source.caller, self.source.name, self.progress.checkpoint, POLL_S)
+        while True:
+            was_stopped = is_stopped()
+            try:
+                changes = await stream.next_changes()
+            except (TrimmedData, ResourceNotFound) as error:
+                raise CopyFailed(f"changes of {self.source.name} are lost ({error}): {_AGAIN}") from None
+            except StopAsyncIteration:
+                raise CopyFailed(f"the stream of {self.source.name} was disabled: {_AGAIN}") from None
+            keys = list({fingerprint(key): key for key in (to_item(each.key) for each in changes)}.values())
+            async with trio.open_nursery() as nursery:
+                tasks = min(self.plan.segments, 1 + len(keys) // WRITES_MAX)
+                for task in range(tasks):
+                    nursery.start_soon(
+                        synchronize, self.source, self.target, keys[task::tasks], self.plan.pace
+                    )
+            self.progress.checkpoint = stream.checkpoint
+            self.progress.changes += len(changes)
+            if was_stopped and not changes:
+                return
+
+    async def verify(self, *, repair: bool, on_items: Callable[[int], None] = lambda _: None) -> Verdict:
+        """Compare the tables. After a repair the result is that of a second comparison."""
+        plan = self.plan
+        verification = Verification(self.source, self.target, self.expiry, plan.pace, plan.segments, on_items)
+        verdict = await verification.run(repair=repair)
+        if repair and verdict.differing:
+            plan.warn(f"{verdict.differing:,} items of {self.target.name} differed, and were repaired")
+            return await verification.run()
+        return verdict
+
+
+async def _newest_position(source: Table) -> str:
+    """Return a position in the stream from which no later change is missed.
+
+    LATEST cannot be saved: it would mean the moment of the resumption. So the stream is read from its beginning. To stop
+    too early is harmless, so the clocks need not agree.
+    """
+    begun = source.caller.environment.wall()
+    stream = Stream(source.caller, source.name, "oldest", POLL_S)
+    try:
+        while (changes := await stream.next_changes()) and changes[-1].at < begun:
+            pass
+    except StopAsyncIteration:
+        raise CopyFailed(f"the stream of {source.name} was disabled") from None
+    return stream.checkpoint
