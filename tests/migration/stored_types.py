@@ -16,6 +16,7 @@ from trinamo.cluster.job_ledger import JobList
 from trinamo.cluster.records import Counters, TableRecord, Topology
 from trinamo.cluster.transaction_ledger import TransactionRecord
 from trinamo.lsm.layout import FORMAT, AppliedState, Kind, ReplicaRecord
+from trinamo.model.scaling.targets import ScalableTarget
 from trinamo.partition.evaluation.registry import COMMANDS
 from trinamo.partition.messages.shards import ShardRecord
 from trinamo.partition.state.feed import Change
@@ -27,7 +28,7 @@ from trinamo.raft import EntryKind, Membership
 RECORDED: Final = Path(__file__).with_name("fixtures") / f"format{FORMAT}.json"
 RECORDS: Final = (
     ReplicaRecord, Membership, Counters, Topology, TableRecord, TransactionRecord, JobList, PartitionSchema, Settings,
-    ShardRecord,
+    ShardRecord, ScalableTarget,
 )  # fmt: skip
 """The messages that are stored with their names. Those in their fields are found."""
 OTHERS: Final = {

@@ -26,12 +26,14 @@ from trinamo.cluster.records import (
     TopologyRequest,
     decode_record,
     encode_record,
+    target_key,
 )
 from trinamo.cluster.router import Router
 from trinamo.cluster.table_placement import TablePlacement
 from trinamo.cluster.transitions import replace_partitions, replace_split, update_streams
 from trinamo.cluster.view import CatalogView
 from trinamo.model.requests.errors import resource_not_found, split_in_progress
+from trinamo.model.scaling.targets import ScalableTarget
 from trinamo.model.tables.specs import TableAddress, TableSpec, TableStatus, with_creation_time
 from trinamo.partition.messages.requests import CompareAndSwap, Get, Read
 from trinamo.partition.state.stored import item_of
@@ -46,7 +48,7 @@ class Change(NamedTuple):
 
     `partitions` is the number of new partition ids. `clock_offset_us` is the new offset of the wall clock, and `topology` the
     new topology. None means that it stays. `row` is the key of another row of the system partition, the value that it must
-    still have, and its new one.
+    still have, and its new one. `targets` are those of auto scaling to write.
     """
 
     tables: Sequence[TableRecord]
@@ -55,6 +57,7 @@ class Change(NamedTuple):
     clock_offset_us: int | None = None
     topology: Topology | None = None
     row: tuple[bytes, bytes | None, bytes] | None = None
+    targets: Sequence[ScalableTarget] = ()
 
 
 Tables = dict[TableAddress, TableRecord]
@@ -87,11 +90,11 @@ class Catalog:
             counters, _ = await self._read_counters()
             if counters.version <= self.view.version:
                 return
-            tables, read_with = await self._read_tables()
+            tables, targets, read_with = await self._read_tables()
             if read_with is None and (await self._read_counters())[0] == counters:
                 read_with = counters  # nothing has changed meanwhile
             if read_with is not None:
-                self.view.replace(read_with, tables)
+                self.view.replace(read_with, tables, targets)
                 return
 
     async def find_topology(self, deadline: float) -> None:
@@ -130,9 +133,10 @@ class Catalog:
             counters = attrs.evolve(counters, topology=self.view.topology)
         return counters, item
 
-    async def _read_tables(self) -> tuple[dict[TableAddress, TableRecord], Counters | None]:
-        """Return all tables. If one request was enough, also return the counters that it read with them."""
+    async def _read_tables(self) -> tuple[Tables, list[ScalableTarget], Counters | None]:
+        """Return all tables and targets. If one request was enough, also return the counters that it read with them."""
         tables: dict[TableAddress, TableRecord] = {}
+        targets: list[ScalableTarget] = []
         counters: Counters | None = None
         start = COUNTERS_KEY
         while True:
@@ -142,11 +146,13 @@ class Catalog:
                 record = decode_record(item_of(value))
                 if isinstance(record, Counters):
                     counters = record
+                elif isinstance(record, ScalableTarget):
+                    targets.append(record)
                 else:
                     assert isinstance(record, TableRecord)
                     tables[record.address] = record
             if rows.done:
-                return tables, counters if start == COUNTERS_KEY else None
+                return tables, targets, counters if start == COUNTERS_KEY else None
             start = rows.rows[-1][0] + b"\x00"
 
     # -- changing ---------------------------------------------------------------------------------------------
@@ -180,6 +186,7 @@ class Catalog:
             )
             writes: list[tuple[bytes, bytes | None]] = [(COUNTERS_KEY, encode_record(new))]
             writes += [(record.catalog_key, encode_record(record)) for record in change.tables]
+            writes += [(target_key(each.key), encode_record(each)) for each in change.targets]
             writes += [(key, None) for key in change.removed]
             expected = [(COUNTERS_KEY, found)]
             if change.row is not None:
@@ -194,7 +201,9 @@ class Catalog:
             await self.refresh()
 
     def _publish(self, old: Counters, new: Counters, change: Change) -> None:
-        message = CatalogChanged(old.version, new, tuple(change.tables), tuple(change.removed))
+        message = CatalogChanged(
+            old.version, new, tuple(change.tables), tuple(change.removed), tuple(change.targets)
+        )
         nodes = dict.fromkeys(self.view.topology.node_ids)  # also those that this change removes
         self.view.apply(message)
         for node in nodes | dict.fromkeys(self.view.topology.node_ids):
@@ -332,10 +341,11 @@ class Catalog:
         await self.change(decide)
 
     async def reset(self) -> None:
-        """Remove all tables and set the clock offset to 0, in one log entry."""
+        """Remove all tables and scalable targets, and set the clock offset to 0, in one log entry."""
 
         def decide(counters: Counters, tables: Tables) -> Change | None:
             removed = [record.catalog_key for record in tables.values()]
+            removed += map(target_key, self.view.targets)
             return Change([], removed, 0, 0) if removed or counters.clock_offset_us else None
 
         await self.change(decide)

@@ -1,6 +1,7 @@
 """The records of the catalog, and their keys in the system partition.
 
     "c"                               Counters, with the nodes of the cluster
+    "s/" account / region / table / index / capacity    ScalableTarget, of auto scaling
     "t/" account / region / name      TableRecord, with the partitions of the table and of its global indexes
 
 Every change of the catalog is one `CompareAndSwap`: it expects the counters that it read, and writes them with the next
@@ -19,6 +20,7 @@ import cbor2
 
 from trinamo.actor import Request
 from trinamo.base import NodeId, PartitionId, frozen
+from trinamo.model.scaling.targets import ScalableTarget, TargetKey
 from trinamo.model.tables.backups import Backup
 from trinamo.model.tables.kinesis_destinations import is_in_transition
 from trinamo.model.tables.specs import TableAddress, TableSpec, TableStatus
@@ -30,6 +32,7 @@ from trinamo.world import Address, parse_address
 SYSTEM_PARTITION: Final = PartitionId(1)
 SYSTEM_EPOCH: Final = 1
 COUNTERS_KEY: Final = b"c"
+TARGETS_PREFIX: Final = b"s/"
 TABLES_PREFIX: Final = b"t/"
 TABLES_END: Final = b"t0"  # the first key after all of "t/..."
 RESTORING: Final = "~"
@@ -422,10 +425,15 @@ class CatalogChanged(Message):
     counters: Counters
     tables: tuple[TableRecord, ...]
     removed: tuple[bytes, ...]
+    targets: tuple[ScalableTarget, ...] = ()
 
 
 def table_key(address: TableAddress) -> bytes:
     return TABLES_PREFIX + "/".join(address).encode()
+
+
+def target_key(key: TargetKey) -> bytes:
+    return TARGETS_PREFIX + "/".join((*key.table, key.index, key.capacity)).encode()
 
 
 def node_number(node: NodeId) -> int:

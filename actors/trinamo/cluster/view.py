@@ -18,7 +18,9 @@ from trinamo.cluster.records import (
     PartitionRecord,
     TableRecord,
     Topology,
+    target_key,
 )
+from trinamo.model.scaling.targets import ScalableTarget, TargetKey
 from trinamo.model.tables.specs import TableAddress
 from trinamo.world import Clock, move_on_at
 
@@ -52,6 +54,10 @@ class CatalogView:
         """Global indexes by id, with their tables."""
         self.tables_of: dict[PartitionId, TableRecord] = {}
         """The table of each partition, also of those of its global indexes."""
+        self.targets: dict[TargetKey, ScalableTarget] = {}
+        """The targets of auto scaling."""
+        self.targets_of: dict[str, list[ScalableTarget]] = {}
+        """The same by the id of the table on which they act, which may have been removed."""
         self._moving: dict[PartitionId, PartitionRecord] = {}
         self.confirmed_at = float("-inf")
         """The last time (`Clock.monotonic`) at which this version was confirmed to be the newest."""
@@ -130,10 +136,18 @@ class CatalogView:
                 self._remove(old)
             tables[record.address] = record
             self._add(record)
+        if change.targets or (removed and self.targets):
+            kept = [each for key, each in self.targets.items() if target_key(key) not in removed]
+            changed |= self._set_targets([*kept, *change.targets])
         self._publish(change.counters, tables, changed)
         return True
 
-    def replace(self, counters: Counters, tables: dict[TableAddress, TableRecord]) -> None:
+    def replace(
+        self,
+        counters: Counters,
+        tables: dict[TableAddress, TableRecord],
+        targets: Iterable[ScalableTarget] = (),
+    ) -> None:
         """Replace the whole view, unless it is already newer."""
         if counters.version <= self.version:
             return
@@ -144,7 +158,15 @@ class CatalogView:
         for record in tables.values():
             self._add(record)
         changed = [table_id for table_id in (*old, *new) if old.get(table_id) != new.get(table_id)]
-        self._publish(counters, tables, dict.fromkeys(changed))
+        self._publish(counters, tables, dict.fromkeys(changed) | self._set_targets(targets))
+
+    def _set_targets(self, targets: Iterable[ScalableTarget]) -> dict[str, None]:
+        """Replace all targets, and return the ids of the tables that have a new or changed one."""
+        old, self.targets = self.targets, {each.key: each for each in targets}
+        self.targets_of = {}
+        for _, each in sorted(self.targets.items()):
+            self.targets_of.setdefault(each.table_id, []).append(each)
+        return {each.table_id: None for key, each in self.targets.items() if each != old.get(key)}
 
     def _add(self, record: TableRecord) -> None:
         self.routes[record.table_id] = Routes(record)

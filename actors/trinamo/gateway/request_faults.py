@@ -26,6 +26,7 @@ from trinamo.gateway.database import (
     Jobs,
     Put,
     RangeRead,
+    Scaling,
     Slice,
     StoredItem,
     Streams,
@@ -94,6 +95,7 @@ async def perform_with_faults(
         database.streams,
         database.backups,
         database.jobs,
+        database.scaling,
     )
     answer = await perform(request, faulty)
     if effects.error is not None:
@@ -205,6 +207,7 @@ class _FaultyDatabase:
     streams: Streams
     backups: Backups
     jobs: Jobs
+    scaling: Scaling
 
 
 class FaultyTransactions:

@@ -14,6 +14,7 @@ from trinamo.supervisor.splits.split_by_heat import SplitByHeat
 from trinamo.supervisor.splits.split_by_size import SplitBySize
 from trinamo.supervisor.splits.split_planner import SplitPlanner
 from trinamo.supervisor.splits.splitting import SplitWorkers
+from trinamo.supervisor.tables.auto_scaler import AutoScaler
 from trinamo.supervisor.tables.catalog_cleanup import CatalogCleanup
 from trinamo.supervisor.tables.history_retention import HistoryRetention
 from trinamo.supervisor.tables.table_lifecycle import TableLifecycle
@@ -30,6 +31,7 @@ CONTROL_LOOPS: Final[tuple[type[ControlLoop], ...]] = (
     JobWorkers,
     CatalogCleanup,
     LedgerCleanup,
+    AutoScaler,
     # For the partitions that the node leads
     PreferredLeaders,
     ReplicaMoves,

@@ -20,9 +20,10 @@ from trinamo.cluster.topology import NodeRefused
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.connections import ServerStatistics
 from trinamo.gateway.control_routes import BadControlRequest, ControlPolicy
-from trinamo.gateway.http.protocol import DYNAMODB, FAST_OPERATIONS, STREAMS, TARGETS, ApiRequest
+from trinamo.gateway.http.protocol import FAST_OPERATIONS, ApiRequest
 from trinamo.lsm import Kind
 from trinamo.model.requests.errors import ApiError, internal_server_error
+from trinamo.model.requests.operations import service_of
 from trinamo.node.node import Node
 from trinamo.partition import Replica
 from trinamo.s3.memory import MemoryStore
@@ -267,7 +268,7 @@ class SimulatedCluster:
         self, node: NodeId, operation: str, parameters: dict[str, Any], region: str = REGION
     ) -> bytes:
         """Perform an operation as the HTTP server does: if the gateway crashes, the outcome is unknown."""
-        service = STREAMS if f"{STREAMS}.{operation}".encode() in TARGETS else DYNAMODB
+        service = service_of(operation)
         request = ApiRequest(operation, service, parameters, DEFAULT_ACCOUNT, region)
         gateway = None if node == self.live[0] else self.node(node)
         self._requests += 1

@@ -9,6 +9,7 @@ from trinamo.gateway.clustered.backups import ClusterBackups
 from trinamo.gateway.clustered.items import ClusterItems, IsDelayed, never_delayed
 from trinamo.gateway.clustered.jobs import ClusterJobs
 from trinamo.gateway.clustered.records import TableRecords
+from trinamo.gateway.clustered.scaling import ClusterScaling
 from trinamo.gateway.clustered.streams import ClusterStreams
 from trinamo.gateway.clustered.tables import ClusterTables
 from trinamo.gateway.clustered.transactions import ClusterTransactions
@@ -38,6 +39,7 @@ class ClusterDatabase:
         self.backups = ClusterBackups(clock, catalog, records, router)
         self.streams = ClusterStreams(clock, records, router)
         self.jobs = ClusterJobs(clock, catalog, records, router)
+        self.scaling = ClusterScaling(clock, catalog, records)
 
     def __repr__(self) -> str:
         return f"<ClusterDatabase {self.tables!r}>"

@@ -32,6 +32,7 @@ from trinamo.gateway.database.items import (
     Written,
 )
 from trinamo.gateway.database.jobs import Jobs
+from trinamo.gateway.database.scaling import Scaling
 from trinamo.gateway.database.streams import ShardSlice, Streams
 from trinamo.gateway.database.tables import ChangeSettings, IndexCounts, IndexState, Table, Tables
 from trinamo.gateway.database.transactions import Action, Check, Token, Transacted, Transactions
@@ -70,6 +71,11 @@ class Database(Protocol):
         """Exports and imports."""
         ...
 
+    @property
+    def scaling(self) -> Scaling:
+        """The targets of auto scaling."""
+        ...
+
 
 __all__ = [
     "UNREAD",
@@ -87,6 +93,7 @@ __all__ = [
     "Put",
     "RangeRead",
     "Row",
+    "Scaling",
     "ShardSlice",
     "Slice",
     "StoredItem",

@@ -8,7 +8,7 @@ from bisect import bisect_left
 from collections.abc import Iterable
 from typing import Final
 
-from trinamo.model.requests.operations import SERVICES
+from trinamo.model.requests.operations import AUTO_SCALING_TARGETS, SERVICES
 
 BOUNDS_S: Final = (0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0)
 """The upper bounds of the buckets. Another bucket has the requests that took longer."""
@@ -38,7 +38,11 @@ class Durations:
         try:
             histogram = self.histograms[operation][result]
         except KeyError:
-            histogram = _find(self.histograms, operation if operation in SERVICES else UNKNOWN, result)
+            histogram = _find(
+                self.histograms,
+                operation if operation in SERVICES or operation in AUTO_SCALING_TARGETS else UNKNOWN,
+                result,
+            )
         histogram[bisect_left(BOUNDS_S, seconds)] += 1
         histogram[SUM] += seconds
 

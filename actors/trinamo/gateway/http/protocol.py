@@ -33,14 +33,15 @@ from trinamo.gateway.http.responses import Answer
 from trinamo.model.requests import errors
 from trinamo.model.requests.arns import aws_domain
 from trinamo.model.requests.errors import ApiError
+from trinamo.model.requests.operations import AUTO_SCALING, AUTO_SCALING_TARGETS, HOST, SERVICES
 from trinamo.model.requests.operations import DYNAMODB as DYNAMODB
-from trinamo.model.requests.operations import HOST, SERVICES
 from trinamo.model.requests.operations import STREAMS as STREAMS
 from trinamo.world import Clock
 
 CONTROL_PREFIX: Final = b"/_trinamo/"
 
 JSON_1_0: Final = b"application/x-amz-json-1.0"
+JSON_1_1: Final = b"application/x-amz-json-1.1"
 JSON: Final = b"application/json"
 PLAIN_TEXT: Final = b"text/plain"
 
@@ -72,7 +73,7 @@ class Operation(NamedTuple):
 
 TARGETS: Final = {
     f"{service}.{name}".encode(): Operation(service, name) for name, service in SERVICES.items()
-}
+} | {target.encode(): Operation(AUTO_SCALING, name) for name, target in AUTO_SCALING_TARGETS.items()}
 _DESCRIBE_ENDPOINTS: Final = TARGETS[f"{DYNAMODB}.DescribeEndpoints".encode()]
 
 
@@ -153,6 +154,14 @@ def json_type(content_type: bytes) -> bytes | None:
     if known is not None:
         return known
     return _JSON_TYPES.get(content_type.partition(b";")[0].strip().lower())
+
+
+def auto_scaling_type(request: HttpRequest) -> bytes | None:
+    """Return the Content-Type of a request for Application Auto Scaling, which alone may be JSON 1.1."""
+    operation = TARGETS.get(request.headers.get(request.layout.amz_target, b""))
+    content_type = request.headers.get(request.layout.content_type, b"").partition(b";")[0].strip().lower()
+    is_scaling = operation is not None and operation.service == AUTO_SCALING
+    return JSON_1_1 if is_scaling and content_type == JSON_1_1 else None
 
 
 _JSON_TYPES: Final = {JSON_1_0: JSON_1_0, JSON: JSON}

@@ -39,6 +39,7 @@ from trinamo.gateway.http.protocol import (
     Handle,
     ReplyDropped,
     StartFast,
+    auto_scaling_type,
     json_type,
     perform_large,
 )
@@ -226,7 +227,7 @@ class HttpServer(ConnectionServer[HttpConnection]):
     async def _answer(self, connection: HttpConnection, request: HttpRequest, last: HttpRequest) -> bytes:
         """Return the response to one request. `last` is the last of the received requests."""
         layout = request.layout
-        content_type = json_type(request.headers.get(layout.content_type, b""))
+        content_type = json_type(request.headers.get(layout.content_type, b"")) or auto_scaling_type(request)
         headers = b""
         subject = asked = None
         started, result = connection.started or self._clock.monotonic(), connection.result

@@ -28,6 +28,7 @@ import attrs
 
 from trinamo.gateway.http.requests import HttpRequest
 from trinamo.model.requests.errors import ApiError
+from trinamo.model.requests.operations import AUTO_SCALING, AUTO_SCALING_SIGNING_NAME
 
 ALGORITHM: Final = "AWS4-HMAC-SHA256"
 TERMINATOR: Final = "aws4_request"
@@ -191,7 +192,7 @@ def verify(
             "UnrecognizedClientException", "The security token included in the request is invalid."
         )
     refusal = (
-        _check_scope(signature.scope)
+        _check_scope(signature.scope, request.header(b"x-amz-target") or b"")
         or _check_date(signature, now)
         or _check_signed_headers(request, signature.signed_headers)
     )
@@ -221,11 +222,12 @@ def wrong_signature() -> ApiError:
     )
 
 
-def _check_scope(scope: Scope) -> ApiError | None:
+def _check_scope(scope: Scope, target: bytes) -> ApiError | None:
     if not scope.region or scope.terminator != TERMINATOR:
         return ApiError("InvalidSignatureException", "Credential should be scoped to a valid region.")
-    if scope.service != SERVICE:
-        text = f"Credential should be scoped to correct service: '{SERVICE}'."
+    service = AUTO_SCALING_SIGNING_NAME if target.startswith(f"{AUTO_SCALING}.".encode()) else SERVICE
+    if scope.service != service:
+        text = f"Credential should be scoped to correct service: '{service}'."
         return ApiError("InvalidSignatureException", text)
     return None
 

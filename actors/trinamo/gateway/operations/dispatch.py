@@ -29,8 +29,9 @@ _imported = {operation.name: operation for operation in (*_ON_TABLES, *_ON_ITEMS
 
 def import_all_operations() -> None:
     from trinamo.gateway.operations.registry import OPERATIONS
+    from trinamo.gateway.operations.scaling.application_auto_scaling import SCALING_OPERATIONS
 
-    _imported.update(OPERATIONS)
+    _imported.update(OPERATIONS | SCALING_OPERATIONS)
 
 
 def _read_large(shape: Structure, parameters: Any) -> Request:

@@ -35,3 +35,23 @@ SERVICES: Final[Mapping[str, str]] = {
     name: service for service, names in _NAMES.items() for name in names.split()
 }
 """The service of every operation: `SERVICES["GetRecords"]` is `STREAMS`."""
+
+AUTO_SCALING: Final = "AnyScaleFrontendService"
+AUTO_SCALING_SIGNING_NAME: Final = "application-autoscaling"
+AUTO_SCALING_PREFIX: Final = f"{AUTO_SCALING_SIGNING_NAME}:"
+"""The operations of Application Auto Scaling are named as IAM names them, since DynamoDB has a TagResource too."""
+
+_AUTO_SCALING_NAMES: Final = """
+    DeleteScalingPolicy DeleteScheduledAction DeregisterScalableTarget DescribeScalableTargets
+    DescribeScalingActivities DescribeScalingPolicies DescribeScheduledActions GetPredictiveScalingForecast
+    ListTagsForResource PutScalingPolicy PutScheduledAction RegisterScalableTarget TagResource UntagResource
+"""
+AUTO_SCALING_TARGETS: Final[Mapping[str, str]] = {
+    AUTO_SCALING_PREFIX + name: f"{AUTO_SCALING}.{name}" for name in _AUTO_SCALING_NAMES.split()
+}
+"""The X-Amz-Target of each of them."""
+
+
+def service_of(operation: str) -> str:
+    """Return the service of an operation of any of the three APIs."""
+    return AUTO_SCALING if operation in AUTO_SCALING_TARGETS else SERVICES.get(operation, DYNAMODB)

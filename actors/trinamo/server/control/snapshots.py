@@ -18,7 +18,9 @@ import trio
 from trinamo.base import OperatingError
 from trinamo.cluster import JobLedger, TableRecord
 from trinamo.cluster.records import decode_record, encode_record
+from trinamo.cluster.scalable_targets import copy_targets, replace_targets
 from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.model.scaling.targets import ScalableTarget
 from trinamo.server.control.live_cluster import LiveCluster, elsewhere, everywhere, live_node
 from trinamo.supervisor.tables.table_snapshots import TableCopy, restore_snapshot, take_snapshot
 from trinamo.world.spool import Spool
@@ -76,6 +78,7 @@ class _Snapshot:
     region: str | None
     spool: Spool
     copies: list[TableCopy]
+    targets: list[ScalableTarget]
 
 
 class Snapshots:
@@ -119,7 +122,9 @@ class Snapshots:
             except OperatingError as error:
                 raise BadControlRequest(f"the snapshot failed: {error}") from error
             on_failure.pop_all()
-        self._snapshots[id_] = _Snapshot(account, region, spool, copies)
+        self._snapshots[id_] = _Snapshot(
+            account, region, spool, copies, copy_targets(node.view, account, region)
+        )
         return id_
 
     async def restore(self, id_: str) -> None:
@@ -128,6 +133,7 @@ class Snapshots:
             snapshot = self._snapshots.get(id_) or await self._fetch(id_)
             node, chosen = live_node(self._cluster), tables_of(snapshot.account, snapshot.region)
             await restore_snapshot(node.catalog, node.router, snapshot.copies, chosen, node.world.clock)
+            await replace_targets(node.catalog, snapshot.account, snapshot.region, snapshot.targets)
         except OperatingError as error:
             raise BadControlRequest(f"the snapshot was not restored: {error}") from error
         await everywhere(self._cluster, "follow catalog", version=node.view.version)
@@ -151,7 +157,8 @@ class Snapshots:
             record = decode_record(encoded)
             assert isinstance(record, TableRecord)
             copies.append(TableCopy(record, spool, start, end))
-        return _Snapshot(found["account"], found["region"], spool, copies)
+        targets = [each for each in map(decode_record, found["targets"]) if isinstance(each, ScalableTarget)]
+        return _Snapshot(found["account"], found["region"], spool, copies, targets)
 
     def describe(self, id_: str) -> dict[str, Any] | None:
         """Return a snapshot without its rows, for another process. None if it is not here."""
@@ -164,6 +171,7 @@ class Snapshots:
             "region": snapshot.region,
             "end": snapshot.spool.end,
             "tables": [(encode_record(each.record), each.start, each.end) for each in snapshot.copies],
+            "targets": [encode_record(each) for each in snapshot.targets],
         }
 
     def read(self, id_: str, position: int) -> bytes:
@@ -204,6 +212,7 @@ async def reset_catalog(cluster: LiveCluster, account: str | None = None, region
             await catalog.reset()
         else:
             await catalog.remove(tables_of(account, region))
+            await replace_targets(catalog, account, region, ())
     except OperatingError as error:
         raise BadControlRequest(f"the reset failed: {error}") from error
     await everywhere(cluster, "follow catalog", version=catalog.view.version)

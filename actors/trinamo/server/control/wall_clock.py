@@ -36,7 +36,7 @@ class WallClock:
         return live_node(self._cluster).view.clock_offset_s
 
     async def advance(self, seconds: float) -> float:
-        """Advance the clock of every node. Returns the new offset. In settled mode, also deletes expired items."""
+        """Advance the clock of every node. Returns the new offset. In settled mode, also expires items and scales tables."""
         if self._settled and seconds >= RETENTION_S:  # streams will forget all changes so far
             await everywhere(self._cluster, "catch up triggers")
         catalog = live_node(self._cluster).catalog
@@ -49,6 +49,8 @@ class WallClock:
             clock = self._cluster.clock
             await move_on_at(clock, clock.monotonic() + EXPIRY_MAX_S, self._delete_expired)
             await everywhere(self._cluster, "remove outdated")
+            if catalog.view.targets:
+                await everywhere(self._cluster, "scale")
         return offset_us / 1e6
 
     async def _delete_expired(self) -> None:

@@ -18,8 +18,9 @@ from trinamo.cluster.topology import with_leaving_node
 from trinamo.faults import InvalidFault
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.control_routes import Act
-from trinamo.gateway.http.protocol import DYNAMODB, STREAMS, TARGETS, ApiRequest, Handle
+from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
+from trinamo.model.requests.operations import service_of
 from trinamo.node.kinesis import sink_of
 from trinamo.node.node import Node, NodeConfig
 from trinamo.partition.replica.bounds import Bounds
@@ -272,9 +273,10 @@ class Cluster:
 
         Raises `ApiError`.
         """
-        service = STREAMS if f"{STREAMS}.{operation}".encode() in TARGETS else DYNAMODB
         body: dict[str, Any] = orjson.loads(orjson.dumps(parameters))  # a copy: operations change it
-        request = ApiRequest(operation, service, body, DEFAULT_ACCOUNT, region or self.config.region)
+        request = ApiRequest(
+            operation, service_of(operation), body, DEFAULT_ACCOUNT, region or self.config.region
+        )
         answer = await self.layers.engine(request)
         if isinstance(answer, ApiError):
             raise answer

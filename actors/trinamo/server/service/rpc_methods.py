@@ -21,6 +21,7 @@ from trinamo.server.service.node_slot import NodeSlot
 from trinamo.server.service.request_router import RequestRouter
 from trinamo.server.triggers.triggers import Triggers
 from trinamo.supervisor.feed.retention import Retention
+from trinamo.supervisor.tables.auto_scaler import AutoScaler
 from trinamo.supervisor.tables.catalog_cleanup import CatalogCleanup
 from trinamo.supervisor.tables.history_retention import HistoryRetention
 from trinamo.supervisor.tables.ttl_worker import TtlWorkers
@@ -81,6 +82,12 @@ async def _remove_outdated(cluster: LiveCluster, _: Parameters) -> None:
             await node.supervisor.child(kind).attempt()
 
 
+async def _scale(cluster: LiveCluster, _: Parameters) -> None:
+    """Make the decisions of auto scaling that are due."""
+    for node in cluster.nodes:
+        await node.supervisor.child(AutoScaler).catch_up()
+
+
 async def _locks(cluster: LiveCluster, _: Parameters) -> dict[int, Any]:
     """Return the locks of each partition, with the number of entries that its replica has applied."""
     found: dict[int, Any] = {}
@@ -112,6 +119,7 @@ _FUNCTIONS: Final[dict[str, Callable[[LiveCluster, Parameters], Awaitable[Any]]]
     "follow catalog": _follow_catalog,
     "delete expired": _delete_expired,
     "remove outdated": _remove_outdated,
+    "scale": _scale,
     "locks": _locks,
     "transfer": _transfer,
 }

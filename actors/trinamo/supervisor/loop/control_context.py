@@ -1,6 +1,6 @@
 """The context of control loops: the parts and settings of a node that they use."""
 
-from collections.abc import Callable, Iterable
+from collections.abc import Awaitable, Callable, Iterable, Mapping
 from itertools import chain
 
 import attrs
@@ -12,12 +12,20 @@ from trinamo.cluster.records import SYSTEM_PARTITION, PartitionRecord, TableReco
 from trinamo.cluster.router import Router
 from trinamo.cluster.transaction_coordinator import TransactionCoordinator
 from trinamo.cluster.view import CatalogView
+from trinamo.model.scaling.targets import TargetKey
 from trinamo.model.tables.specs import TableAddress
 from trinamo.partition import Host, Replica
 from trinamo.s3.store import NoStore, ObjectStore
 from trinamo.supervisor.loop.kinesis_sink import NoSink, Sink
 from trinamo.supervisor.loop.messages import SUPERVISOR, SplitReport
 from trinamo.world import Clock, Failpoints, Random
+
+Consumption = Callable[[float], Awaitable[Mapping[tuple[TargetKey, int], float] | None]]
+"""Returns the units that the whole cluster has consumed since a time, by the minute since 1970; None if that is not known."""
+
+
+async def unknown_consumption(_since: float) -> None:
+    return None
 
 
 @attrs.frozen
@@ -58,6 +66,7 @@ class ControlContext:
     store: ObjectStore = NoStore()
     index_lag_s: Callable[[TableAddress, str], float] = lambda _table, _index: 0.0
     """Returns by how many seconds a fault delays the next changes of a global index."""
+    consumed: Consumption = unknown_consumption
 
     @property
     def node(self) -> NodeId:
