@@ -39,17 +39,18 @@ MAY_IMPORT: dict[str, set[str]] = {
     "ring": {"base", "wire"},
     "faults": {"base", "wire", "model"},
     "triggers": {"base"},
+    "usage": {"base", "wire", "model"},
     "formats": {"base", "wire", "model"},
     "s3": {"base", "wire", "world"},
     "partition": RUNTIME | PURE_ACTORS,
     "cluster": RUNTIME | PURE_ACTORS | {"partition"},
     "supervisor": RUNTIME | PURE_ACTORS | {"partition", "cluster", "formats", "s3"},
-    "gateway": RUNTIME | PURE_ACTORS | {"partition", "cluster", "formats"},
+    "gateway": RUNTIME | PURE_ACTORS | {"usage", "partition", "cluster", "formats"},
     "console": {"gateway"},
     "migration": {"base", "world", "trinamo.lsm.formats", "trinamo.lsm.rocks"},  # no live record or layout
     "node": RUNTIME
     | PURE_ACTORS
-    | {"partition", "cluster", "supervisor", "gateway", "client", "formats", "s3"},  # for HTTP
+    | {"usage", "partition", "cluster", "supervisor", "gateway", "client", "formats", "s3"},  # for HTTP
     "server": RUNTIME
     | PURE_ACTORS
     | {
@@ -57,6 +58,7 @@ MAY_IMPORT: dict[str, set[str]] = {
         "cluster",
         "supervisor",
         "gateway",
+        "usage",
         "console",
         "node",
         "client",
@@ -86,7 +88,7 @@ EXCEPTIONS: dict[str, set[str]] = {
     "trinamo.server.service.directory": {"migration"},
 }
 
-PURE = {"base", "wire", "raft", *PURE_ACTORS}
+PURE = {"base", "wire", "raft", "usage", *PURE_ACTORS}
 IMPURE_FILES = {"trinamo.raft.storage"}
 IMPURE_MODULES = {
     "asyncio", "multiprocessing", "os", "random", "secrets", "select", "selectors", "signal", "socket",

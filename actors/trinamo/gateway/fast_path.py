@@ -8,32 +8,41 @@ That costs a dozen coroutines and two switches of tasks, although most requests 
 3. Requests that arrive together are sent in one block of the outbox (`trinamo.actor.outbox`). So the replicas of this node
    evaluate them at its end, without a task, and their appends share a frame.
 4. If the outcome of a write is unknown, the answer is an internal server error, as on the general path.
+5. It gives the meter only the requests that it answers. So one that is left to the general path counts once.
 
 `tests/gateway/test_fast_path.py` and the fuzzer hold both paths to the same answers, and the simulator uses both.
 """
 
 from collections.abc import Callable, Iterable
-from functools import partial
+from functools import lru_cache, partial
 from typing import Any, Final
+
+import trio
 
 from trinamo.actor import Outbox
 from trinamo.base import OperatingError, OutcomeUnknown
 from trinamo.base.log import Logger
 from trinamo.cluster import CatalogView, PartitionRecord, Router
 from trinamo.expressions import Expressions
+from trinamo.gateway.charging import write_charges
 from trinamo.gateway.clustered import ClusterTables
 from trinamo.gateway.clustered.write_messages import to_message, to_written
-from trinamo.gateway.database import Delete, Put, Table, Update
+from trinamo.gateway.database import Delete, Put, Table, Update, Written
 from trinamo.gateway.http.protocol import ApiRequest, Done
 from trinamo.gateway.memory_budget import SMALL_SIZE
-from trinamo.gateway.operations.common.write_answers import write_answer
+from trinamo.gateway.operations.common.pauses import before_decoding
+from trinamo.gateway.operations.common.write_answers import failed_condition, write_answer
 from trinamo.gateway.operations.items import delete_item, get_item, put_item, update_item
+from trinamo.model.requests.capacity import read_units, write_units
 from trinamo.model.requests.errors import ApiError, internal_server_error
 from trinamo.model.requests.shapes import Request, Structure
 from trinamo.model.tables.specs import table_address
+from trinamo.model.values.items import has_many_values
 from trinamo.model.values.sizes import NeedsFullValidation
 from trinamo.partition.messages.requests import Found, Get, Write, WriteResults
 from trinamo.partition.state.stored import item_of, size_of
+from trinamo.usage.meter import Meter
+from trinamo.world import Clock
 
 _Check = Callable[[Request], Expressions]
 _MakeWrite = Callable[[Request, Expressions, Table], Put | Delete | Update]
@@ -48,18 +57,44 @@ _WRITES: Final[dict[str, tuple[Structure, _Check, _MakeWrite]]] = {
     "DeleteItem": (delete_item.SHAPE, delete_item.check, delete_item.make_delete),
 }
 _log = Logger("trinamo.gateway")
+_SIZES_CACHED: Final = 4_096  # a lookup costs a third of the arithmetic
+_read_units: Final = lru_cache(_SIZES_CACHED)(
+    lambda size, consistent: read_units(size, consistent=consistent)
+)
+_write_units: Final = lru_cache(_SIZES_CACHED)(write_units)
+
+
+class _MustWait(Exception):
+    """A write is done, but its old item takes long to decode. `render` must wait for its turn."""
+
+    def __init__(self, old: bytes, render: Callable[[], bytes]) -> None:
+        self.old = old
+        self.render = render
 
 
 class FastPath:
     """Performs the `FAST_OPERATIONS` on one node."""
 
-    def __init__(self, tables: ClusterTables, view: CatalogView, router: Router, outbox: Outbox) -> None:
+    def __init__(
+        self,
+        tables: ClusterTables,
+        view: CatalogView,
+        router: Router,
+        outbox: Outbox,
+        clock: Clock,
+        meter: Meter,
+    ) -> None:
+        self.nursery: trio.Nursery
+        """That of the node, while it runs."""
         self.in_flight = 0
         """The number of requests that wait for a partition."""
         self._tables = tables
         self._view = view
         self._router = router
         self._outbox = outbox
+        self._clock = clock
+        self._meter = meter
+        self._now = 0.0
 
     def __repr__(self) -> str:
         return f"<FastPath {self.in_flight} in flight>"
@@ -70,8 +105,11 @@ class FastPath:
         steps: list[tuple[_Call | bytes | None, Done]] = []
         unsent = iter(steps)
         try:
+            self._now = self._clock.wall()
+            self._meter.tick(self._now)
             for request, done in requests:
                 steps.append((self._prepare(request), done))
+            self._meter.unfolded += len(steps)
             with self._outbox:
                 for step, done in unsent:
                     if isinstance(step, tuple):
@@ -111,6 +149,11 @@ class FastPath:
             if isinstance(answer, OperatingError):
                 self._router.forget_leader(route.partition)
             result = render(answer)
+        except _MustWait as later:
+            if not self.nursery.cancel_scope.cancel_called:
+                self.nursery.start_soon(_finish_later, later, done)
+                return
+            result = internal_server_error()
         except ApiError as error:
             result = error
         except Exception:  # noqa: BLE001 - a bug must not reach the replica
@@ -131,8 +174,8 @@ class FastPath:
         message = Get(route.epoch, (key,))
         found = self._router.answer_now(route, message)
         if found is None:
-            return route, message, partial(_render_get, request, expressions)
-        return _render_get(request, expressions, found)
+            return route, message, partial(self._render_get, request, expressions, table, key)
+        return self._render_get(request, expressions, table, key, found)
 
     def _write(self, given: ApiRequest) -> _Call | None:
         if given.parameters.get("ReturnValues", "NONE") != "NONE":
@@ -144,30 +187,81 @@ class FastPath:
         if table is None:
             return None
         write = make_write(request, expressions, table)
-        if write.return_old:
-            return None  # the old item may take long to decode
+        if write.return_old and request.get("ReturnValuesOnConditionCheckFailure") == "ALL_OLD":
+            return None  # the old item may take long to send
         if "ReturnItemCollectionMetrics" not in request:
             request.pop("Item", None)  # the next request reuses its memory, which is in the processor's cache
         route = self._view.routes[table.table_id].of(write.key)
-        return route, Write(route.epoch, (to_message(write),)), partial(self._render_write, request, table)
+        return (
+            route,
+            Write(route.epoch, (to_message(write),)),
+            partial(self._render_write, given.operation, request, table, write),
+        )
 
     def _render_write(
-        self, request: Request, table: Table, answer: WriteResults | OperatingError
+        self,
+        operation: str,
+        request: Request,
+        table: Table,
+        write: Put | Delete | Update,
+        answer: WriteResults | OperatingError,
     ) -> bytes | ApiError | None:
         if not isinstance(answer, WriteResults):
             return None if answer.outcome_known else internal_server_error()
         result = answer.results[0]
         if result.error is not None:
             return None  # nothing was written
-        return write_answer(request, table, to_written(table, self._view, result), None)
+        written = to_written(table, self._view, result)
+        if table.indexes is None and written.condition_met:
+            old_size, new_size = written.old_size, written.new_size
+            units = _write_units(old_size if old_size > new_size else new_size)
+            self._meter.count_item(table.address, operation, units, write.key, table.spec.keys.partition)
+            return write_answer(request, table, written, None)
+        if written.old is not None and has_many_values(written.old):
+            raise _MustWait(written.old, partial(self._charge, operation, request, table, write, written))
+        return self._charge(operation, request, table, write, written)
+
+    def _charge(
+        self, operation: str, request: Request, table: Table, write: Put | Delete | Update, written: Written
+    ) -> bytes:
+        """Count a write with indexes or with a false condition, and return its answer. Raises `ApiError`."""
+        consumed, charges = write_charges(table, write, written)
+        error = None if written.condition_met else failed_condition(request, written)
+        self._meter.count(self._now, operation, table.address, charges, error)
+        if error is not None:
+            raise error
+        return write_answer(request, table, written, consumed)
+
+    def _render_get(
+        self,
+        request: Request,
+        expressions: Expressions,
+        table: Table,
+        key: bytes,
+        answer: Found | OperatingError,
+    ) -> bytes | None:
+        if not isinstance(answer, Found):
+            return None
+        stored = answer.values[0]
+        if stored is None:
+            item, size = None, 0
+        elif len(stored) > SMALL_SIZE:
+            return None  # it may take long to decode and to send
+        else:
+            item, size = item_of(stored), size_of(stored)
+        units = _read_units(size, request.get("ConsistentRead", False))
+        self._meter.count_item(table.address, "GetItem", units, key, table.spec.keys.partition)
+        return get_item.render(request, expressions, item, size)
 
 
-def _render_get(request: Request, expressions: Expressions, answer: Found | OperatingError) -> bytes | None:
-    if not isinstance(answer, Found):
-        return None
-    stored = answer.values[0]
-    if stored is None:
-        return get_item.render(request, expressions, None, 0)
-    if len(stored) > SMALL_SIZE:
-        return None  # it may take long to decode and to send
-    return get_item.render(request, expressions, item_of(stored), size_of(stored))
+async def _finish_later(later: _MustWait, done: Done) -> None:
+    result: bytes | ApiError = internal_server_error()  # if the node crashes meanwhile
+    try:
+        await before_decoding(later.old)
+        result = later.render()
+    except ApiError as error:
+        result = error
+    except Exception:  # noqa: BLE001 - a bug must not reach the node
+        _log.exception("fast path failed")
+    finally:
+        done(result)

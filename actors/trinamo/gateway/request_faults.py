@@ -8,6 +8,7 @@ it is active.
 """
 
 from collections.abc import Awaitable, Callable, Mapping, Sequence
+from itertools import compress
 from typing import Any, Final
 
 import attrs
@@ -15,6 +16,7 @@ import attrs
 from trinamo.faults import Fault, Faults, Part, Target, target_of
 from trinamo.faults.fields import REASONS, THROTTLING_ERRORS
 from trinamo.faults.target import READS, STREAM_READS, WRITES, selects_part
+from trinamo.gateway.charging import charge_throttle
 from trinamo.gateway.clustered import ClusterDatabase
 from trinamo.gateway.database import (
     UNREAD,
@@ -65,6 +67,8 @@ class _Effects:
 
     unprocessed: dict[str, set[int]] = attrs.field(factory=dict)
     """Positions in a batch, by the name of the table."""
+    throttle: ApiError | None = None
+    """What those parts are counted as."""
     refused: dict[int, ApiError] = attrs.field(factory=dict)
     """Errors of single items of a transaction, by their position."""
     lag_s: float = 0.0
@@ -120,6 +124,7 @@ async def _apply(
         case "throttle" | "unprocessed" if target.batch:
             if _leave_unprocessed(fault, target, effects):
                 raise _throttling_error(fields, target, first, request, database)
+            effects.throttle = _throttling_error(fields, target, first, request, database)
         case "throttle" | "conflict" if target.transaction:
             for part in _parts_to_refuse(fault, target):
                 effects.refused[part.position] = (
@@ -251,24 +256,27 @@ class FaultyItems:
     async def get_many(
         self, table: Table, keys: Sequence[bytes], *, consistent: bool
     ) -> Sequence[StoredItem | Unread | None]:
-        unprocessed = self._unprocessed(table, len(keys))
+        unprocessed = self._unprocessed(table, keys, writes=False)
         wanted = [key for key, skip in zip(keys, unprocessed, strict=True) if not skip]
         found = iter(await self._items.get_many(table, wanted, consistent=consistent) if wanted else ())
         return [UNREAD if skip else next(found) for skip in unprocessed]
 
     async def write_many(self, table: Table, writes: Sequence[Put | Delete]) -> Sequence[Written | None]:
-        unprocessed = self._unprocessed(table, len(writes))
+        unprocessed = self._unprocessed(table, [write.key for write in writes], writes=True)
         wanted = [write for write, skip in zip(writes, unprocessed, strict=True) if not skip]
         results = iter(await self._items.write_many(table, wanted) if wanted else ())
         return [None if skip else next(results) for skip in unprocessed]
 
-    def _unprocessed(self, table: Table, count: int) -> list[bool]:
-        """Return, for each of the next `count` parts of a table's batch, whether it stays unprocessed."""
-        name = table.address.name
+    def _unprocessed(self, table: Table, keys: Sequence[bytes], *, writes: bool) -> list[bool]:
+        """Return, for each of the next parts of a table's batch, whether it stays unprocessed."""
+        name, count = table.address.name, len(keys)
         start = self._batch_position.get(name, 0)
         self._batch_position[name] = start + count
         positions = self._effects.unprocessed.get(name, ())
-        return [position in positions for position in range(start, start + count)]
+        skipped = [position in positions for position in range(start, start + count)]
+        if self._effects.throttle is not None and any(skipped):
+            charge_throttle(table, self._effects.throttle, list(compress(keys, skipped)), writes=writes)
+        return skipped
 
     async def read(self, table: Table, read: RangeRead) -> Slice:
         items, bytes_ = self._effects.page_items, self._effects.page_bytes

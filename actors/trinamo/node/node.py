@@ -40,6 +40,7 @@ from trinamo.supervisor.loop.control_context import ControlContext
 from trinamo.supervisor.loop.kinesis_sink import NoSink, Sink
 from trinamo.supervisor.placement.replica_assignment import assign_system_replica, known_topology
 from trinamo.supervisor.supervisor import Supervisor
+from trinamo.usage.meter import Meter
 from trinamo.world import Clock, World
 
 CLUSTER_ID: Final = "trinamo"
@@ -82,7 +83,12 @@ class Node:
     """One run of a node. A restart creates a new object with the same storage."""
 
     def __init__(
-        self, world: World, config: NodeConfig, topology: Topology, lag_faults: LagFaults = NO_LAGS
+        self,
+        world: World,
+        config: NodeConfig,
+        topology: Topology,
+        lag_faults: LagFaults = NO_LAGS,
+        meter: Meter | None = None,
     ) -> None:
         """`topology` is that of a new cluster, or the latest that is known. The store of the node may have a newer one."""
         self.store = Store.open(world.storage)
@@ -93,6 +99,8 @@ class Node:
         clock = NodeClock(world.clock, world.network_faults, world.node, lambda: self.view.clock_offset_s)
         world = self.world = attrs.evolve(world, clock=clock)
         self.config = config
+        self.meter = meter or Meter(clock.wall)
+        """That of the process."""
         self.id = world.node
         self.commit = GroupCommit(world.storage, self.store, world.failpoints)
         self.system = ActorSystem(world, self.view.topology.node_ids, CLUSTER_ID)
@@ -137,7 +145,9 @@ class Node:
             isolated=config.isolated,
             is_delayed=lag_faults.delays_index,
         )
-        self.fast_path = FastPath(self.database.tables, self.view, self.router, self.system.outbox)
+        self.fast_path = FastPath(
+            self.database.tables, self.view, self.router, self.system.outbox, clock, self.meter
+        )
         self.host.keep_history(lag_faults.history_s)
         self.host.subscribe(self._leadership_changed)
         self.alive = False
@@ -215,6 +225,7 @@ class Node:
         with self._scope:
             try:
                 async with trio.open_nursery() as nursery:
+                    self.fast_path.nursery = nursery
                     await nursery.start(self._run_host)
                     nursery.start_soon(self.system.run)
                     await assign_system_replica(self.host, self.view.topology)

@@ -33,6 +33,7 @@ class ClusterDatabase:
         is_delayed: IsDelayed = never_delayed,
     ) -> None:
         records = TableRecords(clock, catalog, settled=settled, shared=shared, shared_account=shared_account)
+        self.records = records
         self.items = ClusterItems(clock, catalog.view, router, settled=settled, is_delayed=is_delayed)
         self.tables = ClusterTables(clock, catalog, records, router, self.items, isolated=isolated)
         self.transactions = ClusterTransactions(catalog.view, transactions)

@@ -101,7 +101,7 @@ class InitialLoader:
         await self.clock.sleep_until(now + POLL_INTERVAL_S)
 
     async def _ask(self, operation: str, parameters: dict[str, Any]) -> dict[str, Any]:
-        request = ApiRequest(operation, DYNAMODB, parameters, DEFAULT_ACCOUNT, self.region)
+        request = ApiRequest(operation, DYNAMODB, parameters, DEFAULT_ACCOUNT, self.region, background=True)
         answer = await self.perform(request)
         if isinstance(answer, ApiError):
             raise answer

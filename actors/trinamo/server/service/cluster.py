@@ -28,6 +28,7 @@ from trinamo.s3.choice import open_store
 from trinamo.server.control.live_cluster import everywhere, live_node
 from trinamo.server.control.request_barrier import RequestBarrier
 from trinamo.server.control.snapshots import Snapshots, reset_catalog
+from trinamo.server.control.usage import ClusterUsage
 from trinamo.server.control.wall_clock import WallClock
 from trinamo.server.service.all_nodes import AllNodes, NodesOnMachines
 from trinamo.server.service.cluster_faults import ClusterFaults
@@ -92,19 +93,22 @@ class Cluster:
             object_store=open_store(config.s3),
         )
         self.wall_clock = WallClock(self, settled=self.node_config.settled)
+        self.usage = ClusterUsage(self, self.wall_clock)
+        self.meter = self.usage.meter
         self.snapshots = Snapshots(self, config.data)
         self.barrier = RequestBarrier()
         self._injector = FaultInjector(self.clock, self.random, lambda: self.nodes)
         self.faults = ClusterFaults(self, self._injector)
-        checkpoints = Checkpoints(None if config.data is None and single is None else self.ask)
+        ask = partial(self.ask, background=True)  # Lambda reads streams for free
+        checkpoints = Checkpoints(None if config.data is None and single is None else ask)
         self.triggers = Triggers(
-            TriggerContext(self.ask, self.clock, self.wall_clock.now, self.random, checkpoints)
+            TriggerContext(ask, self.clock, self.wall_clock.now, self.random, checkpoints)
         )
-        self.functions = functions_of_process(self)
+        self.functions = {**functions_of_process(self), **self.usage.functions}
         self._slots: Slots = {}
         self._deployment = self._deploy(single, machines)
         self.processes = self._deployment.processes
-        self.router = RequestRouter(self._slots, self.barrier, self._injector, config.wording)
+        self.router = RequestRouter(self._slots, self.barrier, self._injector, config.wording, self.meter)
         self.layers = self.router.layers
         if self.processes is not None:
             self.layers.replace_engine(partial(answer_in_first_process, self.router, self.processes))
@@ -221,7 +225,13 @@ class Cluster:
         known = [*(node.view.topology for node in self.nodes), self.topology]
         deployment = self._deployment
         deployment.topology = max(known, key=lambda topology: topology.version)  # some may be partitioned
-        node = Node(deployment.make_world(slot), self.node_config, self.topology, self._injector.lag_faults)
+        node = Node(
+            deployment.make_world(slot),
+            self.node_config,
+            self.topology,
+            self._injector.lag_faults,
+            self.meter,
+        )
         deployment.on_node(node)
         return node
 
@@ -249,7 +259,7 @@ class Cluster:
     async def reset(
         self, account: str | None = None, region: str | None = None, *, snapshot: str | None = None
     ) -> None:
-        """Remove all tables, faults, snapshots and triggers, and set the clock offset to 0.
+        """Remove all tables, faults, snapshots, triggers and usage, and set the clock offset to 0.
 
         With an account or Region, only remove its tables. With a snapshot, keep all snapshots, and restore that one at
         the end. Raises `BadControlRequest`.
@@ -261,22 +271,29 @@ class Cluster:
             if snapshot is None:
                 await self.snapshots.clear_everywhere()
         await reset_catalog(self, account, region)
+        await self.usage.clear(account, region)
         if everything:
             await everywhere(self, "reset triggers")
         if snapshot is not None:
             await self.snapshots.restore(snapshot)
 
     async def ask(
-        self, operation: str, parameters: dict[str, Any], region: str | None = None
+        self,
+        operation: str,
+        parameters: dict[str, Any],
+        region: str | None = None,
+        *,
+        background: bool = False,
     ) -> dict[str, Any]:
         """Perform an operation of the API for the default account, past the layers. Parameters and result are JSON trees.
 
-        Raises `ApiError`.
+        A request in the `background` is no usage. Raises `ApiError`.
         """
         body: dict[str, Any] = orjson.loads(orjson.dumps(parameters))  # a copy: operations change it
         request = ApiRequest(
             operation, service_of(operation), body, DEFAULT_ACCOUNT, region or self.config.region
         )
+        request.background = background
         answer = await self.layers.engine(request)
         if isinstance(answer, ApiError):
             raise answer

@@ -7,25 +7,36 @@ from collections.abc import Awaitable, Iterable, Iterator, Mapping
 from functools import partial
 
 from trinamo.base import NodeId, OperatingError
-from trinamo.gateway.http.protocol import ApiRequest, Done
+from trinamo.gateway.charging import bill
+from trinamo.gateway.http.protocol import ApiRequest, Done, ReplyDropped
 from trinamo.gateway.layers import Layers
 from trinamo.model.requests.errors import ApiError, internal_server_error, service_unavailable
+from trinamo.model.tables.specs import TableAddress
 from trinamo.node.node import Node
 from trinamo.server.control.request_barrier import RequestBarrier
 from trinamo.server.service.fault_injector import FaultInjector
 from trinamo.server.service.node_slot import NodeSlot
+from trinamo.usage.answers import named_table
+from trinamo.usage.charges import COUNTED_OPERATIONS, Charge
+from trinamo.usage.meter import Meter
 
 
 class RequestRouter:
     """Answers requests with the nodes of this process, as a load balancer in front of them would."""
 
     def __init__(
-        self, slots: Mapping[NodeId, NodeSlot], barrier: RequestBarrier, injector: FaultInjector, wording: str
+        self,
+        slots: Mapping[NodeId, NodeSlot],
+        barrier: RequestBarrier,
+        injector: FaultInjector,
+        wording: str,
+        meter: Meter,
     ) -> None:
         self._slots = slots
         self._barrier = barrier
         self._injector = injector
         self._wording = wording
+        self._meter = meter
         self.layers = Layers(self.answer)
         """What requests of clients pass before `answer`."""
 
@@ -66,7 +77,33 @@ class RequestRouter:
         return error if self._wording == "older" else error.in_newer_wording(operation)
 
     async def answer(self, request: ApiRequest, gateway: Node | None = None) -> bytes | ApiError:
-        """Answer a request of the API with the nodes of this process. `gateway` is the one that is asked first."""
+        """Answer a request of the API with the nodes of this process, and count it. `gateway` is the one that is asked first."""
+        charges: list[Charge] = []
+        token = bill.set(charges)
+        try:
+            answer = await self._answer(request, gateway)
+        except ReplyDropped:
+            self._count(request, charges, internal_server_error())
+            raise
+        finally:
+            bill.reset(token)
+        self._count(request, charges, answer if isinstance(answer, ApiError) else None)
+        return answer
+
+    def _count(self, request: ApiRequest, charges: list[Charge], error: ApiError | None) -> None:
+        if request.background or request.operation not in COUNTED_OPERATIONS:
+            return
+        table = charges[0].resource.table if charges else self._named_table(request)
+        self._meter.count(self._meter.now(), request.operation, table, charges, error)
+
+    def _named_table(self, request: ApiRequest) -> TableAddress:
+        """Return the table that a request names, without a name if there is no such table."""
+        named = named_table(request.parameters, request.account, request.region)
+        node = self._connected_node()
+        record = None if node is None else node.database.records.known(named)
+        return named._replace(name="") if record is None else record.address
+
+    async def _answer(self, request: ApiRequest, gateway: Node | None) -> bytes | ApiError:
         await self._barrier.enter()
         try:
             node = gateway if gateway is not None and gateway.alive else self._gateway()

@@ -1,12 +1,14 @@
-"""The parts of a write's answer: attributes, consumed capacity, item collections, and the error of a failed condition."""
+"""A write of one item, and the parts of its answer: attributes, consumed capacity, item collections, and the error of a failed condition."""
 
 from collections.abc import Iterable
 from typing import Any
 
 import orjson
 
-from trinamo.gateway.database import Table, Written
+from trinamo.gateway.charging import charge_refusal, charge_write
+from trinamo.gateway.database import Database, Delete, Put, Table, Update, Written
 from trinamo.gateway.operations.common.operation import add_if
+from trinamo.gateway.operations.common.pauses import before_decoding
 from trinamo.model.requests.capacity import ConsumedCapacity, write_units
 from trinamo.model.requests.errors import ApiError, conditional_check_failed
 from trinamo.model.requests.shapes import Request
@@ -17,17 +19,25 @@ _NOTHING = b"{}"
 _COLLECTION_UNIT = 1024**3  # the unit of SizeEstimateRangeGB
 
 
-def reports_index_capacity(request: Request, table: Table) -> bool:
-    """Whether the answer reports the capacity that indexes consumed. This needs the item before and after the write."""
-    return table.indexes is not None and request.get("ReturnConsumedCapacity", "NONE") != "NONE"
+async def write_item(
+    database: Database, table: Table, write: Put | Delete | Update, item: Item | None = None
+) -> tuple[Written, ConsumedCapacity]:
+    """Write an item and charge for it. The old item may be decoded then. `item` is that of a put, if it is decoded already."""
+    try:
+        written = await database.items.write(table, write)
+    except ApiError as error:
+        charge_refusal(table, error, (write.key,), writes=True)
+        raise
+    await before_decoding(written.old)
+    return written, charge_write(table, write, written, item)
 
 
 def needs_old_item(request: Request, table: Table) -> bool:
-    """Whether the answer, or the error of a failed condition, needs the old item."""
+    """Whether the answer, the error of a failed condition, or the units of indexes need the old item."""
     return (
         request.get("ReturnValues", "NONE") != "NONE"
         or request.get("ReturnValuesOnConditionCheckFailure") == "ALL_OLD"
-        or reports_index_capacity(request, table)
+        or table.indexes is not None
     )
 
 
@@ -35,14 +45,12 @@ def write_answer(
     request: Request,
     table: Table,
     written: Written,
-    new: Item | None,
+    consumed: ConsumedCapacity | None,
     attributes: Item | None = None,
-    old: Item | None = None,
 ) -> bytes:
     """Return the answer of a write. Raises `ApiError` if the condition was false.
 
-    `new` is the item after the write; it is used only if `reports_index_capacity`. `attributes` are those for
-    ReturnValues, except for ALL_OLD. `old` is the old item, if it was decoded before.
+    `consumed` is None if the table has no indexes. `attributes` are those for ReturnValues, except for ALL_OLD.
     """
     if not written.condition_met:
         raise failed_condition(request, written)
@@ -56,35 +64,13 @@ def write_answer(
     if request.get("ReturnValues") == "ALL_OLD" and written.old is not None:
         answer["Attributes"] = orjson.Fragment(written.old)
     add_if(answer, "Attributes", attributes)
-    consumed = ConsumedCapacity()
-    add_write(consumed, table, written, new, with_indexes=reports_index_capacity(request, table), old=old)
+    consumed = consumed or ConsumedCapacity(write_units(max(written.old_size, written.new_size)))
     requested = request.get("ReturnConsumedCapacity")
     add_if(answer, "ConsumedCapacity", consumed.render(request["TableName"], requested))
     if request.get("ReturnItemCollectionMetrics") == "SIZE":
         item_or_key = request["Item"] if "Item" in request else request["Key"]
         add_if(answer, "ItemCollectionMetrics", collection_metrics(table, item_or_key.tree, written))
     return orjson.dumps(answer)
-
-
-def add_write(
-    consumed: ConsumedCapacity,
-    table: Table,
-    written: Written,
-    new: Item | None,
-    *,
-    with_indexes: bool,
-    old: Item | None = None,
-) -> None:
-    """Add the capacity that a write consumed. With `with_indexes`, also add that of indexes, which needs the old item."""
-    old_size, new_size = written.old_size, written.new_size
-    if with_indexes:
-        assert table.indexes is not None
-        if old is None and written.old is not None:
-            old = decode_item(written.old)
-        consumed.add_index_writes(table.indexes, old, new, old_size, new_size)
-        old_size = table.indexes.written_size(old, old_size)
-        new_size = table.indexes.written_size(new, new_size)
-    consumed.table += write_units(max(old_size, new_size))
 
 
 def collection_metrics(table: Table, key: Item, written: Written) -> dict[str, Any] | None:

@@ -7,6 +7,7 @@ import orjson
 
 from trinamo.expressions import PROJECTION, Expressions
 from trinamo.gateway.caller import Caller
+from trinamo.gateway.charging import charge, charge_refusal, item_charge
 from trinamo.gateway.database import UNREAD, Database, StoredItem, Table
 from trinamo.gateway.memory_budget import ANSWER_SIZE_MAX, reserve_large_answer
 from trinamo.gateway.operations.common import members
@@ -41,6 +42,7 @@ from trinamo.model.tables.keys import encode_key_parameter
 from trinamo.model.values.items import decode_item
 from trinamo.model.values.sizes import NeedsFullValidation
 from trinamo.model.values.validation import Attributes
+from trinamo.usage.charges import READ_UNITS
 
 
 class _RequestItems(Map):
@@ -154,11 +156,14 @@ async def _perform(database: Database, caller: Caller, request: Request) -> byte
         if left:
             unprocessed[one.name] = _unprocessed(one, left)
         consistent: bool = one.request.get("ConsistentRead", False)
-        units = sum(read_units(size, consistent=consistent) for size in sizes)
+        units = [read_units(size, consistent=consistent) for size in sizes]
+        if units:
+            read = (
+                [key for position, key in enumerate(one.keys) if position not in left] if left else one.keys
+            )
+            charge(item_charge(one.table, READ_UNITS, read, units))
         capacities.append(
-            consumed_capacity(one.name, float(units), request.get("ReturnConsumedCapacity"))
-            if sizes
-            else None
+            consumed_capacity(one.name, sum(units), request.get("ReturnConsumedCapacity")) if sizes else None
         )
     if first_error is not None and not done:
         raise first_error  # no table could be read
@@ -225,6 +230,7 @@ async def _read(database: Database, wanted: _TableRead, space: _Space) -> _ReadI
         except ApiError as error:
             if not is_safe_to_retry(error):
                 raise
+            charge_refusal(wanted.table, error, wanted.keys[start:], writes=False)
             return _ReadItems(items, sizes, [*left, *range(start, count)], error)
         for position, stored in enumerate(found, start):
             if stored is UNREAD:

@@ -6,6 +6,7 @@ from typing import Any, Final, NamedTuple
 import orjson
 
 from trinamo.gateway.caller import Caller
+from trinamo.gateway.charging import charge, charge_refusal, charge_write, item_charge
 from trinamo.gateway.database import Database, Delete, Put, Table, Written
 from trinamo.gateway.large_requests import LARGE_SIZE
 from trinamo.gateway.operations.common import members
@@ -20,11 +21,9 @@ from trinamo.gateway.operations.common.several_tables import (
     without_errors,
 )
 from trinamo.gateway.operations.common.write_answers import (
-    add_write,
     collections_metrics,
-    reports_index_capacity,
 )
-from trinamo.model.requests.capacity import ConsumedCapacity
+from trinamo.model.requests.capacity import ConsumedCapacity, write_units
 from trinamo.model.requests.errors import (
     VALIDATION_PREFIX,
     ApiError,
@@ -39,6 +38,7 @@ from trinamo.model.requests.violations import Violation, violations_error
 from trinamo.model.tables.keys import encode_batch_put_key, encode_key_parameter
 from trinamo.model.values.items import Item, decode_item, encode_item
 from trinamo.model.values.validation import SEVERAL_TYPES
+from trinamo.usage.charges import WRITE_UNITS
 
 _REQUEST_ITEMS: Final = Map(
     List(
@@ -102,13 +102,12 @@ def _check_write(write: Request) -> None:
 
 
 class _TableWrites(NamedTuple):
-    """The writes of one table. `with_indexes`: the answer has the capacity that indexes consumed."""
+    """The writes of one table."""
 
     name: str
     table: Table
     requests: list[Request]
     writes: list[Put | Delete]
-    with_indexes: bool
 
 
 async def _perform(database: Database, caller: Caller, request: Request) -> bytes:
@@ -127,6 +126,7 @@ async def _perform(database: Database, caller: Caller, request: Request) -> byte
         except ApiError as error:
             if not is_safe_to_retry(error):
                 raise
+            charge_refusal(one.table, error, [write.key for write in one.writes], writes=True)
             first_error, results = first_error or error, [None] * len(one.writes)
         done = done or any(result is not None for result in results)
         left = [write for write, result in zip(one.requests, results, strict=True) if result is None]
@@ -134,8 +134,8 @@ async def _perform(database: Database, caller: Caller, request: Request) -> byte
             for item, encoded in freed:  # for the answer, and for another node that may perform the request
                 item.update(decode_item(encoded))
             unprocessed[one.name] = [_render(write) for write in left]
+        consumed = await _charge(one, results)
         if request.get("ReturnConsumedCapacity", "NONE") != "NONE":
-            consumed = await _capacity(one, results)
             capacities.append(consumed.render(one.name, request["ReturnConsumedCapacity"]))
         if request.get("ReturnItemCollectionMetrics") == "SIZE":
             collections.update(_collections(one, results))
@@ -154,7 +154,7 @@ async def _make_writes(request: Request, found: Mapping[str, Table | ApiError]) 
     requests: dict[str, list[Request]] = request["RequestItems"]
     try:
         tables = without_errors(found)
-        batch = [await _table_writes(request, name, table, requests[name]) for name, table in tables.items()]
+        batch = [await _table_writes(name, table, requests[name]) for name, table in tables.items()]
     except ApiError:  # not all keys can be encoded, so compare their attributes
         keys = ((name, _key(write, found[name])) for name, writes in requests.items() for write in writes)
         check_different_items(found, keys, duplicate_keys)
@@ -173,15 +173,14 @@ def _key(write: Request, table: Table | ApiError) -> Item:
     return {} if isinstance(table, ApiError) else key_in(table.spec.keys, write["PutRequest"]["Item"].tree)
 
 
-async def _table_writes(request: Request, name: str, table: Table, requests: list[Request]) -> _TableWrites:
-    with_indexes = reports_index_capacity(request, table)
+async def _table_writes(name: str, table: Table, requests: list[Request]) -> _TableWrites:
     writes: list[Put | Delete] = []
     pauses = Pauses()
     for one in requests:
-        write = _write(table, one, return_old=with_indexes)
+        write = _write(table, one, return_old=table.indexes is not None)
         writes.append(write)
         await pauses.after(len(write.item) if isinstance(write, Put) else 0)
-    return _TableWrites(name, table, requests, writes, with_indexes)
+    return _TableWrites(name, table, requests, writes)
 
 
 def _write(table: Table, write: Request, *, return_old: bool) -> Put | Delete:
@@ -201,7 +200,7 @@ def _free_items(request: Request, one: _TableWrites) -> list[tuple[Item, bytes]]
     They take much more memory than their JSON. If it is freed before the writes, the next request reuses it while it is in
     the processor's cache. This saves a sixth of the time of concurrent batches.
     """
-    if one.with_indexes or request.get("ReturnItemCollectionMetrics") == "SIZE":
+    if one.table.indexes is not None or request.get("ReturnItemCollectionMetrics") == "SIZE":
         return []
     freed = [
         (each["PutRequest"]["Item"].tree, write.item)
@@ -229,18 +228,19 @@ def _attributes_and_new_item(write: Request) -> tuple[Item, Item | None]:
     return item, item
 
 
-async def _capacity(table_writes: _TableWrites, results: Sequence[Written | None]) -> ConsumedCapacity:
+async def _charge(one: _TableWrites, results: Sequence[Written | None]) -> ConsumedCapacity:
+    """Charge for the writes that were done, and return what they have consumed."""
+    done = [each for each in zip(one.requests, one.writes, results, strict=True) if each[2] is not None]
     consumed = ConsumedCapacity()
-    for write, result in zip(table_writes.requests, results, strict=True):
-        if result is not None:
+    if one.table.indexes is not None:
+        for request, write, result in done:
+            assert result is not None
             await before_decoding(result.old)
-            add_write(
-                consumed,
-                table_writes.table,
-                result,
-                _attributes_and_new_item(write)[1],
-                with_indexes=table_writes.with_indexes,
-            )
+            consumed.add(charge_write(one.table, write, result, _attributes_and_new_item(request)[1]))
+    elif done:
+        units = [write_units(max(result.old_size, result.new_size)) for _, _, result in done if result]
+        charge(item_charge(one.table, WRITE_UNITS, [write.key for _, write, _ in done], units))
+        consumed.table = sum(units)
     return consumed
 
 

@@ -16,8 +16,7 @@ from trinamo.gateway.operations.common.checks import (
 )
 from trinamo.gateway.operations.common.legacy_parameters import legacy_condition
 from trinamo.gateway.operations.common.operation import Operation
-from trinamo.gateway.operations.common.pauses import before_decoding
-from trinamo.gateway.operations.common.write_answers import needs_old_item, write_answer
+from trinamo.gateway.operations.common.write_answers import needs_old_item, write_answer, write_item
 from trinamo.model.requests.shapes import Request, Structure
 from trinamo.model.tables.keys import encode_key_parameter
 from trinamo.model.tables.specs import table_address
@@ -51,9 +50,8 @@ async def _perform(database: Database, caller: Caller, request: Request) -> byte
     expressions = check(request)
     table = await database.tables.get(table_address(request["TableName"], *caller))
     delete = make_delete(request, expressions, table)
-    written = await database.items.write(table, delete)
-    await before_decoding(written.old)
-    return write_answer(request, table, written, None)
+    written, consumed = await write_item(database, table, delete)
+    return write_answer(request, table, written, consumed)
 
 
 def make_delete(request: Request, expressions: Expressions, table: Table) -> Delete:

@@ -6,7 +6,8 @@ import orjson
 
 from trinamo.expressions import PROJECTION, Expressions
 from trinamo.gateway.caller import Caller
-from trinamo.gateway.database import Database, Table
+from trinamo.gateway.charging import charge_read, charge_refusal
+from trinamo.gateway.database import Database, StoredItem, Table
 from trinamo.gateway.operations.common import members
 from trinamo.gateway.operations.common.checks import (
     NO_EXPRESSIONS,
@@ -21,6 +22,7 @@ from trinamo.gateway.operations.common.legacy_parameters import legacy_projectio
 from trinamo.gateway.operations.common.operation import Operation, add_if
 from trinamo.gateway.operations.common.pauses import before_decoding
 from trinamo.model.requests.capacity import consumed_capacity, read_units
+from trinamo.model.requests.errors import ApiError
 from trinamo.model.requests.shapes import Request, Structure
 from trinamo.model.tables.keys import encode_key_parameter
 from trinamo.model.tables.specs import table_address
@@ -51,12 +53,26 @@ async def _perform(database: Database, caller: Caller, request: Request) -> byte
     expressions = check(request)
     table = await database.tables.get(table_address(request["TableName"], *caller))
     key = make_key(request, expressions, table)
-    stored = await database.items.get(table, key, consistent=request.get("ConsistentRead", False))
+    stored, _ = await read_item(database, table, key, consistent=request.get("ConsistentRead", False))
     if stored is None:
         return render(request, expressions, None, 0)
     if expressions.projection is not None:
         await before_decoding(stored.item)
     return render(request, expressions, stored.item, stored.size)
+
+
+async def read_item(
+    database: Database, table: Table, key: bytes, *, consistent: bool
+) -> tuple[StoredItem | None, float]:
+    """Read an item and charge for it. Returns it with the units."""
+    try:
+        stored = await database.items.get(table, key, consistent=consistent)
+    except ApiError as error:
+        charge_refusal(table, error, (key,), writes=False)
+        raise
+    units = read_units(0 if stored is None else stored.size, consistent=consistent)
+    charge_read(table, key, units)
+    return stored, units
 
 
 def make_key(request: Request, expressions: Expressions, table: Table) -> bytes:

@@ -17,8 +17,7 @@ from trinamo.gateway.operations.common.checks import (
 )
 from trinamo.gateway.operations.common.legacy_parameters import legacy_condition
 from trinamo.gateway.operations.common.operation import Operation
-from trinamo.gateway.operations.common.pauses import before_decoding
-from trinamo.gateway.operations.common.write_answers import needs_old_item, write_answer
+from trinamo.gateway.operations.common.write_answers import needs_old_item, write_answer, write_item
 from trinamo.model.requests.errors import item_too_large
 from trinamo.model.requests.limits import ITEM_SIZE_MAX
 from trinamo.model.requests.shapes import Request, Structure
@@ -59,9 +58,8 @@ async def _perform(database: Database, caller: Caller, request: Request) -> byte
     expressions = check(request)
     table = await database.tables.get(table_address(request["TableName"], *caller))
     put = make_put(request, expressions, table)
-    written = await database.items.write(table, put)
-    await before_decoding(written.old)
-    return write_answer(request, table, written, request["Item"].tree)
+    written, consumed = await write_item(database, table, put, request["Item"].tree)
+    return write_answer(request, table, written, consumed)
 
 
 def make_put(request: Request, expressions: Expressions, table: Table) -> Put:

@@ -19,11 +19,10 @@ from trinamo.gateway.operations.common.checks import (
 )
 from trinamo.gateway.operations.common.legacy_parameters import legacy_condition, legacy_update
 from trinamo.gateway.operations.common.operation import Operation
-from trinamo.gateway.operations.common.pauses import before_decoding
 from trinamo.gateway.operations.common.write_answers import (
     needs_old_item,
-    reports_index_capacity,
     write_answer,
+    write_item,
 )
 from trinamo.model.requests.errors import ApiError, validation
 from trinamo.model.requests.shapes import Request, Structure
@@ -67,20 +66,15 @@ async def _perform(database: Database, caller: Caller, request: Request) -> byte
     table = await database.tables.get(table_address(request["TableName"], *caller))
     write = make_bounded_update(request, expressions, table)
     try:
-        written = await database.items.write(table, write)
+        written, consumed = await write_item(database, table, write)
     except ApiError as error:
         if error.message == INCORRECT_OPERAND and "AttributeUpdates" in request:
             raise validation("Type mismatch for attribute to update") from None
         raise
-    await before_decoding(written.old)
     update = expressions.update or _NO_ACTIONS
     wanted = request.get("ReturnValues", "NONE")
-    old = new = None
-    if written.condition_met and reports_index_capacity(request, table):
-        old = None if written.old is None else decode_item(written.old)
-        new = update.apply(old, write.attributes)
-    returned = None if wanted == "ALL_OLD" else returned_as(wanted, update, write.attributes, written, old)
-    return write_answer(request, table, written, new, returned, old)
+    returned = None if wanted == "ALL_OLD" else returned_as(wanted, update, write.attributes, written)
+    return write_answer(request, table, written, consumed, returned)
 
 
 def make_bounded_update(request: Request, expressions: Expressions, table: Table) -> UpdateWrite:
@@ -110,17 +104,11 @@ def make_update(request: Request, expressions: Expressions, table: Table) -> Upd
     )
 
 
-def returned_as(
-    what: str, update: Update, key: Item, written: Written, old: Item | None = None
-) -> Item | None:
-    """Return the attributes for ReturnValues. The new item is computed again from the old one, as on the leader.
-
-    `old` is the old item, if it was decoded before.
-    """
+def returned_as(what: str, update: Update, key: Item, written: Written) -> Item | None:
+    """Return the attributes for ReturnValues. The new item is computed again from the old one, as on the leader."""
     if what == "NONE" or not written.condition_met:
         return None
-    if old is None and written.old is not None:
-        old = decode_item(written.old)
+    old = None if written.old is None else decode_item(written.old)
     if what == "ALL_OLD":
         return old
     shown = old if what == "UPDATED_OLD" else update.apply(old, key)

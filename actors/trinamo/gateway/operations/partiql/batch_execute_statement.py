@@ -18,17 +18,17 @@ from trinamo.gateway.operations.common import members
 from trinamo.gateway.operations.common.checks import key_names
 from trinamo.gateway.operations.common.operation import Operation, add_if
 from trinamo.gateway.operations.common.pauses import STATEMENT_WORK, Pauses, before_decoding
-from trinamo.gateway.operations.common.write_answers import add_write
+from trinamo.gateway.operations.common.write_answers import write_item
+from trinamo.gateway.operations.items.get_item import read_item
 from trinamo.gateway.operations.partiql.statements import (
     PARAMETERS,
     STATEMENT,
     check_met,
-    item_after,
     read_plan,
     returned_attributes,
     write_of,
 )
-from trinamo.model.requests.capacity import ConsumedCapacity, read_units
+from trinamo.model.requests.capacity import ConsumedCapacity
 from trinamo.model.requests.errors import ApiError, duplicate_keys, validation
 from trinamo.model.requests.limits import BATCH_STATEMENTS_MAX
 from trinamo.model.requests.shapes import List, Member, Request, Structure
@@ -72,7 +72,6 @@ class _Statement:
     write: Put | Update | Delete | None = None
     item: Item | None = None
     error: ApiError | None = None
-    requested: str | None = None
     consumed: ConsumedCapacity = attrs.field(factory=ConsumedCapacity)
 
     def parse(self) -> None:
@@ -97,7 +96,7 @@ class _Statement:
         if isinstance(plan, SelectPlan):
             self.key = _key_of(plan, table)
         else:
-            self.write = write_of(plan, table, return_old=self._shows_old() or self._reports_indexes(table))
+            self.write = write_of(plan, table, return_old=self._shows_old() or table.indexes is not None)
             self.key = self.write.key
 
     async def perform(self, database: Database) -> None:
@@ -112,26 +111,18 @@ class _Statement:
             return
         if isinstance(plan, SelectPlan):
             consistent: bool = self.request.get("ConsistentRead", False)
-            stored = await database.items.get(table, self.key, consistent=consistent)
-            self.consumed.table += read_units(0 if stored is None else stored.size, consistent=consistent)
+            stored, self.consumed.table = await read_item(database, table, self.key, consistent=consistent)
             await before_decoding(None if stored is None else stored.item)
             item = None if stored is None else decode_item(stored.item)
             self.item = None if item is None else plan.row(item)
             return
         assert self.write is not None, "a bound statement that is no SELECT has a write"
-        written = await database.items.write(table, self.write)
-        await before_decoding(written.old)
-        with_indexes = written.condition_met and self._reports_indexes(table)
-        after = item_after(plan, self.write, written) if with_indexes else None
-        add_write(self.consumed, table, written, after, with_indexes=with_indexes)
+        written, self.consumed = await write_item(database, table, self.write)
         check_met(plan, written, show_old=self._shows_old())
         self.item = returned_attributes(plan, self.write, written)
 
     def _shows_old(self) -> bool:
         return self.request.get("ReturnValuesOnConditionCheckFailure") == "ALL_OLD"
-
-    def _reports_indexes(self, table: Table) -> bool:
-        return table.indexes is not None and self.requested not in (None, "NONE")
 
     def answer(self) -> Request:
         answer: Request = {}
@@ -171,7 +162,7 @@ def _check_distinct(batch: Sequence[_Statement]) -> None:
 
 async def _perform(database: Database, caller: Caller, request: Request) -> bytes:
     requested = request.get("ReturnConsumedCapacity")
-    batch = [_Statement(each, requested=requested) for each in request["Statements"]]
+    batch = [_Statement(each) for each in request["Statements"]]
     pauses = Pauses()
     for statement in batch:
         statement.parse()

@@ -8,21 +8,18 @@ from trinamo.gateway.caller import Caller
 from trinamo.gateway.database import Database
 from trinamo.gateway.operations.common import members
 from trinamo.gateway.operations.common.operation import Operation, add_if
-from trinamo.gateway.operations.common.pauses import before_decoding
-from trinamo.gateway.operations.common.write_answers import add_write, reports_index_capacity
+from trinamo.gateway.operations.common.write_answers import write_item
 from trinamo.gateway.operations.partiql.next_tokens import last_key_of
 from trinamo.gateway.operations.partiql.select_pages import select_page
 from trinamo.gateway.operations.partiql.statements import (
     PARAMETERS,
     STATEMENT,
     check_met,
-    item_after,
     read_plan,
     returned_attributes,
     write_of,
 )
 from trinamo.gateway.operations.queries.sources import readable_table
-from trinamo.model.requests.capacity import ConsumedCapacity
 from trinamo.model.requests.scalar_shapes import Integer, String
 from trinamo.model.requests.shapes import Member, Request, Structure
 from trinamo.model.tables.specs import table_address
@@ -53,18 +50,11 @@ async def _perform(database: Database, caller: Caller, request: Request) -> byte
 async def _write(database: Database, caller: Caller, request: Request, plan: WritePlan) -> bytes:
     table = await database.tables.get(table_address(plan.source.table, *caller))
     show_old = request.get("ReturnValuesOnConditionCheckFailure") == "ALL_OLD"
-    with_indexes = reports_index_capacity(request, table)
-    write = write_of(plan, table, return_old=show_old or with_indexes)
-    written = await database.items.write(table, write)
-    await before_decoding(written.old)
+    write = write_of(plan, table, return_old=show_old or table.indexes is not None)
+    written, consumed = await write_item(database, table, write)
     check_met(plan, written, show_old=show_old)
     item = returned_attributes(plan, write, written)
     answer: dict[str, Any] = {"Items": [] if item is None else [item]}
-    consumed = ConsumedCapacity()
-    with_indexes = with_indexes and written.condition_met
-    await before_decoding(written.old if with_indexes else None)
-    after = item_after(plan, write, written) if with_indexes else None
-    add_write(consumed, table, written, after, with_indexes=with_indexes)
     requested = request.get("ReturnConsumedCapacity")
     add_if(answer, "ConsumedCapacity", consumed.render(plan.source.table, requested))
     return orjson.dumps(answer)

@@ -153,11 +153,10 @@ def check(request: Request) -> tuple[list[_Read], list[_Write]]:
                 raise validation("RETURNING clause is not supported in ExecuteTransaction.")
             if plan.source.index is not None:
                 raise validation("Reads on indices are not supported within transactions.")
-        options = {**statement, "ReturnConsumedCapacity": request.get("ReturnConsumedCapacity", "NONE")}
         if isinstance(plan, SelectPlan):
-            reads.append(_Read(position, options, plan))
+            reads.append(_Read(position, statement, plan))
         else:
-            writes.append(_Write(position, options, plan))
+            writes.append(_Write(position, statement, plan))
     if reads and writes:
         raise validation(
             "ExecuteTransaction API does not support both read and write operations in the same request."

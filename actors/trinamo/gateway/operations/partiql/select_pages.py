@@ -75,13 +75,20 @@ async def select_page(
     ranges = _key_ranges(source, wanted)
     if last_key is not None:
         ranges = _after(ranges, last_key, forward=wanted.forward)
-    reader = PageReader(database.items, source, limit=request.get("Limit"), consistent=consistent)
+    reader = PageReader(
+        database.items,
+        source,
+        limit=request.get("Limit"),
+        consistent=consistent,
+        scans=wanted.branches is None,
+    )
     selected = _SelectedItems(plan, source)
     await source.wait_for_index(database.items)
     for keys in ranges:
         if not reader.full:
             await reader.read(keys, selected.add_rows, forward=wanted.forward)
             reader.end_branch()
+    reader.charge(len(selected.items))
     return _answer(reader, selected, request, more=_may_continue(reader, ranges, wanted))
 
 

@@ -136,14 +136,3 @@ def returned_attributes(plan: WritePlan, write: Put | Update | Delete, written: 
             return None if written.old is None else decode_item(written.old)
         case _:
             return None
-
-
-def item_after(plan: WritePlan, write: Put | Update | Delete, written: Written) -> Item | None:
-    """Return the item after a write. The result must have the old item."""
-    match plan, write:
-        case InsertPlan(item=item), _:
-            return item.tree
-        case UpdatePlan(), Update(attributes=attributes):
-            return returned_as("ALL_NEW", plan.update, attributes, written)
-        case _:
-            return None

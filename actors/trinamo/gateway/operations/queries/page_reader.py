@@ -11,17 +11,33 @@ from collections.abc import Awaitable, Callable, Sequence
 
 import trio
 
+from trinamo.gateway.charging import charge
 from trinamo.gateway.database import Items, KeyRange, RangeRead, Row
 from trinamo.gateway.memory_budget import ANSWER_SIZE_MAX, reserve_large_answer
 from trinamo.gateway.operations.queries.sources import Source
 from trinamo.model.requests.capacity import ConsumedCapacity, read_units
+from trinamo.model.requests.errors import ApiError
 from trinamo.model.requests.limits import PAGE_SIZE_MAX
+from trinamo.model.tables.keys import KeyAttribute
+from trinamo.usage.charges import (
+    READ_UNITS,
+    RETURNED_ITEMS,
+    SCANNED_ITEMS,
+    SCANS,
+    THROTTLING_CODES,
+    Charge,
+    Resource,
+    throttles_of,
+)
 
 
 class PageReader:
     """Reads rows until the page is full, and counts them."""
 
-    def __init__(self, items: Items, source: Source, *, limit: int | None, consistent: bool) -> None:
+    def __init__(
+        self, items: Items, source: Source, *, limit: int | None, consistent: bool, scans: bool
+    ) -> None:
+        """`scans` says that the ranges are not those of partition keys."""
         self.source = source
         self.full = False
         """Whether a limit was reached. Then the answer has the key at which to continue, even if no row follows."""
@@ -36,6 +52,8 @@ class PageReader:
         self._branches_units = 0.0
         self._fetched_size = 0
         self._fetched_units = 0.0
+        self._scans = scans
+        self._slices: list[tuple[bytes, int]] = []  # a key in each, and its size
 
     async def read(
         self, keys: KeyRange, add_rows: Callable[[Sequence[Row]], Awaitable[None]], *, forward: bool = True
@@ -52,11 +70,17 @@ class PageReader:
                 index=None if source.index is None else source.index.name,
                 fetch_items=source.reads_items,
             )
-            piece = await self._items.read(source.table, read)
+            try:
+                piece = await self._items.read(source.table, read)
+            except ApiError as error:
+                self._charge_throttle(error, keys.start)
+                raise
+            size = self._size
             if piece.rows:
                 self._count(piece.rows)
                 await reserve_large_answer(self._json_size)
                 await add_rows(piece.rows)
+            self._slices.append((rest.start if self._scans else keys.start, max(1, self._size - size)))
             self.full = (
                 piece.page_full
                 or self._size + self._fetched_size > PAGE_SIZE_MAX
@@ -83,6 +107,39 @@ class PageReader:
             self._fetched_units += sum(
                 [read_units(row.fetched_size, consistent=self._consistent) for row in rows]
             )
+
+    def charge(self, returned: int) -> None:
+        """Charge for the page, of which `returned` items have passed the filter."""
+        resource, consumed = self._resource, self.consumed_capacity
+        units = (
+            consumed.table if self.source.index is None else sum((consumed.local | consumed.global_).values())
+        )
+        size = sum(size for _, size in self._slices)
+        keys, shares = [key for key, _ in self._slices], [units * part / size for _, part in self._slices]
+        charge(
+            Charge(resource, READ_UNITS, units, keys, self._attributes, shares),
+            Charge(resource, SCANNED_ITEMS, self.row_count),
+            Charge(resource, RETURNED_ITEMS, returned),
+        )
+        if self._scans:
+            charge(Charge(resource, SCANS, 1))
+        if self._fetched_units:
+            table = Resource(resource.table)
+            charge(Charge(table, READ_UNITS, self._fetched_units, keys, self._attributes))
+
+    def _charge_throttle(self, error: ApiError, key: bytes) -> None:
+        if error.code in THROTTLING_CODES:
+            throttle = next(throttles_of(error, self.source.table.address, writes=False))
+            charge(throttle._replace(resource=self._resource, keys=(key,), attributes=self._attributes))
+
+    @property
+    def _resource(self) -> Resource:
+        address, index = self.source.table.address, self.source.index
+        return Resource(address) if index is None else Resource(address, index.name, index.is_local)
+
+    @property
+    def _attributes(self) -> Sequence[KeyAttribute]:
+        return () if self._scans else self.source.partition
 
     @property
     def consumed_capacity(self) -> ConsumedCapacity:

@@ -63,10 +63,13 @@ async def read_page(
     expressions: Expressions,
     *,
     forward: bool = True,
+    scans: bool = False,
 ) -> bytes:
     """Return the answer to a Query or Scan that reads the range `keys`."""
     consistent: bool = request.get("ConsistentRead", False)
-    reader = PageReader(database.items, source, limit=request.get("Limit"), consistent=consistent)
+    reader = PageReader(
+        database.items, source, limit=request.get("Limit"), consistent=consistent, scans=scans
+    )
     matches = _Matches(
         expressions.filter,
         projector(source, request, expressions),
@@ -74,6 +77,7 @@ async def read_page(
     )
     await source.wait_for_index(database.items)
     await reader.read(keys, matches.add_rows, forward=forward)
+    reader.charge(matches.count)
     return _answer(reader, matches, request)
 
 

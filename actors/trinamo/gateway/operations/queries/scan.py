@@ -69,7 +69,7 @@ async def _perform(database: Database, caller: Caller, request: Request) -> byte
     start = None if given is None else source.start(given.tree, query=False)
     left = scan_range(request, start)
     check_paths(expressions, table)
-    return await read_page(database, source, left, request, expressions)
+    return await read_page(database, source, left, request, expressions, scans=True)
 
 
 SCAN: Final = Operation("Scan", SHAPE, _perform)

@@ -18,6 +18,7 @@ from trinamo.expressions import (
 )
 from trinamo.expressions.search_conditions import hash_missing
 from trinamo.gateway.caller import Caller
+from trinamo.gateway.charging import charge
 from trinamo.gateway.database import Database, KeyRange, Table, VectorSearch
 from trinamo.gateway.memory_budget import reserve_large_answer
 from trinamo.gateway.operations.common import members
@@ -43,6 +44,7 @@ from trinamo.model.values.vectors import (
     unpacked_vector,
     vector_elements,
 )
+from trinamo.usage.charges import VECTOR_SEARCH_BYTES, Charge, Resource
 
 TOP_MAX: Final = 100  # observed
 _COMPARED_NUMBER_WORK: Final = 10  # for `Pauses`: the work for the score of one number
@@ -153,8 +155,10 @@ async def _perform(database: Database, caller: Caller, request: Request) -> byte
     for value, encoded in scored[: request["TopK"]]:
         item = await _shown(index, encoded, expressions.projection, pauses)
         answer["SearchResults"].append({"Item": orjson.Fragment(item), "Score": value})
+    searched = float(len(vector) * max(1, len(found)))
+    charge(Charge(Resource(table.address, index.name), VECTOR_SEARCH_BYTES, searched))
     if request.get("ReturnConsumedCapacity", "NONE") != "NONE":
-        answer["ConsumedCapacity"] = {"VectorSearchRequestBytes": float(len(vector) * max(1, len(found)))}
+        answer["ConsumedCapacity"] = {"VectorSearchRequestBytes": searched}
     return orjson.dumps(answer)
 
 

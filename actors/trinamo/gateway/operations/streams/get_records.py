@@ -8,6 +8,7 @@ from typing import Final
 import orjson
 
 from trinamo.gateway.caller import Caller
+from trinamo.gateway.charging import charge
 from trinamo.gateway.database import Database
 from trinamo.gateway.memory_budget import reserve_large_answer
 from trinamo.gateway.operations.common.operation import Operation
@@ -24,6 +25,7 @@ from trinamo.model.tables.streams import (
     ShardIterator,
     read_iterator,
 )
+from trinamo.usage.charges import RETURNED_BYTES, RETURNED_RECORDS, STREAM_READS, Charge, Resource
 
 # Changes without a record are skipped. During an index backfill there are many.
 READS_PER_REQUEST_MAX: Final = 50
@@ -71,6 +73,8 @@ async def _perform(database: Database, caller: Caller, request: Request) -> byte
         if piece.caught_up or len(records) >= limit or size >= RECORDS_SIZE_MAX:
             break
     body = b'{"Records":[%b]' % b",".join(records)
+    counts = {STREAM_READS: 1, RETURNED_RECORDS: len(records), RETURNED_BYTES: json_size}
+    charge(*(Charge(Resource(stream.address), measure, count) for measure, count in counts.items()))
     if rest is not None:
         following = ShardIterator(stream.arn, iterator.shard, rest, streams.now_ms())
         body += b',"NextShardIterator":%b' % orjson.dumps(following.encode())

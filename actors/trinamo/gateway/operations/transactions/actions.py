@@ -12,8 +12,8 @@ from typing import Any, Final, Literal, NamedTuple
 
 import orjson
 
-from trinamo.expressions import CheckedExpression, compile_update
 from trinamo.gateway.caller import Caller
+from trinamo.gateway.charging import charge, charge_read, charge_refusal, charge_write, item_charge
 from trinamo.gateway.database import (
     Action,
     Check,
@@ -29,8 +29,8 @@ from trinamo.gateway.database import (
 )
 from trinamo.gateway.operations.common.operation import add_if
 from trinamo.gateway.operations.common.pauses import Pauses, before_decoding
-from trinamo.gateway.operations.common.write_answers import add_write, collections_metrics
-from trinamo.model.requests.capacity import ConsumedCapacity, read_units
+from trinamo.gateway.operations.common.write_answers import collections_metrics
+from trinamo.model.requests.capacity import ConsumedCapacity, read_units, write_units
 from trinamo.model.requests.errors import (
     ApiError,
     transaction_canceled,
@@ -41,12 +41,13 @@ from trinamo.model.requests.limits import TRANSACTION_SIZE_MAX
 from trinamo.model.requests.scalar_shapes import String
 from trinamo.model.requests.shapes import Member, Request
 from trinamo.model.tables.keys import KeySchema, check_key_value, decode_key
-from trinamo.model.values.items import Item, decode_item
+from trinamo.model.values.items import Item
 from trinamo.model.values.validation import Attributes
+from trinamo.usage.charges import THROTTLING_CODES, WRITE_UNITS
 
 Kind = Literal["Read", "Write"]
 CLIENT_REQUEST_TOKEN: Final = Member("ClientRequestToken", String(1, 36))
-_ANSWER_OPTIONS: Final = frozenset({"ReturnConsumedCapacity", "ReturnValuesOnConditionCheckFailure"})
+_ANSWER_OPTIONS: Final = frozenset({"ReturnValuesOnConditionCheckFailure"})
 
 
 def check_one_region(tables: Iterable[Table | ApiError]) -> None:
@@ -93,11 +94,13 @@ async def write_items(
         token = Token(*caller, request["ClientRequestToken"], await _hash_of(actions))
     transacted = await database.transactions.write([each.action for each in actions], token)
     if not transacted.committed:
+        _charge_cancelled(actions, transacted)
         results = zip(actions, transacted.results, strict=True)
         raise transaction_canceled([_reason(each, result) for each, result in results])
+    consumed = await _charge_committed(actions, transacted)
     if request.get("ReturnConsumedCapacity", "NONE") != "NONE":
         kind: Kind = "Read" if transacted.repeated else "Write"
-        _add_capacity(answer, request, await _consumed(actions, transacted), kind)
+        _add_capacity(answer, request, consumed, kind)
     if request.get("ReturnItemCollectionMetrics") == "SIZE":
         add_if(answer, "ItemCollectionMetrics", _changed_collections(actions, transacted) or None)
     return orjson.dumps(answer)
@@ -139,22 +142,36 @@ def _done(
         yield name, action.table, action.write, result
 
 
-async def _consumed(actions: Sequence[NamedAction], transacted: Transacted) -> Mapping[str, ConsumedCapacity]:
-    """Return the capacity that a committed transaction consumed, by table. A repeated call only reads."""
+async def _charge_committed(
+    actions: Sequence[NamedAction], transacted: Transacted
+) -> Mapping[str, ConsumedCapacity]:
+    """Charge for a committed transaction, and return what it consumed, by table. A repeated call only reads."""
     consumed: dict[str, ConsumedCapacity] = {}
     for name, table, write, result in _done(actions, transacted):
-        units, single = consumed.setdefault(name, ConsumedCapacity()), ConsumedCapacity()
         if transacted.repeated:
-            single.table = read_units(max(result.old_size, result.new_size), consistent=True)
-        elif table.indexes is None or isinstance(write, Check):
-            add_write(single, table, result, None, with_indexes=False)
+            single = ConsumedCapacity(2 * read_units(max(result.old_size, result.new_size), consistent=True))
+            charge_read(table, write.key, single.table)
         else:
             await before_decoding(result.old)
-            old = None if result.old is None else decode_item(result.old)
-            add_write(single, table, result, _item_after(write, old), with_indexes=True, old=old)
-        single.table *= 2
-        units.add(single)
+            single = charge_write(table, write, result, factor=2)
+        consumed.setdefault(name, ConsumedCapacity()).add(single)
     return consumed
+
+
+def _charge_cancelled(actions: Sequence[NamedAction], transacted: Transacted) -> None:
+    """Charge for the items that a cancelled transaction has evaluated, unless it was throttled. No index has changed."""
+    throttled = any(
+        isinstance(each, ApiError) and each.code in THROTTLING_CODES for each in transacted.results
+    )
+    for (_, action, *_), result in zip(actions, transacted.results, strict=True):
+        if isinstance(action, ApiError):
+            continue
+        table, key = action.table, action.write.key
+        if isinstance(result, ApiError):
+            charge_refusal(table, result, (key,), writes=True)
+        elif not throttled:
+            units = 2 * write_units(max(result.old_size, result.new_size))
+            charge(item_charge(table, WRITE_UNITS, (key,), (units,)))
 
 
 def _changed_collections(
@@ -166,16 +183,6 @@ def _changed_collections(
         changed.setdefault(name, (table, []))[1].append((decode_key(table.spec.keys, write.key), result))
     metrics = {name: collections_metrics(table, writes) for name, (table, writes) in changed.items()}
     return {name: each for name, each in metrics.items() if each}
-
-
-def _item_after(write: Put | Update | Delete, old: Item | None) -> Item | None:
-    match write:
-        case Put():
-            return decode_item(write.item)
-        case Update(update=CheckedExpression() as update):
-            return compile_update(update.text, update.names, update.values).apply(old, write.attributes)
-        case _:
-            return None
 
 
 def _add_capacity(
@@ -205,11 +212,27 @@ async def read_items(database: Database, items: Sequence[NamedItem]) -> Sequence
         raise transaction_canceled([each.item if isinstance(each.item, ApiError) else None for each in items])
     found = await database.transactions.read(possible)
     stored = [each for each in found if not isinstance(each, ApiError)]
+    _charge_reads(possible, found)
     if len(stored) < len(found):
         raise transaction_canceled([each if isinstance(each, ApiError) else None for each in found])
     if sum(each.size for each in stored if each is not None) > TRANSACTION_SIZE_MAX:
         raise transaction_too_large()
     return stored
+
+
+def _charge_reads(
+    items: Sequence[tuple[Table, bytes]], found: Sequence[StoredItem | ApiError | None]
+) -> None:
+    throttled = any(isinstance(each, ApiError) and each.code in THROTTLING_CODES for each in found)
+    for (table, key), stored in zip(items, found, strict=True):
+        if isinstance(stored, ApiError):
+            charge_refusal(table, stored, (key,), writes=False)
+        elif not throttled:
+            charge_read(table, key, _units_of_read(stored))
+
+
+def _units_of_read(stored: StoredItem | None) -> float:
+    return 2 * read_units(0 if stored is None else stored.size, consistent=True)
 
 
 def answer_of_reads(
@@ -223,7 +246,6 @@ def answer_of_reads(
     if request.get("ReturnConsumedCapacity", "NONE") != "NONE":
         consumed: dict[str, ConsumedCapacity] = {}
         for each, found in zip(items, stored, strict=True):
-            size = 0 if found is None else found.size
-            consumed.setdefault(each.table, ConsumedCapacity()).table += 2 * read_units(size, consistent=True)
+            consumed.setdefault(each.table, ConsumedCapacity()).table += _units_of_read(found)
         _add_capacity(answer, request, consumed, "Read")
     return orjson.dumps(answer)

@@ -152,7 +152,6 @@ def check(request: Request) -> list[_Requested]:
         if len(element) != 1:
             raise validation("TransactItems can only contain one of Check, Put, Update or Delete")
         [(kind, action)] = element.items()
-        action["ReturnConsumedCapacity"] = request.get("ReturnConsumedCapacity", "NONE")
         actions.append(_Requested(kind, action, _CHECKS[kind](action)))
     return actions
 

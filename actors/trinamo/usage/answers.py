@@ -1,0 +1,111 @@
+"""Counts a request by its answer, for an engine that is not ours: ConsumedCapacity says what it has consumed."""
+
+import re
+from collections.abc import Iterator
+from typing import Any, Final
+
+import orjson
+
+from trinamo.model.requests.errors import ApiError
+from trinamo.model.tables.specs import TableAddress, table_address
+from trinamo.usage.charges import (
+    COUNTED_OPERATIONS,
+    READ_UNITS,
+    RETURNED_ITEMS,
+    RETURNED_RECORDS,
+    SCANNED_ITEMS,
+    SCANS,
+    STREAM_READS,
+    VECTOR_SEARCH_BYTES,
+    VECTOR_WRITE_BYTES,
+    WRITE_UNITS,
+    WRITES,
+    Charge,
+    Resource,
+)
+from trinamo.usage.meter import Meter
+
+_NAME: Final = re.compile(r"[a-zA-Z0-9_.-]{3,255}")
+_WRITING_STATEMENT: Final = re.compile(r"\s*(?:insert|update|delete|exists)\b", re.IGNORECASE)
+_NAME_SIZE_MAX: Final = 1_024  # of an ARN
+
+
+def named_table(parameters: dict[str, Any], account: str, region: str) -> TableAddress:
+    """Return the table of a request, or the first of a batch. Its name is empty if there is no valid one."""
+    name, batch = parameters.get("TableName"), parameters.get("RequestItems")
+    if name is None and type(batch) is dict:
+        name = next(iter(batch), None)
+    if type(name) is str and len(name) <= _NAME_SIZE_MAX:
+        address = table_address(name, account, region)
+        if _NAME.fullmatch(address.name):
+            return address
+    return TableAddress(account, region, "")
+
+
+def count_answer(
+    meter: Meter,
+    operation: str,
+    caller: tuple[str, str],
+    parameters: dict[str, Any],
+    answer: bytes | ApiError,
+) -> None:
+    """Count a request of an account and Region. Its indexes are only told apart if it asked for `INDEXES`.
+
+    An error has no ConsumedCapacity, so a failed condition counts as one unit, which is the least that it costs.
+    """
+    if operation not in COUNTED_OPERATIONS:
+        return
+    table = named_table(parameters, *caller)
+    if isinstance(answer, ApiError):
+        if answer.code == "ResourceNotFoundException":
+            table = table._replace(name="")
+        failed = answer.code == "ConditionalCheckFailedException"
+        charges = [Charge(Resource(table), WRITE_UNITS, 1.0)] if failed else []
+        meter.count(meter.now(), operation, table, charges, answer)
+    else:
+        charges = list(_charges(operation, table, parameters, orjson.loads(answer or b"{}")))
+        meter.count(meter.now(), operation, table, charges, None)
+
+
+def _charges(
+    operation: str, table: TableAddress, parameters: dict[str, Any], answer: dict[str, Any]
+) -> Iterator[Charge]:
+    consumed = answer.get("ConsumedCapacity") or []
+    writes = operation in WRITES or _has_writing_statement(parameters)
+    first: Resource | None = None
+    for each in consumed if isinstance(consumed, list) else [consumed]:
+        address = table_address(each.get("TableName", table.name), table.account, table.region)
+        repeated = each.get("ReadCapacityUnits") and not each.get("WriteCapacityUnits")
+        for charge in _consumed(address, each, WRITE_UNITS if writes and not repeated else READ_UNITS):
+            first = first or charge.resource
+            yield charge
+    read = first or Resource(table)
+    if operation == "Scan":
+        yield Charge(read, SCANS, 1)
+    if "ScannedCount" in answer:
+        yield Charge(read, SCANNED_ITEMS, answer["ScannedCount"])
+        yield Charge(read, RETURNED_ITEMS, answer.get("Count", 0))
+    if operation == "GetRecords":
+        yield Charge(read, STREAM_READS, 1)
+        yield Charge(read, RETURNED_RECORDS, len(answer.get("Records", ())))
+
+
+def _consumed(table: TableAddress, consumed: dict[str, Any], measure: str) -> Iterator[Charge]:
+    indexes = [
+        Charge(Resource(table, name, local), measure, each.get("CapacityUnits", 0.0))
+        for member, local in (("LocalSecondaryIndexes", True), ("GlobalSecondaryIndexes", False))
+        for name, each in (consumed.get(member) or {}).items()
+    ]
+    units = consumed.get("CapacityUnits", 0.0) - sum(each.amount for each in indexes)
+    if units:
+        yield Charge(Resource(table), measure, units)
+    yield from indexes
+    for name, each in (consumed.get("VectorIndexes") or {}).items():
+        yield Charge(Resource(table, name), VECTOR_WRITE_BYTES, each.get("VectorWriteRequestBytes", 0.0))
+    if "VectorSearchRequestBytes" in consumed:
+        yield Charge(Resource(table), VECTOR_SEARCH_BYTES, consumed["VectorSearchRequestBytes"])
+
+
+def _has_writing_statement(parameters: dict[str, Any]) -> bool:
+    statements = parameters.get("Statements") or parameters.get("TransactStatements") or [parameters]
+    return any(_WRITING_STATEMENT.match(each.get("Statement", "")) for each in statements)

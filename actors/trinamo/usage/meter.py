@@ -1,0 +1,289 @@
+"""The meter of a process: adds up the charges of its requests.
+
+1. Counts are exact. A request for one item only appends its key to the list of its table, operation and units. The lists are
+   folded into the sums when the second ends, when they are long, and when somebody reads.
+2. The load by key and by partition is exact for `EXACT_KEYS` keys a second. Beyond, one key in `STRIDE` stands for the others.
+3. A recording has sums of its own, which a reset does not clear, and lists its requests. Meanwhile all keys are counted.
+"""
+
+from bisect import bisect_right
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from itertools import repeat
+from typing import Final
+
+from trinamo.model.requests.errors import ApiError
+from trinamo.model.tables.keys import KeyAttribute
+from trinamo.model.tables.specs import TableAddress
+from trinamo.usage.charges import (
+    CONFLICTS,
+    FAILED_CONDITIONS,
+    FAILED_READ_UNITS,
+    FAILED_WRITE_UNITS,
+    LOAD,
+    READ_THROTTLES,
+    READ_UNITS,
+    REQUESTS,
+    SYSTEM_ERRORS,
+    THROTTLED_REQUESTS,
+    THROTTLING_CODES,
+    USER_ERRORS,
+    WRITE_THROTTLES,
+    WRITE_UNITS,
+    WRITES,
+    Charge,
+    Resource,
+    partition_key,
+    throttles_of,
+)
+from trinamo.usage.snapshot import PARTS, LoggedRequest, Snapshot, Sums
+from trinamo.usage.tally import Tally
+
+UNFOLDED_MAX: Final = 1_024  # keys; to fold them takes a tenth of a millisecond
+EXACT_KEYS: Final = 1_000  # what one partition of DynamoDB can write
+STRIDE: Final = 13  # a prime, so that it meets each of a few keys that are used in turn
+RECORDINGS_MAX: Final = 16
+LOGGED_MAX: Final = 1_000  # requests of a recording
+_KEY_TEXT_MAX: Final = 60
+
+_ITEM_OPERATIONS: Final = frozenset({"GetItem", "PutItem", "UpdateItem", "DeleteItem"})
+_OF_FAILURES: Final = {READ_UNITS: FAILED_READ_UNITS, WRITE_UNITS: FAILED_WRITE_UNITS}
+_BY_CODE: Final = {
+    "ConditionalCheckFailedException": FAILED_CONDITIONS,
+    "TransactionConflictException": CONFLICTS,
+}
+
+Partitions = Callable[[Resource], tuple[Sequence[bytes], Sequence[int]]]
+"""Returns the first keys and the ids of the partitions of a table or global index, none if it is unknown."""
+
+
+class Meter:
+    """`now` is the cluster's clock."""
+
+    def __init__(self, now: Callable[[], float], partitions: Partitions = lambda _: ((), ())) -> None:
+        self.now = now
+        self._partitions = partitions
+        self._tally = Tally()
+        self._recordings: dict[str, Tally] = {}
+        self._second = 0
+        self._items: dict[tuple[TableAddress, str, float, str], list[bytes]] = {}
+        self._attributes: dict[tuple[TableAddress, str], KeyAttribute] = {}
+        self._counts: Sums = {}
+        self._keyed: list[Charge] = []
+        self.unfolded = 0
+        """The number of keys that wait. Callers of `count_item` add theirs, which is cheaper for several at once."""
+        self._exact = EXACT_KEYS
+        self._skipped = 0
+
+    def __repr__(self) -> str:
+        return f"<Meter {len(self._tally.counts)} sums, {len(self._recordings)} recordings>"
+
+    # -- counting ---------------------------------------------------------------------------------------------
+
+    def tick(self, now: float) -> None:
+        """Say what time it is, before `count_item`."""
+        if not 0 <= now - self._second < 1:
+            self.fold()
+            self._second, self._exact = int(now), EXACT_KEYS
+        elif self.unfolded > UNFOLDED_MAX:
+            self.fold()
+
+    def count_item(
+        self, table: TableAddress, operation: str, units: float, key: bytes, attribute: KeyAttribute
+    ) -> None:
+        """Count a request for one item that succeeded and used no index. `attribute` is the table's partition key."""
+        try:  # with the type, since the table may be replaced by one with other keys
+            self._items[table, operation, units, attribute.type].append(key)
+        except KeyError:
+            self._begin_list(table, operation, units, key, attribute)
+
+    def _begin_list(
+        self, table: TableAddress, operation: str, units: float, key: bytes, attribute: KeyAttribute
+    ) -> None:
+        self._items[table, operation, units, attribute.type] = [key]
+        self._attributes[table, attribute.type] = attribute
+        if self._recordings:  # so no list lasts, and each request comes here
+            charge = Charge(Resource(table), _measure_of(operation), units, (key,), (attribute,))
+            self._log(operation, [charge], None)
+            self.fold()
+
+    def count(
+        self,
+        now: float,
+        operation: str,
+        table: TableAddress,
+        charges: Sequence[Charge],
+        error: ApiError | None,
+    ) -> None:
+        """Count a request that has ended. `table` is the one that it names, for a request without charges."""
+        self.tick(now)
+        self.unfolded += 1
+        if error is None and len(charges) == 1 and operation in _ITEM_OPERATIONS and charges[0].attributes:
+            resource, _, units, keys, attributes, *_ = charges[0]
+            self.count_item(resource.table, operation, units, keys[0], attributes[0])
+            return
+        if error is not None:
+            charges = [*charges, *_charges_of_error(operation, table, charges, error)]
+        first = charges[0].resource if charges else Resource(table)
+        for charge in (Charge(first, REQUESTS, 1), *charges):
+            self._add(charge, operation)
+        if self._recordings:
+            self._log(operation, charges or [Charge(first, REQUESTS, 1)], error)
+
+    def add(self, charge: Charge, operation: str) -> None:
+        """Count what no request has caused, such as a replicated write."""
+        self.tick(self.now())
+        self._add(charge, operation)
+
+    def _add(self, charge: Charge, operation: str) -> None:
+        key = charge.resource, operation, charge.measure, charge.detail
+        self._counts[key] = self._counts.get(key, 0.0) + charge.amount
+        if charge.keys and charge.measure in LOAD:
+            self._keyed.append(charge)
+            self.unfolded += len(charge.keys)
+
+    def _log(self, operation: str, charges: Sequence[Charge], error: ApiError | None) -> None:
+        first = charges[0]
+        key = partition_key(first.attributes, first.keys[0]) if first.keys else {}
+        text = ", ".join(
+            f"{name}={next(iter(value.values()))!r:.{_KEY_TEXT_MAX}}" for name, value in key.items()
+        )
+        request = LoggedRequest(
+            self.now(),
+            operation,
+            first.resource.name,
+            f"{text}, …" if text and len(first.keys) > 1 else text,
+            sum(each.amount for each in charges if each.measure == READ_UNITS),
+            sum(each.amount for each in charges if each.measure == WRITE_UNITS),
+            "" if error is None else error.code,
+        )
+        for recording in self._recordings.values():
+            if len(recording.log) < LOGGED_MAX:
+                recording.log.append(request)
+
+    # -- folding ----------------------------------------------------------------------------------------------
+
+    def fold(self) -> None:
+        """Add what was counted to the sums."""
+        for (table, operation, units, code), keys in self._items.items():
+            resource, attributes = Resource(table), (self._attributes[table, code],)
+            self._add(Charge(resource, REQUESTS, len(keys)), operation)
+            self._add(
+                Charge(resource, _measure_of(operation), units * len(keys), keys, attributes), operation
+            )
+        counts, keyed = self._counts, self._keyed
+        self._items, self._attributes, self._counts, self._keyed, self.unfolded = {}, {}, {}, [], 0
+        tallies = self._tally, *self._recordings.values()
+        for tally in tallies:
+            tally.add(self._second, counts)
+        for charge in keyed:
+            self._fold_keys(charge, tallies)
+
+    def _fold_keys(self, charge: Charge, tallies: Sequence[Tally]) -> None:
+        keys, shares = self._sample(charge)
+        if not keys:
+            return
+        resource, column = charge.resource.provisioned, LOAD[charge.measure]
+        starts, ids = self._partitions(resource)
+        by_partition: dict[int, float] = {}
+        if len(ids) == 1:
+            by_partition[ids[0]] = sum(shares)
+        elif ids:
+            for key, share in zip(keys, shares, strict=True):
+                partition = ids[bisect_right(starts, key) - 1]
+                by_partition[partition] = by_partition.get(partition, 0.0) + share
+        for tally in tallies:
+            for partition, amount in by_partition.items():
+                tally.heat.add(self._second, (resource, partition, column), amount)
+            if charge.attributes:
+                tally.keys.add(resource, charge.attributes, column, zip(keys, shares, strict=True))
+
+    def _sample(self, charge: Charge) -> tuple[Sequence[bytes], Sequence[float]]:
+        """Return the keys of a charge that are counted, and the amount for which each stands."""
+        keys = charge.keys
+        shares = charge.shares or list(repeat(charge.amount / len(keys), len(keys)))
+        self._exact -= len(keys)
+        if self._exact >= 0 or self._recordings:
+            return keys, shares
+        first, self._skipped = self._skipped, (self._skipped - len(keys)) % STRIDE
+        return keys[first::STRIDE], [share * STRIDE for share in shares[first::STRIDE]]
+
+    # -- reading ----------------------------------------------------------------------------------------------
+
+    def snapshot(
+        self,
+        parts: Collection[str] = PARTS,
+        *,
+        account: str | None = None,
+        region: str | None = None,
+        table: str | None = None,
+        since: float = 0.0,
+        recording: str | None = None,
+    ) -> Snapshot:
+        """Return the sums of this process, or those of a recording. `since` limits those that are kept by time."""
+        self.fold()
+        tally = self._tally if recording is None else self._recordings.get(recording, Tally())
+        return tally.snapshot(parts, _selector(account, region, table), since)
+
+    def clear(self, account: str | None = None, region: str | None = None) -> None:
+        """Forget all tables, or those of an account or Region."""
+        self.fold()
+        if account is None and region is None:
+            self._tally = Tally()
+        else:
+            self._tally.remove(_selector(account, region, None))
+
+    def is_recording(self, name: str) -> bool:
+        return name in self._recordings
+
+    def begin_recording(self, name: str) -> None:
+        """Begin a recording. Beyond `RECORDINGS_MAX` the oldest ends, since its client may be gone."""
+        self.fold()
+        self._recordings[name] = Tally()
+        if len(self._recordings) > RECORDINGS_MAX:
+            del self._recordings[next(iter(self._recordings))]
+
+    def end_recording(self, name: str) -> None:
+        self.fold()
+        self._recordings.pop(name, None)
+
+
+def _measure_of(operation: str) -> str:
+    return WRITE_UNITS if operation in WRITES else READ_UNITS
+
+
+def _selector(account: str | None, region: str | None, table: str | None) -> Callable[[Resource], bool]:
+    def selects(resource: Resource) -> bool:
+        address = resource.table
+        return (
+            account in (None, address.account)
+            and region in (None, address.region)
+            and table in (None, address.name)
+        )
+
+    return selects
+
+
+def _charges_of_error(
+    operation: str, table: TableAddress, charges: Sequence[Charge], error: ApiError
+) -> Iterator[Charge]:
+    """Yield what an error counts as, by the rules of CloudWatch."""
+    for charge in charges:
+        if charge.measure in _OF_FAILURES:
+            yield Charge(charge.resource, _OF_FAILURES[charge.measure], charge.amount)
+    throttles = _throttles(charges)
+    if not throttles and error.code in THROTTLING_CODES:
+        throttles = list(throttles_of(error, table, writes=operation in WRITES))
+        yield from throttles
+    resource = charges[0].resource if charges else Resource(table)
+    if error.status >= 500:
+        yield Charge(resource, SYSTEM_ERRORS, 1)
+    elif throttles:
+        yield Charge(Resource(throttles[0].resource.table), THROTTLED_REQUESTS, 1)
+    elif (measure := _BY_CODE.get(error.code)) is None:
+        yield Charge(resource, USER_ERRORS, 1)
+    elif all(charge.measure != measure for charge in charges):
+        yield Charge(resource, measure, 1)
+
+
+def _throttles(charges: Iterable[Charge]) -> list[Charge]:
+    return [charge for charge in charges if charge.measure in (READ_THROTTLES, WRITE_THROTTLES)]
