@@ -4,6 +4,7 @@
 // signed here with the user's keys (AWS Signature Version 4).
 
 const STREAMS = new Set(["ListStreams", "DescribeStream", "GetShardIterator", "GetRecords"]);
+const SCALING = "application-autoscaling"; // its operations are named "application-autoscaling:…"
 const BATCH = 25; // DynamoDB: requests in a BatchWriteItem
 const TRIES_MAX = 10;
 const UNSIGNED = "0".repeat(64);
@@ -51,9 +52,14 @@ async function send(method, url, headers, body, signal) {
 export async function call(operation, parameters, { background = false, signal } = {}) {
   const service = STREAMS.has(operation) ? "DynamoDBStreams" : "DynamoDB";
   const headers = { "content-type": "application/x-amz-json-1.0", "x-amz-target": `${service}_20120810.${operation}` };
+  const isScaling = operation.startsWith(`${SCALING}:`);
+  if (isScaling) {
+    headers["content-type"] = "application/x-amz-json-1.1";
+    headers["x-amz-target"] = `AnyScaleFrontendService.${operation.split(":")[1]}`;
+  }
   const body = JSON.stringify(parameters);
   const query = background ? "background" : "";
-  await sign("POST", "/", query, headers, body);
+  await sign("POST", "/", query, headers, body, isScaling ? SCALING : undefined);
   const [response, answer] = await send("POST", query ? `/?${query}` : "/", headers, body, signal);
   if (!response.ok) {
     const code = (answer.__type ?? "").split("#").pop();
@@ -110,10 +116,10 @@ export async function control(method, name, parameters, query = "") {
 
 // AWS Signature Version 4
 
-async function sign(method, path, query, headers, body) {
+async function sign(method, path, query, headers, body, service = "dynamodb") {
   const stamp = new Date().toISOString().replace(/[-:]|\.\d+/g, "");
   const date = stamp.slice(0, 8);
-  const scope = `${date}/${session.region}/dynamodb/aws4_request`;
+  const scope = `${date}/${session.region}/${service}/aws4_request`;
   headers["x-amz-date"] = stamp;
   if (session.token) headers["x-amz-security-token"] = session.token;
   const signed = { host: location.host, ...headers };

@@ -6,6 +6,7 @@ import { attempt, confirm, field, form, notice, open, textInput } from "./dialog
 import { throttle } from "./faults.js";
 import { addIndex, newTable } from "./new_table.js";
 import { indexes } from "./query.js";
+import { autoScaling } from "./scaling.js";
 import { keyOf, tree } from "./values.js";
 
 const BOTH_IMAGES = { StreamEnabled: true, StreamViewType: "NEW_AND_OLD_IMAGES" };
@@ -20,6 +21,7 @@ export class Details {
     this.changed = changed;
     this.ttl = null; // the attribute with the time at which items expire
     this.element = h("section.details-page");
+    this.scaling = autoScaling(() => this.table);
     this.draw();
     attempt(async () => {
       const answer = await call("DescribeTimeToLive", { TableName: description.TableName }, { background: true });
@@ -41,6 +43,7 @@ export class Details {
       this.#stream(),
       this.#timeToLive(),
       this.#capacity(),
+      this.scaling,
       this.#faults(),
       this.#definition(),
     );

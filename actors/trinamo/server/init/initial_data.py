@@ -23,6 +23,7 @@ from trinamo.server.init.declarations import (
     read_declaration,
 )
 from trinamo.server.init.declarations.reading import REGION_VARIABLES, DeclaredItems, Request
+from trinamo.server.init.declarations.scaling import is_for, scaling_updates
 from trinamo.server.init.declarations.settings import split_request
 from trinamo.server.init.declarations.source import Unbounded
 
@@ -138,6 +139,7 @@ def _read(declared: list[Declared], given: Given, *, may_repeat: bool = False) -
         attrs.evolve(table, items=_distinct(table, items.get(table.name, []), notes))
         for table in _tables(found, may_repeat)
     ]
+    tables = _with_scaling(tables, found, notes)
     names = {table.name for table in tables}
     for part in (part for part in found.items if part.table not in names):
         reason = f"{part.source}: items for table {part.table}, which is not among the tables"
@@ -164,6 +166,19 @@ def _tables(found: Declaration, may_repeat: bool) -> list[InitialTable]:
         if first is not table and not may_repeat and not source.is_second_reading_of(first.source):
             raise ValueError(f"{source}: table {name} is already in {first.source}")
     return list(tables.values())
+
+
+def _with_scaling(tables: list[InitialTable], found: Declaration, notes: list[str]) -> list[InitialTable]:
+    notes += [
+        f"{each.source}: auto scaling of table {each.table}, which is not among the tables, is left out"
+        for each in found.scaling
+        if not any(is_for(each, table.name, table.region) for table in tables)
+    ]
+    return [
+        attrs.evolve(table, updates=[*table.updates, *scaling_updates(table.creation, declared, notes)])
+        for table in tables
+        for declared in [[each for each in found.scaling if is_for(each, table.name, table.region)]]
+    ]
 
 
 def _distinct(table: InitialTable, parts: list[DeclaredItems], notes: list[str]) -> list[Request]:

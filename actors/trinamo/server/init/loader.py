@@ -14,9 +14,10 @@ import orjson
 
 from trinamo.base.text import printable
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
-from trinamo.gateway.http.protocol import DYNAMODB, ApiRequest
+from trinamo.gateway.http.protocol import ApiRequest
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.requests.limits import BATCH_WRITES_MAX
+from trinamo.model.requests.operations import service_of
 from trinamo.server.init.initial_data import InitialTable
 from trinamo.world import Clock
 
@@ -101,7 +102,9 @@ class InitialLoader:
         await self.clock.sleep_until(now + POLL_INTERVAL_S)
 
     async def _ask(self, operation: str, parameters: dict[str, Any]) -> dict[str, Any]:
-        request = ApiRequest(operation, DYNAMODB, parameters, DEFAULT_ACCOUNT, self.region, background=True)
+        request = ApiRequest(
+            operation, service_of(operation), parameters, DEFAULT_ACCOUNT, self.region, background=True
+        )
         answer = await self.perform(request)
         if isinstance(answer, ApiError):
             raise answer

@@ -16,6 +16,7 @@ from trinamo.testing.routing.import_hooks import Patch, when_imported
 from trinamo.testing.routing.router import Router
 
 _SERVICES: Final = ("dynamodb", "dynamodbstreams")
+_AUTO_SCALING: Final = "application-autoscaling"
 
 _router: Router | None = None
 
@@ -66,9 +67,11 @@ def _route_requests(client_class: Any) -> None:
 
     @functools.wraps(original)
     def make_request(client: Any, operation_model: Any, request_dict: Any, *more: Any, **named: Any) -> Any:
-        if (router := _router) is not None and operation_model.service_model.service_name in _SERVICES:
+        service = operation_model.service_model.service_name
+        if (router := _router) is not None and (service in _SERVICES or service == _AUTO_SCALING):
             try:
-                client = router.route(client, request_dict)
+                route = router.route_scaling if service == _AUTO_SCALING else router.route
+                client = route(client, request_dict)
             except AttributeError as error:
                 raise CannotRoute(error) from error
         return original(client, operation_model, request_dict, *more, **named)

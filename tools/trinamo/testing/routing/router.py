@@ -12,6 +12,7 @@ A variable or a profile that names DynamoDB on AWS is no choice of the project: 
 
 import functools
 import os
+import re
 import sys
 from collections.abc import Callable, Collection
 from pathlib import Path
@@ -26,6 +27,9 @@ if TYPE_CHECKING:
 _THIS_MACHINE: Final = ("127.0.0.1", "::1", "localhost", "0.0.0.0")
 _EPHEMERAL_PORT_MIN: Final = 32_768  # Linux's default; other systems begin higher
 _FIXED_PORT_MAX: Final = 9_999  # also where the system chooses lower ones: 8000 and 4566 are fixed ports
+_ABOUT_DYNAMODB: Final = re.compile(
+    rb'"ServiceNamespace": ?"dynamodb"|:scalable-target/0d26'
+)  # our ARNs begin so
 
 
 class Router:
@@ -71,6 +75,23 @@ class Router:
             return self._to_cluster(client, request)
         request["url"] = f"{self.url}/"
         return client if transports.is_replaced(client) else transports.guarded(client, None)
+
+    def route_scaling(self, client: Any, request: dict[str, Any]) -> Any:
+        """Do the same for Application Auto Scaling, which projects leave to moto, and also use for other services.
+
+        The cluster gets only requests that are aimed at it, and those about DynamoDB that would go to AWS.
+        """
+        from trinamo.testing.routing import transports
+
+        if not self.users:
+            return client
+        goes_to_aws = not (_has_chosen_endpoint(client) or _active_moto() or transports.is_replaced(client))
+        is_ours = goes_to_aws and _ABOUT_DYNAMODB.search(request["body"])
+        return (
+            self._to_cluster(client, request)
+            if is_ours or client.meta.endpoint_url.rstrip("/") == self.url
+            else client
+        )
 
     def _hidden_endpoint(self, *, streams: bool) -> str | None:
         """Return the endpoint that a client would have without our variables. A running server is the project's choice."""

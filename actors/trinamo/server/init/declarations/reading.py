@@ -43,6 +43,16 @@ class DeclaredItems(NamedTuple):
     optional: bool
 
 
+class DeclaredScaling(NamedTuple):
+    """A request of Application Auto Scaling about a table."""
+
+    source: Source
+    table: str
+    region: str | None
+    operation: str
+    request: Request
+
+
 @attrs.frozen
 class DeclaredTrigger:
     """An event source mapping. `names` are those of its function, and `settings` members of CreateEventSourceMapping."""
@@ -60,6 +70,7 @@ class Declaration:
     tables: list[DeclaredTable] = attrs.field(factory=list)
     items: list[DeclaredItems] = attrs.field(factory=list)
     triggers: list[DeclaredTrigger] = attrs.field(factory=list)
+    scaling: list[DeclaredScaling] = attrs.field(factory=list)
     notes: list[str] = attrs.field(factory=list)
     skipped: list[str] = attrs.field(factory=list)
 

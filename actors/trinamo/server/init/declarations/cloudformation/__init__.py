@@ -9,6 +9,7 @@ from contextlib import nullcontext
 from pathlib import Path
 from typing import Any, Final
 
+from trinamo.server.init.declarations.cloudformation.scaling import SCALING, read_scaling
 from trinamo.server.init.declarations.cloudformation.tables import table_request
 from trinamo.server.init.declarations.cloudformation.template import STACKS, TABLES, Node, Template
 from trinamo.server.init.declarations.settings import (
@@ -59,6 +60,10 @@ def _read_resource(logical_id: str, kind: str, resource: Node) -> None:
     elif kind in STACKS:
         with reading.part():
             _read_nested(logical_id, resource)
+    elif kind in SCALING:
+        with reading.optional("this auto scaling"):
+            if _exists(resource):
+                read_scaling(kind, resource["Properties"])
     elif _MAY_MAKE_TABLES.fullmatch(kind):
         reading.found.skipped.append(f"{resource.source}: this type of resource is not evaluated here")
     elif reading.given.wants_triggers:

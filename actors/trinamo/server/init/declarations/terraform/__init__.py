@@ -33,6 +33,7 @@ from trinamo.server.init.declarations.terraform.resources import (
     table_of_module,
     table_request,
 )
+from trinamo.server.init.declarations.terraform.scaling import SCALING, read_scaling, read_scaling_of_module
 from trinamo.server.init.declarations.terraform.syntax import Block
 
 _FUNCTION_LABEL: Final = re.compile(r"(?:aws_lambda_function|module)\.([\w-]+)")
@@ -85,6 +86,10 @@ def _read_blocks(module: Module, blocks: list[Block]) -> None:
             for body in _optional_instances(module, block):
                 with reading.optional("this event source mapping"):
                     read_mapping(reading, block.source, body, labels)
+        elif kind in SCALING:
+            for body in _optional_instances(module, block):
+                with reading.optional("this auto scaling"):
+                    read_scaling(reading, block.source, module.region(body), str(kind), body)
         elif is_without_effect(kind):
             reading.note(f"{block.source}: this has no effect here; {'.'.join(block.labels)} is left out")
 
@@ -124,3 +129,5 @@ def _read_call(module: Module, block: Block) -> None:
             )
         elif all(call.get(name) not in (False, "false") for name in ("create_table", "create")):
             _read_table(module, call, table_of_module(call))
+            with module.reading.optional("this auto scaling"):
+                read_scaling_of_module(module.reading, block.source, module.region(call), call)

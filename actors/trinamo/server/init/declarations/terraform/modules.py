@@ -276,6 +276,8 @@ class Module:
             return {"id": table, "arn": arn, "stream_arn": f"{arn}/stream/latest"}[name]
         if kind == FUNCTION and name in ("id", "arn", "qualified_arn"):
             return text(body["function_name"])
+        if kind == "aws_appautoscaling_target" and name == "id":
+            return text(body["resource_id"])
         if kind == "aws_lambda_alias" and name == "arn":
             return text(body["function_name"])
         return None

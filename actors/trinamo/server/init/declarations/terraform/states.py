@@ -15,6 +15,7 @@ from trinamo.server.init.declarations.terraform.resources import (
     read_mapping,
     table_request,
 )
+from trinamo.server.init.declarations.terraform.scaling import SCALING, read_scaling
 
 
 def is_state(tree: Request) -> bool:
@@ -46,8 +47,17 @@ def read_state(reading: Reading, source: Source, tree: Request) -> None:
         elif kind == ITEM:
             with reading.optional("this item"):
                 read_item(reading, place, values)
+        elif kind in SCALING:
+            named = values.get("region") or _region_of(values.get("arn")) or _planned_region(tree)
+            with reading.optional("this auto scaling"):
+                read_scaling(reading, place, reading.region(named), kind, values)
         elif is_without_effect(kind):
             reading.note(f"{place}: this has no effect here; {kind} is left out")
+
+
+def _region_of(arn: object) -> str | None:
+    parts = str(arn).split(":")
+    return parts[3] if len(parts) > 3 else None
 
 
 def _without_warm_throughput(table: Request) -> Request:
