@@ -579,7 +579,7 @@ def faulty() -> Iterator[server.Server]:
         pytest.param(
             {"verb": "throttle", "error": "ThrottlingException"},
             400,
-            {"__type": f"{MODELLED}ThrottlingException"},
+            {"__type": "com.amazon.coral.availability#ThrottlingException"},
             "throttlingReasons",
             marks=fact("protocol.53"),
         ),

@@ -44,18 +44,30 @@ MAY_IMPORT: dict[str, set[str]] = {
     "s3": {"base", "wire", "world"},
     "partition": RUNTIME | PURE_ACTORS,
     "cluster": RUNTIME | PURE_ACTORS | {"partition"},
-    "supervisor": RUNTIME | PURE_ACTORS | {"partition", "cluster", "formats", "s3"},
-    "gateway": RUNTIME | PURE_ACTORS | {"usage", "partition", "cluster", "formats"},
+    "throttling": RUNTIME | PURE_ACTORS | {"partition", "cluster"},
+    "supervisor": RUNTIME | PURE_ACTORS | {"partition", "cluster", "throttling", "formats", "s3"},
+    "gateway": RUNTIME | PURE_ACTORS | {"usage", "partition", "cluster", "throttling", "formats"},
     "console": {"gateway"},
     "migration": {"base", "world", "trinamo.lsm.formats", "trinamo.lsm.rocks"},  # no live record or layout
     "node": RUNTIME
     | PURE_ACTORS
-    | {"usage", "partition", "cluster", "supervisor", "gateway", "client", "formats", "s3"},  # for HTTP
+    | {
+        "usage",
+        "partition",
+        "cluster",
+        "throttling",
+        "supervisor",
+        "gateway",
+        "client",
+        "formats",
+        "s3",
+    },  # for HTTP
     "server": RUNTIME
     | PURE_ACTORS
     | {
         "partition",
         "cluster",
+        "throttling",
         "supervisor",
         "gateway",
         "usage",

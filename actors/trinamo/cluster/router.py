@@ -113,8 +113,11 @@ class Router:
         """Return the answer to a strong read, without waiting if possible."""
         return self.answer_now(route, request) or await self.call(route, request)
 
-    async def call(self, route: PartitionRecord, request: Request[R]) -> R:
-        """Return the answer of a partition's leader. Raises `Unroutable`, `WrongEpoch` or `OutcomeUnknown`."""
+    async def call(self, route: PartitionRecord, request: Request[R], actor: str = "") -> R:
+        """Return the answer of a partition's leader, or of another `actor` of its node.
+
+        Raises `Unroutable`, `WrongEpoch` or `OutcomeUnknown`.
+        """
         begin, pause_s, refusals = self._clock.monotonic(), PAUSE_MIN_S, 0
         unknown: OperatingError | None = None
         node = self.leader(route.partition) or route.replicas[0]
@@ -122,7 +125,7 @@ class Router:
             if self._failpoints.buggify("router: ignores the known leader"):
                 node = route.replicas[self._random.randrange(0, len(route.replicas))]
             try:
-                answer = await self._ask(node, route, request)
+                answer = await self._ask(node, route, request, actor)
             except OperatingError as error:
                 self.forget_leader(route.partition)
                 if not self._may_repeat(route, request, error):
@@ -173,9 +176,9 @@ class Router:
                 continue  # a read has no effect: the next replica may answer, and at last the leader
         return await self.call(route, request)
 
-    async def _ask(self, node: NodeId, route: PartitionRecord, request: Request[R]) -> R:
+    async def _ask(self, node: NodeId, route: PartitionRecord, request: Request[R], actor: str = "") -> R:
         deadline = self._clock.monotonic() + ANSWER_MAX_S
-        return await self._system.ask(node, route.partition, request, deadline).wait()
+        return await self._system.ask(node, actor or route.partition, request, deadline).wait()
 
     def _replicas(self, route: PartitionRecord) -> tuple[NodeId, ...]:
         """Return the present replicas of a partition, which may have moved since `route` was read."""

@@ -93,7 +93,7 @@ def write_charges(
         others.append(Charge(Resource(table.address), FAILED_CONDITIONS, 1))
     elif indexes is not None and not isinstance(write, Check):
         old = None if written.old is None else decode_item(written.old)
-        new = item or _item_after(write, old)
+        new = item or item_after(write, old)
         consumed.add_index_writes(indexes, old, new, old_size, new_size)
         old_size, new_size = indexes.written_size(old, old_size), indexes.written_size(new, new_size)
         others += _index_charges(table, indexes, write.key, consumed, old, new)
@@ -101,7 +101,8 @@ def write_charges(
     return consumed, [item_charge(table, WRITE_UNITS, (write.key,), (consumed.table,)), *others]
 
 
-def _item_after(write: Put | Update | Delete, old: Item | None) -> Item | None:
+def item_after(write: Put | Update | Delete, old: Item | None) -> Item | None:
+    """Return the item that a write leaves."""
     if isinstance(write, Update):
         update = write.update
         parts = (None, None, None) if update is None else (update.text, update.names, update.values)

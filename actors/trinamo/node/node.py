@@ -5,7 +5,7 @@ error of the storage is raised before any actor runs.
 """
 
 from collections.abc import Callable
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 import attrs
 import trio
@@ -42,6 +42,10 @@ from trinamo.supervisor.placement.replica_assignment import assign_system_replic
 from trinamo.supervisor.supervisor import Supervisor
 from trinamo.usage.meter import Meter
 from trinamo.world import Clock, World
+
+if TYPE_CHECKING:
+    from trinamo.gateway.throttled import Throttling
+    from trinamo.throttling.limiter import RateLimiter
 
 CLUSTER_ID: Final = "trinamo"
 ELECTIONS_MAX_S: Final = 20.0  # a thousand tables take a few seconds, more on a busy machine
@@ -113,6 +117,10 @@ class Node:
         self.transactions = TransactionCoordinator(
             world.clock, world.random, world.failpoints, self.router, self.catalog
         )
+        self.limiter: RateLimiter | None = None
+        self._throttling: Throttling | None = None
+        if config.throttling:
+            self.limiter, self._throttling = self._make_throttling()
         context = ControlContext(
             clock=world.clock,
             random=world.random,
@@ -129,6 +137,7 @@ class Node:
             split_bytes=config.split_bytes,
             split_heat=config.split_heat,
             replace_after_s=config.replace_after_s,
+            limiter=self.limiter,
             sink=config.sink(world.clock),
             store=config.object_store,
             index_lag_s=lag_faults.index_lag_s,
@@ -158,6 +167,15 @@ class Node:
         self._scope = trio.CancelScope()
         self._led: trio.Event = trio.Event()
 
+    def _make_throttling(self) -> "tuple[RateLimiter, Throttling]":
+        from trinamo.gateway.throttled import Throttling
+        from trinamo.throttling.limiter import RateLimiter
+
+        limiter = RateLimiter(self.system, self.host, self.router, self.view, self.config.partition_limit)
+        return limiter, Throttling(
+            self.world.clock, limiter, self.view, self.transactions, settled=self.config.settled
+        )
+
     def __repr__(self) -> str:
         return f"<Node {self.id} {'alive' if self.alive else 'dead'} {self.host!r}>"
 
@@ -169,6 +187,8 @@ class Node:
     async def handle(self, request: ApiRequest, faulty: Database | None = None) -> bytes:
         """Perform an operation. `faulty` is the database with injected faults, if there are any. Raises `ApiError`."""
         database: Database = self.database if faulty is None else faulty
+        if self._throttling is not None and not request.background:
+            database = self._throttling.around(database)
         if self.config.isolated:
             database = isolated(database, request)
         self._requests += 1
@@ -229,7 +249,7 @@ class Node:
                     await nursery.start(self._run_host)
                     nursery.start_soon(self.system.run)
                     await assign_system_replica(self.host, self.view.topology)
-                    for actor in (self.follower, self.supervisor):
+                    for actor in filter(None, (self.follower, self.supervisor, self.limiter)):
                         self.system.register(actor)
                         nursery.start_soon(supervise, actor, self.world.clock)
                     self.alive = self.was_ready = True

@@ -44,3 +44,11 @@ CONTROL_LOOPS: Final[tuple[type[ControlLoop], ...]] = (
     TransactionRecovery,
     *(kind for kind in CONSUMER_KINDS if issubclass(kind, ControlLoop)),
 )
+
+
+def throttling_loops() -> tuple[type[ControlLoop], ...]:
+    """Return the loops that only a node with a rate limiter runs."""
+    from trinamo.supervisor.splits.split_by_throttling import SplitByThrottling
+    from trinamo.supervisor.tables.warm_throughput import WarmThroughput
+
+    return SplitByThrottling, WarmThroughput

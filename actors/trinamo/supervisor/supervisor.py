@@ -21,7 +21,7 @@ from trinamo.actor import Actor, Envelope, keep_running
 from trinamo.base import PartitionId
 from trinamo.base.log import Logger
 from trinamo.partition import Replica
-from trinamo.supervisor.children import CONTROL_LOOPS
+from trinamo.supervisor.children import CONTROL_LOOPS, throttling_loops
 from trinamo.supervisor.loop.control_context import ControlContext
 from trinamo.supervisor.loop.control_loop import ControlLoop
 from trinamo.supervisor.loop.messages import (
@@ -46,6 +46,8 @@ class Supervisor(Actor):
     def __init__(self, context: ControlContext) -> None:
         super().__init__(SUPERVISOR)
         self.children = {kind: kind(context) for kind in CONTROL_LOOPS}
+        if context.limiter is not None:
+            self.children |= {kind: kind(context) for kind in throttling_loops()}
         self._context = context
         self._led: set[PartitionId] = set()
         context.view.subscribe(lambda table_id: self._post(CatalogUpdated(table_id)))

@@ -93,7 +93,7 @@ class ApiRequest:
     large: bool = False
     """Whether the parameters take long to check (`trinamo.gateway.large_requests`)."""
     background: bool = False
-    """Whether the console, a trigger or `--init` sent it by itself, so that it says nothing about the user's program."""
+    """Whether the console, a trigger or `--init` sent it by itself, so that it is neither counted nor throttled."""
     notes: tuple[str, ...] = ()
     """What layers did to the request, for the request log (`trinamo.gateway.layers`)."""
 

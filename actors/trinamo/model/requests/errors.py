@@ -96,6 +96,8 @@ class ApiError(Exception):
         """The part of `__type` before the code."""
         if self.code == "ValidationException":
             return "com.amazon.coral.validate#"
+        if self.code == "ThrottlingException":
+            return "com.amazon.coral.availability#"
         if self.code in _SERVICE_CODES:
             return "com.amazon.coral.service#"
         return "com.amazonaws.dynamodb.v20120810#"
@@ -306,7 +308,7 @@ def transaction_canceled(errors: Sequence[ApiError | None]) -> ApiError:
     reasons: list[dict[str, Any]] = [
         {"Code": "None"}
         if error is None
-        else {"Code": error.short_code, "Message": error.message, **_item_of(error)}
+        else {"Code": error.short_code, "Message": _reason_text(error), **item_of_error(error)}
         for error in errors
     ]
     codes = ", ".join(reason["Code"] for reason in reasons)
@@ -314,7 +316,17 @@ def transaction_canceled(errors: Sequence[ApiError | None]) -> ApiError:
     return ApiError("TransactionCanceledException", text, members={"CancellationReasons": reasons})
 
 
-def _item_of(error: ApiError) -> dict[str, Any]:
+def _reason_text(error: ApiError) -> str | None:
+    """Return the message of an error as a cancellation reason has it. A ThrottlingError has one text for all causes."""
+    if error.code != "ThrottlingException":
+        return error.message
+    reasons = (error.members or {}).get("throttlingReasons", ())
+    of_index = any(each["reason"].startswith("Index") for each in reasons)
+    return _INDEX_THROTTLE_TEXTS[error.code] if of_index else f"{_THROTTLE_TEXTS[error.code]}."
+
+
+def item_of_error(error: ApiError) -> dict[str, Any]:
+    """Return the only member that the error of a statement or an action keeps."""
     members = error.members or {}
     return {"Item": members["Item"]} if "Item" in members else {}
 
@@ -384,7 +396,7 @@ _THROTTLE_TEXTS: Final = {
     "ThrottlingException": (
         "Throughput exceeds the current capacity of your table or index. DynamoDB is automatically scaling your table"
         " or index so please try again shortly. If exceptions persist, check if you have a hot key:"
-        " https://docs.aws.amazon.com/amazondynamodb/latest/developerguide/bp-partition-key-design.html."
+        " https://docs.aws.amazon.com/amazondynamodb/latest/developerguide/bp-partition-key-design.html"
     ),
     "RequestLimitExceeded": (
         "Throughput exceeds the current throughput limit for your account."
@@ -411,7 +423,10 @@ def throttled(code: str, reason: str, resource: str) -> ApiError:
     service's word."""
     name = "throttlingReasons" if code == "ThrottlingException" else "ThrottlingReasons"
     members = {name: [{"reason": reason, "resource": resource}]}
-    texts = _INDEX_THROTTLE_TEXTS if reason.startswith("Index") else _THROTTLE_TEXTS
+    if code == "ThrottlingException" and reason.endswith("MaxOnDemandThroughputExceeded"):
+        text = "Throughput exceeds the maximum OnDemandThroughput configured on table or index"
+        return ApiError(code, text, members=members)
+    texts = _INDEX_THROTTLE_TEXTS if reason.startswith("IndexWrite") else _THROTTLE_TEXTS
     return ApiError(code, texts[code], members=members)
 
 

@@ -51,6 +51,8 @@ class WallClock:
             await everywhere(self._cluster, "remove outdated")
             if catalog.view.targets:
                 await everywhere(self._cluster, "scale")
+            if any(node.config.throttling for node in self._cluster.nodes):
+                await everywhere(self._cluster, "adapt capacity")
         return offset_us / 1e6
 
     async def _delete_expired(self) -> None:

@@ -2,7 +2,7 @@
 
 1. A table that already exists is not changed and gets no items, to keep the user's changes since
    the first start. So if a start is killed while it writes items, the remaining ones are never written.
-2. Tables and items are written with the operations of the API, and have the same errors.
+2. Tables and items are written with the operations of the API, and have the same errors. They are never throttled.
 """
 
 from collections.abc import Awaitable, Callable, Iterator, Sequence

@@ -53,10 +53,16 @@ class RequestRouter:
     def start_fast(self, requests: Iterable[tuple[ApiRequest, Done]], gateway: Node | None = None) -> None:
         """Begin requests on the fast path of a node, or of `gateway`. This is a `StartFast`.
 
-        Only the general path has layers, injects faults, isolates accounts, and waits for a quorum or at the barrier.
+        Only the general path has layers, injects faults, isolates accounts, throttles, and waits for a quorum or at the barrier.
         """
         node = gateway or self._connected_node()
-        if node is None or self._injector.affects_requests or self.layers.active or node.config.isolated:
+        if (
+            node is None
+            or self._injector.affects_requests
+            or self.layers.active
+            or node.config.isolated
+            or node.config.throttling
+        ):
             for _, done in requests:
                 done(None)
         else:

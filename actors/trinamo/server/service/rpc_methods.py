@@ -88,6 +88,16 @@ async def _scale(cluster: LiveCluster, _: Parameters) -> None:
         await node.supervisor.child(AutoScaler).catch_up()
 
 
+async def _adapt_capacity(cluster: LiveCluster, _: Parameters) -> None:
+    """Split the key ranges that were throttled for heat, and record grown warm throughput. Only with throttling."""
+    from trinamo.supervisor.splits.split_by_throttling import SplitByThrottling
+    from trinamo.supervisor.tables.warm_throughput import WarmThroughput
+
+    for node in cluster.nodes:
+        await node.supervisor.child(SplitByThrottling).wait_done()
+        await node.supervisor.child(WarmThroughput).attempt()
+
+
 async def _locks(cluster: LiveCluster, _: Parameters) -> dict[int, Any]:
     """Return the locks of each partition, with the number of entries that its replica has applied."""
     found: dict[int, Any] = {}
@@ -118,6 +128,7 @@ async def _transfer(cluster: LiveCluster, parameters: Parameters) -> bool:
 _FUNCTIONS: Final[dict[str, Callable[[LiveCluster, Parameters], Awaitable[Any]]]] = {
     "follow catalog": _follow_catalog,
     "delete expired": _delete_expired,
+    "adapt capacity": _adapt_capacity,
     "remove outdated": _remove_outdated,
     "scale": _scale,
     "locks": _locks,

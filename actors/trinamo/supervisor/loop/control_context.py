@@ -2,6 +2,7 @@
 
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from itertools import chain
+from typing import TYPE_CHECKING
 
 import attrs
 
@@ -19,6 +20,9 @@ from trinamo.s3.store import NoStore, ObjectStore
 from trinamo.supervisor.loop.kinesis_sink import NoSink, Sink
 from trinamo.supervisor.loop.messages import SUPERVISOR, SplitReport
 from trinamo.world import Clock, Failpoints, Random
+
+if TYPE_CHECKING:
+    from trinamo.throttling.limiter import RateLimiter
 
 Consumption = Callable[[float], Awaitable[Mapping[tuple[TargetKey, int], float] | None]]
 """Returns the units that the whole cluster has consumed since a time, by the minute since 1970; None if that is not known."""
@@ -62,6 +66,8 @@ class ControlContext:
     """A partition with more writes a second than this is split, or with three times as many reads. 0: none is."""
     replace_after_s: float = 300.0
     """The replicas of a node that is silent for so long are rebuilt on other nodes."""
+    limiter: "RateLimiter | None" = None
+    """None without throttling."""
     sink: Sink = NoSink()
     store: ObjectStore = NoStore()
     index_lag_s: Callable[[TableAddress, str], float] = lambda _table, _index: 0.0

@@ -29,7 +29,7 @@ from trinamo.gateway.operations.partiql.statements import (
     write_of,
 )
 from trinamo.model.requests.capacity import ConsumedCapacity
-from trinamo.model.requests.errors import ApiError, duplicate_keys, validation
+from trinamo.model.requests.errors import ApiError, duplicate_keys, item_of_error, validation
 from trinamo.model.requests.limits import BATCH_STATEMENTS_MAX
 from trinamo.model.requests.shapes import List, Member, Request, Structure
 from trinamo.model.tables.keys import encode_key_parameter
@@ -128,7 +128,7 @@ class _Statement:
         answer: Request = {}
         if self.error is not None:
             shown = {"Code": self.error.short_code, "Message": self.error.message}
-            answer["Error"] = {**shown, **(self.error.members or {})}
+            answer["Error"] = {**shown, **item_of_error(self.error)}
             if self.error.short_code == "ValidationError":
                 return answer
         assert self.plan is not None, "an invalid statement has a ValidationError"
