@@ -17,26 +17,62 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from trinamo.testing.pytest_hooks.marks import MARK, has_own_mark, uses_cluster
+from trinamo.testing.pytest_hooks.marks import CHAOS_MARK, MARK, has_own_mark, uses_cluster
 from trinamo.testing.pytest_hooks.settings import declare_settings, read_settings
 from trinamo.testing.pytest_hooks.usage import FIXTURES, Project
 
 if TYPE_CHECKING:
     from trinamo.client import Client
     from trinamo.testing.pytest_hooks.run import Run
+    from trinamo.testing.senders import Calls
     from trinamo.testing.threaded import ThreadCluster, ThreadFaults
 
 _RUN = pytest.StashKey["Run"]()
+_CALLS = pytest.StashKey["Calls"]()
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     group = parser.getgroup("dynamodb", "trinamo")
     group.addoption("--dynamodb-seed", type=int, help="The seed of the clusters' random numbers.")
+    group.addoption(
+        "--dynamodb-chaos",
+        action="store_true",
+        help="Run each test that passes again, under what AWS may do: short pages, stale reads, lost answers and more.",
+    )
+    group.addoption(
+        "--dynamodb-chaos-only",
+        metavar="BEHAVIOURS",
+        help="Do that with these behaviours, separated by commas. NAME:NUMBER repeats the one run that a report names.",
+    )
     declare_settings(parser)
 
 
 def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line("markers", MARK)
+    config.addinivalue_line("markers", CHAOS_MARK)
+    if _wants_chaos(config.option):
+        from trinamo.testing.chaos.hooks import ChaosHooks
+
+        hooks = ChaosHooks(config, _run_of(config).shared, calls_of(config))
+        config.pluginmanager.register(hooks, "trinamo-chaos")
+
+
+def _wants_chaos(options: object) -> bool:
+    return (
+        getattr(options, "dynamodb_chaos", False) or getattr(options, "dynamodb_chaos_only", None) is not None
+    )
+
+
+def calls_of(config: pytest.Config) -> "Calls":
+    """Return what knows the senders of this run's requests."""
+    if _CALLS not in config.stash:
+        from trinamo.testing.senders import Calls
+        from trinamo.testing.stacks import Sources
+
+        calls = config.stash[_CALLS] = Calls(Sources(config.rootpath, config.getini("python_files")))
+        config.add_cleanup(calls.close)
+        config.pluginmanager.register(calls.sources, "trinamo-sources")
+    return config.stash[_CALLS]
 
 
 @pytest.hookimpl(tryfirst=True)
@@ -52,6 +88,8 @@ def pytest_load_initial_conftests(early_config: pytest.Config) -> None:
         or project.uses_trinamo(has_own_mark=has_own_mark(config), other_fixtures=others)
     ):
         _run_of(config, project)
+    if _wants_chaos(config.known_args_namespace):
+        calls_of(config)  # it must see who makes a client
 
 
 def _places(config: pytest.Config) -> list[Path]:

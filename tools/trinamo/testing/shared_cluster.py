@@ -23,6 +23,7 @@ from trinamo.testing.routing.patches import installed
 from trinamo.testing.routing.router import Router
 
 if TYPE_CHECKING:
+    from trinamo.server.service.cluster import Cluster
     from trinamo.testing.threaded import ThreadCluster
 
 
@@ -42,6 +43,10 @@ class SharedCluster:
         self.seed: int | None = None
         self.before_request: Callable[[], None] | None = None
         """Is called once, before the next request that is routed outside a block."""
+        self.on_start: list[Callable[[Cluster], None]] = []
+        """Are called in the thread of each cluster that starts, for example to add layers."""
+        self.fresh_blocks = 0
+        """Counts the blocks that began with fresh data."""
         self._lock = threading.RLock()
         self._resources = ExitStack()
         self._socket: socket.socket | None = None
@@ -155,6 +160,10 @@ class SharedCluster:
         self._faults_ended = not self.is_nested
 
     @property
+    def in_block(self) -> bool:
+        return self._blocks > 0
+
+    @property
     def is_nested(self) -> bool:
         """Whether the innermost block is inside another."""
         return self._blocks > 1
@@ -182,6 +191,7 @@ class SharedCluster:
     def _prepared(self, options: Options, *, reset: bool) -> "ThreadCluster":
         if self._cluster is None or (reset and not self._blocks):
             cluster = self._renewed(options)
+            self.fresh_blocks += 1
         else:
             cluster = self._cluster
             self._require_kind(options.kind(self._kind))
@@ -230,7 +240,7 @@ class SharedCluster:
             from trinamo.base.collector import importing
 
             with importing():
-                from trinamo.testing.threaded import cluster_in_thread
+                from trinamo.testing.threaded import call_with_cluster, cluster_in_thread
 
             cluster = self._running.enter_context(
                 cluster_in_thread(
@@ -244,6 +254,8 @@ class SharedCluster:
                     partition_limit=partition_limit,
                 )
             )
+            for prepare in self.on_start:
+                call_with_cluster(cluster, prepare)
         self._cluster, self._kind = cluster, kind
         return cluster
 

@@ -15,6 +15,7 @@ import trio
 from trinamo.faults import Fault
 from trinamo.faults.verbs import VerbMethods
 from trinamo.s3.choice import StoreChoice
+from trinamo.server.service.cluster import Cluster
 from trinamo.server.service.cluster_faults import ClusterFaults
 from trinamo.server.service.config import Config
 from trinamo.server.triggers.invoker import DiscardedRecords, Statistics
@@ -302,6 +303,11 @@ class ThreadCluster:
     def transactions(self) -> dict[str, Any]:
         """Return the transactions in doubt, as `GET /_trinamo/transactions` does."""
         return self._thread.wait(self._thread.cluster.transactions)
+
+
+def call_with_cluster(cluster: ThreadCluster, work: Callable[[Cluster], R]) -> R:
+    """Call a function with the server's own `Cluster`, in its thread. This is for the plugin."""
+    return cluster._thread.call(work, cluster._thread.cluster._cluster)
 
 
 @contextmanager

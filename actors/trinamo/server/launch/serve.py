@@ -182,6 +182,10 @@ async def _run(
         await _start(cluster, process)
         if service.tables:
             await _load(service.tables, cluster)
+        if config.chaos_rate:
+            from trinamo.server.service.chaos import start_chaos
+
+            start_chaos(cluster)
         gc.freeze()  # modules, classes and nodes are never freed: the collector need not visit them
         gc.set_threshold(COLLECTION_SIZE)
         gc.enable()  # the caller may have disabled it for a faster start

@@ -114,6 +114,8 @@ class Config:
     """The buckets of exports and imports: a directory, the URL of an S3 server, or a store."""
     triggers: tuple[TriggerSpec, ...] = ()
     """The triggers of the command line."""
+    chaos_rate: float = 0.0
+    """The share of requests that chaos tries to disturb (docs/chaos.md)."""
 
     def __attrs_post_init__(self) -> None:
         _check_count("--nodes", self.nodes, NODES_MAX)
@@ -140,6 +142,8 @@ class Config:
             raise ValueError(
                 f"--kinesis-endpoint must be a URL that begins with http, not {self.kinesis_endpoint!r}"
             )
+        if not 0 <= self.chaos_rate <= 1:
+            raise ValueError(f"--chaos-rate must be from 0 to 1, not {self.chaos_rate:g}")
         open_store(self.s3)
         if self.memory < MEMORY_MIN:
             raise ValueError(

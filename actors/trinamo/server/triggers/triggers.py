@@ -8,7 +8,7 @@
 Triggers of the command line belong to the cluster and stay when it is reset. Triggers that were added later are removed.
 """
 
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
@@ -29,6 +29,9 @@ from trinamo.world import move_on_at
 
 Handler = Callable[..., Any] | str
 """A function `handler(event)` or `handler(event, context)`, sync or async; or a URL."""
+
+Around = Callable[[Handler, Callable[[], Awaitable[Any]]], Awaitable[Any]]
+"""Gets a trigger's handler and what calls it with a batch, and returns the reply."""
 
 _log = Logger("trinamo.node")
 
@@ -60,6 +63,8 @@ class Triggers:
         self._nursery: trio.Nursery | None = None
         self._all: list[Trigger] = []
         self._permanent: set[str] = set()  # names of the triggers of the command line
+        self.around: Around | None = None
+        """Makes the calls of all functions, for chaos."""
 
     def __repr__(self) -> str:
         return f"<Triggers {[trigger.name for trigger in self._all]}>"
@@ -95,7 +100,7 @@ class Triggers:
             raise BadMapping(f"there is a trigger {name} already; give this one another name")
         destination = None if on_failure is None else function_of(on_failure)
         context = attrs.evolve(self._context, ask=partial(self._context.ask, region=region))
-        trigger = Trigger(name, table, mapping, function_of(handler), destination, context)
+        trigger = Trigger(name, table, mapping, self._function_of(handler), destination, context)
         self._all.append(trigger)
         assert self._nursery is not None
         if mapping.ignored:
@@ -107,6 +112,15 @@ class Triggers:
         else:
             _log.warning("trigger is not enabled", trigger=name)
         return trigger
+
+    def _function_of(self, handler: Handler) -> Function:
+        function = function_of(handler)
+
+        def call(event: dict[str, Any], request_id: str) -> Awaitable[Any]:
+            deliver = partial(function, event, request_id)
+            return deliver() if self.around is None else self.around(handler, deliver)
+
+        return call
 
     def remove(self, trigger: Trigger) -> None:
         """Stop a trigger. A new one with the same name continues where it stopped."""

@@ -25,6 +25,8 @@ if TYPE_CHECKING:
     from trinamo.cli.serve.request_lines import RequestLines
     from trinamo.server.init.initial_data import InitialTable
 
+CHAOS_RATE = 0.05
+
 
 @click.command(
     epilog=examples(
@@ -111,6 +113,17 @@ if TYPE_CHECKING:
     show_default=True,
     metavar="WRITES",
     help="With --throttling: the write units a second that a partition accepts, and a third of its read units.",
+)
+@click.option(
+    "--chaos",
+    is_flag=True,
+    help="Now and then do what AWS may do: short pages, unprocessed items, stale reads, lost answers and more.",
+)
+@click.option(
+    "--chaos-rate",
+    type=float,
+    metavar="SHARE",
+    help=f"The share of requests that --chaos tries to disturb, from 0 to 1. [default: {CHAOS_RATE}]",
 )
 @click.option(
     "--shard-hours",
@@ -219,6 +232,8 @@ def dev(
     allowed_hosts: tuple[str, ...],
     log: str | None,
     wording: Literal["older", "newer"],
+    chaos: bool,
+    chaos_rate: float | None,
     shard_hours: float,
     stream_bytes: int,
     memory: int,
@@ -256,6 +271,8 @@ def dev(
             tables, specs = read_init(init, parameters, functions, specs, shared=shared)
         elif functions:
             raise ValueError("--function names a function of --init; without that, give --trigger TABLE=URL")
+        if chaos_rate is not None and not chaos:
+            raise ValueError("--chaos-rate needs --chaos")
         config = Config(
             nodes=nodes,
             replicas=replicas,
@@ -280,6 +297,7 @@ def dev(
             kinesis_endpoint=kinesis_endpoint,
             s3=s3,
             triggers=tuple(specs),
+            chaos_rate=(CHAOS_RATE if chaos_rate is None else chaos_rate) if chaos else 0.0,
             **chosen,
         )
         if processes and log is not None:

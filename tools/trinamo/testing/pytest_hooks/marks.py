@@ -12,6 +12,10 @@ MARK: Final = (
     " CloudFormation, SAM, Serverless or Terraform), the parameters of such files, the mode of the cluster,"
     " settled or realistic, and whether it throttles"
 )
+CHAOS_MARK: Final = (
+    "dynamodb_chaos(accept, exempt): with --dynamodb-chaos, the behaviours under which a test may fail, or that it"
+    " runs only once"
+)
 RUN_FIXTURE: Final = "_dynamodb_run"
 """All fixtures of the plugin depend on it."""
 BLOCK_FIXTURE: Final = "_dynamodb_block"

@@ -1,0 +1,69 @@
+"""The engine behind chaos, as one request of a client sees it."""
+
+from collections.abc import Mapping
+from typing import Any, NamedTuple
+
+import attrs
+import orjson
+
+from trinamo.gateway.http.protocol import ApiRequest, Handle
+from trinamo.model.requests.errors import ApiError
+from trinamo.model.tables.specs import TableAddress, table_address
+
+Tree = dict[str, Any]
+
+
+class Result(NamedTuple):
+    """The answer for the client."""
+
+    answer: bytes | ApiError
+    disturbance: str | None = None
+    """What chaos did, in a few words. None if it did nothing."""
+    lost: bytes | None = None
+    """The answer that was lost."""
+    author: object = None
+    """That of the write which a stale answer does not have."""
+
+
+class Engine:
+    """Sends the client's request, and others in the client's name."""
+
+    def __init__(self, handle: Handle, request: ApiRequest) -> None:
+        self._handle = handle
+        self.request = request
+
+    def address(self, table: str) -> TableAddress:
+        return table_address(table, self.request.account, self.request.region)
+
+    async def perform_as_it_is(self) -> bytes | ApiError:
+        """Perform the client's request. The engine may change its parameters."""
+        return await self._answer(self.request)
+
+    async def perform(self, **changed: Any) -> bytes | ApiError:
+        """Perform a copy of the client's request, with some parameters changed."""
+        request = self.request
+        sent = attrs.evolve(request, parameters=copied({**request.parameters, **changed}))
+        try:
+            return await self._answer(sent)
+        finally:
+            request.notes = sent.notes
+
+    async def _answer(self, request: ApiRequest) -> bytes | ApiError:
+        try:
+            return await self._handle(request)
+        except ApiError as error:
+            return error
+
+    async def ask(self, operation: str, parameters: Mapping[str, Any]) -> Tree:
+        """Perform a request that the client does not know of. Raises `ApiError`."""
+        sent = attrs.evolve(self.request, operation=operation, parameters=copied(parameters), background=True)
+        answer = await self._handle(sent)
+        if isinstance(answer, ApiError):
+            raise answer
+        tree: Tree = orjson.loads(answer)
+        return tree
+
+
+def copied(tree: Mapping[str, Any]) -> Tree:
+    copy: Tree = orjson.loads(orjson.dumps(tree))
+    return copy

@@ -1,0 +1,104 @@
+"""Ordinary tests of both libraries. They know nothing of chaos, and all pass without `--dynamodb-chaos`."""
+
+from typing import Any
+
+import pytest
+
+import library_faulty
+import library_mended
+from library_faulty import Refused, books, loans, members
+
+
+def table(name: str, *keys: str, others: tuple[str, ...] = (), **more: Any) -> dict[str, Any]:
+    return {
+        "TableName": name,
+        "AttributeDefinitions": [{"AttributeName": key, "AttributeType": "S"} for key in keys + others],
+        "KeySchema": [
+            {"AttributeName": key, "KeyType": role}
+            for key, role in zip(keys, ("HASH", "RANGE"), strict=False)
+        ],
+        "BillingMode": "PAY_PER_REQUEST",
+        **more,
+    }
+
+
+BY_EMAIL = {
+    "IndexName": "by-email",
+    "KeySchema": [{"AttributeName": "email", "KeyType": "HASH"}],
+    "Projection": {"ProjectionType": "KEYS_ONLY"},
+}
+STREAM = {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}
+TABLES = [
+    table("members", "id", others=("email",), GlobalSecondaryIndexes=[BY_EMAIL]),
+    table("books", "id"),
+    table("loans", "member", "book", StreamSpecification=STREAM),
+]
+BOOKS = [{"id": title.lower(), "title": title, "copies": 1} for title in ("Emma", "Ivanhoe", "Ulysses")]
+
+pytestmark = pytest.mark.dynamodb(tables=TABLES)
+
+
+@pytest.fixture(params=[library_faulty, library_mended], ids=["faulty", "mended"])
+def library(request: pytest.FixtureRequest) -> Any:
+    return request.param
+
+
+def test_a_member_sees_all_loans(library: Any) -> None:
+    for book in ("emma", "ivanhoe", "ulysses"):
+        loans.put_item(Item={"member": "ann", "book": book})
+    assert [loan["book"] for loan in library.loans_of("ann")] == ["emma", "ivanhoe", "ulysses"]
+
+
+def test_overdue_loans_are_found(library: Any) -> None:
+    for book, due in (("emma", "03-01"), ("ivanhoe", "01-01"), ("ulysses", "03-01")):
+        loans.put_item(Item={"member": "ann", "book": book, "due": due})
+    assert [loan["book"] for loan in library.overdue("02-01")] == ["ivanhoe"]
+
+
+def test_new_books_are_stored(library: Any) -> None:
+    library.add_books(BOOKS)
+    assert books.scan()["Count"] == 3
+
+
+def test_titles_are_looked_up(library: Any) -> None:
+    for book in BOOKS:
+        books.put_item(Item=book)
+    assert library.titles(["emma", "ulysses"]) == {"Emma", "Ulysses"}
+
+
+def test_a_member_is_renamed(library: Any) -> None:
+    members.put_item(Item={"id": "ann", "known_as": "Ann"})
+    assert library.rename("ann", "Annie")["known_as"] == "Annie"
+
+
+def test_an_address_has_one_member(library: Any) -> None:
+    library.join("ann", "ann@example.com")
+    with pytest.raises(Refused):
+        library.join("bob", "ann@example.com")
+
+
+def test_fees_add_up(library: Any) -> None:
+    library.charge("ann", 100, notice="first")
+    library.charge("ann", 50, notice="second")
+    assert members.get_item(Key={"id": "ann"})["Item"]["fees"] == 150
+
+
+def test_members_are_known(library: Any) -> None:
+    members.put_item(Item={"id": "ann"})
+    assert library.is_member("ann")
+    assert not library.is_member("bob")
+
+
+def test_a_copy_is_lent_once(library: Any) -> None:
+    books.put_item(Item=BOOKS[0])
+    library.lend("emma", "ann", due="03-01")
+    with pytest.raises(Refused):
+        library.lend("emma", "bob", due="03-01")
+
+
+def test_loans_are_counted(library: Any, dynamodb_cluster: Any) -> None:
+    trigger = dynamodb_cluster.trigger("loans", library.count_loans)
+    for member in ("ann", "bob"):
+        loans.put_item(Item={"member": member, "book": "emma"})
+    trigger.caught_up()
+    assert books.get_item(Key={"id": "emma"})["Item"]["times_lent"] == 2

@@ -1,0 +1,123 @@
+"""Runs one test several times, of which pytest hears of one.
+
+Each attempt begins by tearing down the fixtures of the one before, so those of the last are alive while its failure is
+reported, as `--pdb` needs. Fixtures of a wider scope stay. pytest has no public way to do this.
+"""
+
+import inspect
+from collections.abc import Iterator
+from contextlib import AbstractContextManager, contextmanager
+from functools import partial
+from typing import Any, Final
+
+import pytest
+from _pytest.runner import call_and_report
+
+_HELD: Final = ("pytest_runtest_logreport", "pytest_exception_interact")
+
+
+class NotRepeatable(Exception):
+    """A test fails without chaos when it runs again, or passes with the same chaos under which it has failed."""
+
+
+class Outcome:
+    """The hooks of a test during one phase. What they would tell pytest waits for `publish`. Subtests have reports too."""
+
+    def __init__(self, hooks: Any) -> None:
+        self._hooks = hooks
+        self._held: list[tuple[str, dict[str, Any]]] = []
+
+    def __getattr__(self, name: str) -> Any:
+        return partial(self._hold, name) if name in _HELD else getattr(self._hooks, name)
+
+    def _hold(self, name: str, /, **arguments: Any) -> None:
+        self._held.append((name, arguments))
+
+    @property
+    def reports(self) -> list[pytest.TestReport]:
+        return [arguments["report"] for name, arguments in self._held if name == _HELD[0]]
+
+    @property
+    def failed(self) -> bool:
+        return any(report.failed for report in self.reports)
+
+    @property
+    def passed(self) -> bool:
+        return not self.failed and self.reports[-1].passed and not hasattr(self.reports[-1], "wasxfail")
+
+    @property
+    def error(self) -> BaseException | None:
+        return next((each["call"].excinfo.value for _, each in self._held if "call" in each), None)
+
+    def publish(self) -> None:
+        for name, arguments in self._held:
+            getattr(self._hooks, name)(**arguments)
+
+
+class Attempts:
+    """The attempts at a test. The first one begins with `set_up`."""
+
+    def __init__(self, item: Any) -> None:
+        self._item = item
+        self._function = getattr(item, "obj", None)
+        self._properties = list(item.user_properties)
+        self._first: tuple[list[Any], list[Any]] | None = None  # its output and its properties
+        self._first_teardown: Outcome | None = None
+        self.repeats = 0
+
+    def set_up(self) -> bool:
+        item = self._item
+        if hasattr(item, "_request") and not item._request:
+            item._initrequest()
+        return call_and_report(item, "setup").passed
+
+    def call(self, context: AbstractContextManager[object]) -> Outcome:
+        with context:
+            return self._phase("call")
+
+    def begin_again(self) -> None:
+        """Tear down the fixtures of the test, and set them up anew. Raises `NotRepeatable`."""
+        item = self._item
+        teardown = self._phase("teardown", nextitem=item.parent)
+        if self._first is None:
+            self._first = list(item._report_sections), list(item.user_properties)
+            self._first_teardown = teardown
+        self.repeats += 1
+        item._report_sections.clear()
+        item.user_properties[:] = self._properties
+        vars(item).pop("_excinfo", None)  # of unittest
+        if inspect.ismethod(self._function):  # it needs a new instance of its class
+            vars(item).pop("_instance", None)
+            item._obj = None
+        else:
+            item.obj = self._function  # plugins for async tests wrap it
+        item._initrequest()
+        if not self._phase("setup").passed or (self.repeats == 1 and teardown.failed):
+            raise NotRepeatable
+
+    def tear_down(self, nextitem: pytest.Item | None) -> None:
+        item = self._item
+        if self._first is not None:
+            item._report_sections[:], item.user_properties[:] = self._first
+        stops = item.session.shouldfail or item.session.shouldstop
+        try:
+            last, first = self._phase("teardown", nextitem=None if stops else nextitem), self._first_teardown
+            (first if first is not None and first.failed else last).publish()
+        finally:
+            if hasattr(item, "_request"):
+                item._request, item.funcargs = False, None
+
+    def _phase(self, when: Any, **arguments: Any) -> Outcome:
+        with _held(self._item) as outcome:
+            call_and_report(self._item, when, **arguments)
+        return outcome
+
+
+@contextmanager
+def _held(item: Any) -> Iterator[Outcome]:
+    outcome = Outcome(item.ihook)
+    item.session.gethookproxy = lambda _: outcome
+    try:
+        yield outcome
+    finally:
+        del item.session.gethookproxy

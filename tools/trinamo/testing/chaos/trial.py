@@ -1,0 +1,278 @@
+"""One run of a test, as the cluster sees it. The usual run only finds out which behaviours are worth a run, and where.
+
+A *place* is an operation with the lines that led to it. A *visit* is one call from a test into the code under test.
+All of this runs in the cluster's thread.
+"""
+
+import functools
+import inspect
+import re
+from collections import Counter
+from collections.abc import Awaitable, Callable, Collection, Hashable
+from types import CodeType, FrameType
+from typing import Any, Final, NamedTuple
+
+import attrs
+import orjson
+
+from trinamo.faults.target import Part, target_of
+from trinamo.gateway.chaos import pages
+from trinamo.gateway.chaos.batches import parts_of
+from trinamo.gateway.chaos.behaviours import BATCHES, LAGS, PAGES, Behaviour, fitting, writes
+from trinamo.gateway.chaos.chaos import Chaos
+from trinamo.gateway.http.protocol import ApiRequest, Handle
+from trinamo.model.requests.errors import ApiError
+from trinamo.server.service.chaos import reports_failures
+from trinamo.server.service.cluster import Cluster
+from trinamo.testing.chaos.waiting import Waiting
+from trinamo.testing.senders import Call, Calls
+from trinamo.testing.stacks import Line
+
+_ONCE: Final = frozenset({Behaviour.LOST_ANSWER, Behaviour.THROTTLE, Behaviour.TRANSACTION_CONFLICT})
+"""These happen once in a place, so that any loop of retries absorbs them."""
+_RELATIVE: Final = re.compile(r"[-+]|\bADD\b|\blist_append\b|\bREMOVE\b.*\[", re.IGNORECASE | re.DOTALL)
+"""Matches an update that may change an item again when it is repeated."""
+_QUOTED: Final = re.compile(r"'[^']*'|\"[^\"]*\"")
+_DELIVERY: Final = "a batch of stream records"
+
+
+class Place(NamedTuple):
+    operation: str
+    lines: tuple[Line, ...]
+
+
+@attrs.define(eq=False)
+class Visit:
+    """`name` is the same in each run: the lines of the test, the function, and how often they have called it before."""
+
+    function: CodeType
+    name: tuple[Hashable, int]
+    written: Counter[Line] = attrs.Factory(Counter)
+    """The items that each line has written."""
+
+
+@attrs.define(eq=False)
+class Sent:
+    """A request of the code under test. A retry is another one."""
+
+    call: Call
+    place: Place
+    visit: Visit
+    region: str
+    wrote: bool = False
+
+
+@attrs.frozen(eq=False)
+class Disturbance:
+    """`sent` is None for a delivery of records. `missed` is the write that a stale read did not see."""
+
+    place: Place
+    text: str
+    sent: Sent | None = None
+    missed: Sent | None = None
+
+
+class Trial:
+    """Shows a behaviour in some `places`, or in the one with a `number`. Without a behaviour it only watches."""
+
+    def __init__(
+        self,
+        calls: Calls,
+        behaviour: Behaviour | None = None,
+        places: Collection[Place] = (),
+        *,
+        number: int | None = None,
+        skips_back_off: bool = False,
+    ) -> None:
+        self.behaviour = behaviour
+        self.candidates: dict[Behaviour, dict[Place, CodeType | None]] = {}
+        """Where each behaviour could have an effect, with the function that the test has called."""
+        self.numbers: dict[Place, int] = {}
+        """Counts the places that the behaviour fits, from 1."""
+        self.sent: list[Sent] = []
+        self.disturbances: list[Disturbance] = []
+        self.visits: dict[FrameType, Visit] = {}
+        self.has_faults = False
+        """Whether the test has disturbed the cluster itself."""
+        self.waiting = Waiting(calls.sources, skips_back_off=skips_back_off)
+        self._calls = calls
+        self._places = places
+        self._number = number
+        self._chaos: Chaos | None = None
+        self._visited: Counter[Hashable] = Counter()
+        self._recent: dict[
+            str, list[tuple[Part, str]]
+        ] = {}  # the writes of the code under test, with Regions
+        self._lost: dict[Hashable, bytes] = {}
+        self._paged: dict[Visit, Place] = {}
+
+    def _is_chosen(self, place: Place) -> bool:
+        return self.numbers.setdefault(place, len(self.numbers) + 1) == self._number or place in self._places
+
+    # -- requests ---------------------------------------------------------------------------------------------
+
+    async def answer(self, cluster: Cluster, handle: Handle, request: ApiRequest) -> bytes | ApiError:
+        wall, clock = cluster.wall_clock, cluster.clock
+        chaos = self._chaos = self._chaos or Chaos(
+            lambda: self.waiting.seconds(wall.now(), clock.monotonic())
+        )
+        call = self._calls.find(request.operation, request.parameters)
+        if call is None or not call.stack.under_test:
+            if writes(request.operation, request.parameters):  # what a test arranges has long been there
+                for part in target_of(request.operation, request.parameters).parts:
+                    self._recent.pop(part.table, None)
+            return (await chaos.perform(handle, request)).answer
+        sent = Sent(call, Place(call.operation, call.stack.lines), self._visit(call), request.region)
+        self.sent.append(sent)
+        fits = [each for each in fitting(call.operation, call.parameters) if _is_worth_showing(each, call)]
+        place = self._chosen_place(sent) if self.behaviour in fits else None
+        result = await chaos.perform(
+            handle,
+            request,
+            None if place is None else self.behaviour,
+            author=sent if self.behaviour in LAGS else None,
+            reader=sent.visit.name[0],
+        )
+        answer = self._unless_repeated(sent, result.answer, result.lost)
+        if place is not None and result.disturbance is not None:
+            missed = result.author if isinstance(result.author, Sent) else None
+            self.disturbances.append(Disturbance(place, result.disturbance, sent, missed))
+            self._paged.setdefault(sent.visit, place)
+            call.may_back_off = self.behaviour not in PAGES
+        self._record(sent, fits, answer)
+        return answer
+
+    def _visit(self, call: Call) -> Visit:
+        entry = call.stack.entry
+        assert entry is not None
+        if entry not in self.visits:
+            name = tuple(line for line in call.stack.lines if line.in_test), entry.f_code
+            self._visited[name] += 1
+            self.visits[entry] = Visit(entry.f_code, (name, self._visited[name]))
+        return self.visits[entry]
+
+    def _chosen_place(self, sent: Sent) -> Place | None:
+        """Return the place for which a request is disturbed. Later pages count for that of the first."""
+        parameters = sent.call.parameters
+        if self.behaviour in PAGES and sent.visit in self._paged and is_later_page(parameters):
+            return self._paged[sent.visit]
+        if not self._is_chosen(sent.place):
+            return None
+        if self.behaviour in _ONCE and any(each.place == sent.place for each in self.disturbances):
+            return None
+        return sent.place
+
+    def _unless_repeated(self, sent: Sent, answer: bytes | ApiError, lost: bytes | None) -> bytes | ApiError:
+        """Return the lost answer if a condition refuses the repeat. The code has then guarded its write, and cannot do better."""
+        if self.behaviour is not Behaviour.LOST_ANSWER:
+            return answer
+        write = sent.place, orjson.dumps(sent.call.parameters.get("Key"))
+        if lost is not None:
+            self._lost[write] = lost
+            return answer
+        first = self._lost.pop(write, None)
+        return first if first is not None and isinstance(answer, ApiError) else answer
+
+    def _record(self, sent: Sent, fits: list[Behaviour], answer: bytes | ApiError) -> None:
+        call = sent.call
+        if isinstance(answer, ApiError):
+            canceled = answer.code == "TransactionCanceledException"
+            fits = [each for each in fits if canceled and each is Behaviour.TRANSACTION_CONFLICT]
+        elif writes(call.operation, call.parameters):
+            parts = target_of(call.operation, call.parameters).parts
+            sent.wrote = True
+            sent.visit.written[sent.place.lines[0]] += max(1, len(parts))
+            for part in parts:
+                self._recent.setdefault(part.table, []).append((part, sent.region))
+        if self.behaviour is None:
+            for each in fits:
+                if self._could_change(each, sent, answer):
+                    self.candidates.setdefault(each, {})[sent.place] = sent.visit.function
+
+    def _could_change(self, behaviour: Behaviour, sent: Sent, answer: bytes | ApiError) -> bool:
+        call = sent.call
+        if behaviour in PAGES and isinstance(answer, bytes):
+            can_be = pages.can_be_short if behaviour is Behaviour.SHORT_PAGES else pages.can_be_empty
+            return can_be(orjson.loads(answer))
+        if behaviour in BATCHES:
+            return len(parts_of(call.parameters)) > 1
+        if behaviour in LAGS:
+            return any(
+                (region != sent.region) == (behaviour is Behaviour.REPLICA_LAG) and _may_cover(read, write)
+                for read in target_of(call.operation, call.parameters).parts
+                for write, region in reversed(self._recent.get(read.table, ()))
+            )
+        return True
+
+    # -- triggers ---------------------------------------------------------------------------------------------
+
+    async def deliver(self, handler: Any, deliver: Callable[[], Awaitable[Any]]) -> Any:
+        """Call a trigger's function. One that is test code, and calls nothing under test, gets each record once."""
+        defined, before = self._definition(handler), len(self.sent)
+        reply = await deliver()
+        sent = [each for each in self.sent[before:] if each.call.stack.in_trigger]
+        if defined is None or (defined.in_test and not sent) or reports_failures(reply):
+            return reply
+        place = Place(_DELIVERY, (defined,))
+        lines = [defined, *(line for each in sent for line in each.place.lines)]
+        if any(_accepts(line, Behaviour.DUPLICATE_RECORDS) for line in lines):
+            return reply
+        if self.behaviour is None:
+            self.candidates.setdefault(Behaviour.DUPLICATE_RECORDS, {})[place] = None
+        if self.behaviour is not Behaviour.DUPLICATE_RECORDS or not self._is_chosen(place):
+            return reply
+        write = next((each for each in sent if each.wrote), None)
+        text = f"{defined.function} ({defined}) was called twice with the same records"
+        self.disturbances.append(Disturbance(place, text, write))
+        return await deliver()
+
+    def _definition(self, handler: Any) -> Line | None:
+        while isinstance(handler, functools.partial):
+            handler = handler.func
+        function = inspect.unwrap(
+            handler if inspect.isroutine(handler) else getattr(handler, "__call__", handler)
+        )
+        code = getattr(function, "__code__", None)
+        return (
+            None
+            if code is None
+            else self._calls.sources.line(code, code.co_firstlineno, function.__globals__)
+        )
+
+
+def is_later_page(parameters: dict[str, Any]) -> bool:
+    return bool(parameters.get("ExclusiveStartKey") or parameters.get("NextToken"))
+
+
+def _is_worth_showing(behaviour: Behaviour, call: Call) -> bool:
+    """An SDK's retry hides a throttle, and also a lost answer unless the write has an effect each time."""
+    if any(_accepts(line, behaviour) for line in call.stack.lines):
+        return False
+    if behaviour is Behaviour.THROTTLE:
+        return call.retries_off
+    if behaviour is Behaviour.TRANSACTION_CONFLICT:
+        return not _claims_keys(call.parameters)
+    if behaviour is not Behaviour.LOST_ANSWER:
+        return True
+    parameters = call.parameters
+    text = parameters.get("UpdateExpression") or _QUOTED.sub("", str(parameters.get("Statement", "")))
+    if call.operation == "ExecuteStatement" and not text.lstrip().upper().startswith("UPDATE"):
+        return False
+    legacy = orjson.dumps(parameters.get("AttributeUpdates"))
+    return bool(_RELATIVE.search(str(text))) or b'"Action":"ADD"' in legacy
+
+
+def _accepts(line: Line, behaviour: Behaviour) -> bool:
+    """Whether a line has the comment `# chaos: accept NAME`."""
+    return behaviour in line.text.partition("# chaos: accept")[2]
+
+
+def _claims_keys(parameters: dict[str, Any]) -> bool:
+    """Whether a transaction only puts new items. Whoever is in its way is taking the same key, so it would fail anyway."""
+    puts = [each.get("Put") for each in parameters.get("TransactItems", ())]
+    return all(puts) and any("attribute_not_exists" in put.get("ConditionExpression", "") for put in puts)
+
+
+def _may_cover(read: Part, write: Part) -> bool:
+    key, written = read.attributes, write.attributes or {}
+    return key is None or all(written.get(name) == value for name, value in key.items())

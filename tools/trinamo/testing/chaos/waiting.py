@@ -1,0 +1,83 @@
+"""The time that a test waits: it lets copies catch up, and back-off is skipped.
+
+The first sleep after a disturbed request, in the thread or task that sent it, is taken for back-off.
+"""
+
+import sys
+import time
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager
+from typing import Any, Final
+
+from trinamo.testing.senders import latest_call
+from trinamo.testing.stacks import Sources
+
+WORK_SHARE: Final = 0.1
+"""So much counts of the time that is not slept. A busy machine then finds the same bugs, and any long wait still helps."""
+JUMP_MIN_S: Final = 0.5
+
+_EVENT_LOOPS: Final = ("asyncio", "trio", "anyio")
+_SLEEP: Final = time.sleep
+
+
+class Waiting:
+    """Watches the sleeps of one run. A test's own mock of `sleep` stays."""
+
+    def __init__(self, sources: Sources, *, skips_back_off: bool) -> None:
+        self._sources = sources
+        self._skips_back_off = skips_back_off
+        self._slept_s = self._passed_s = 0.0
+        self._clocks: tuple[float, float] | None = None
+
+    def seconds(self, wall: float, monotonic: float) -> float:
+        """Return how long the test has waited: in sleeps, or by moving the wall clock."""
+        last_wall, last_monotonic = self._clocks or (wall, monotonic)
+        self._clocks = wall, monotonic
+        moved, real = abs(wall - last_wall), monotonic - last_monotonic
+        self._passed_s += moved if moved > real + JUMP_MIN_S else real * WORK_SHARE
+        return self._passed_s + self._slept_s
+
+    @contextmanager
+    def watching(self, modules: Iterable[dict[str, Any]]) -> Iterator[None]:
+        """`modules` are the globals of those in the project that may have imported `sleep` by name."""
+        loops = [vars(sys.modules[name]) for name in _EVENT_LOOPS if name in sys.modules]
+        originals = [_SLEEP, *(each["sleep"] for each in loops if _is_of_a_loop(each.get("sleep")))]
+        replaced = [
+            (module, original, self._watched(original))
+            for module in {id(each): each for each in (vars(time), *loops, *modules)}.values()
+            for original in originals
+            if module.get("sleep") is original
+        ]
+        for module, _, watched in replaced:
+            module["sleep"] = watched
+        try:
+            yield
+        finally:
+            for module, original, watched in replaced:
+                if module.get("sleep") is watched:
+                    module["sleep"] = original
+
+    def _watched(self, original: Callable[..., Any]) -> Callable[..., Any]:
+        def sleep(*arguments: Any, **named: Any) -> Any:
+            return original(*self._on_sleep(arguments), **named)
+
+        async def sleep_async(*arguments: Any, **named: Any) -> Any:
+            return await original(*self._on_sleep(arguments), **named)
+
+        return sleep if original is _SLEEP else sleep_async
+
+    def _on_sleep(self, arguments: tuple[Any, ...]) -> tuple[Any, ...]:
+        if not arguments or not isinstance(arguments[0], int | float) or arguments[0] <= 0:
+            return arguments
+        call, frame = latest_call.get(), sys._getframe(2)
+        line = self._sources.line(frame.f_code, frame.f_lineno, frame.f_globals)
+        if line is not None:
+            self._slept_s += arguments[0]
+        if call is None or not call.may_back_off:
+            return arguments
+        call.may_back_off = False
+        return (0, *arguments[1:]) if self._skips_back_off and not (line and line.in_test) else arguments
+
+
+def _is_of_a_loop(sleep: object) -> bool:
+    return str(getattr(sleep, "__module__", "")).partition(".")[0] in _EVENT_LOOPS

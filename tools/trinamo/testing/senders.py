@@ -1,0 +1,139 @@
+"""Tells a layer of the cluster which line has sent a request.
+
+The calls of botocore, aiobotocore and `trinamo.client` are noted in the caller's thread while they last. A layer finds the
+call that has the parameters of its request, so nothing is added to requests. The patches stay for the life of the process.
+"""
+
+import functools
+import os
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager
+from contextvars import ContextVar
+from typing import Any, Final
+
+import attrs
+import orjson
+
+from trinamo.testing.routing.import_hooks import when_imported
+from trinamo.testing.stacks import Sources, Stack
+
+_SERVICES: Final = ("dynamodb", "dynamodbstreams")
+_MAKER: Final = "_trinamo_made_under_test"
+
+latest_call: ContextVar["Call | None"] = ContextVar("latest_call", default=None)
+"""That of this thread or task."""
+
+_calls: "Calls | None" = None
+
+
+@attrs.define(eq=False)
+class Call:
+    """One call of an SDK, with all its attempts."""
+
+    operation: str
+    parameters: dict[str, Any]
+    stack: Stack
+    retries_off: bool = False
+    """Whether the code under test has turned off the retries of its client."""
+    may_back_off: bool = False
+    """Whether chaos has given the caller a reason for its next sleep."""
+
+
+class Calls:
+    """The calls in progress."""
+
+    def __init__(self, sources: Sources) -> None:
+        global _calls
+        self.sources = sources
+        self.repeating = False
+        """Whether a test is running again, for chaos."""
+        self._open: dict[Call, None] = {}
+        _patch_clients()
+        _calls = self
+
+    def close(self) -> None:
+        global _calls
+        if _calls is self:
+            _calls = None
+
+    def find(self, operation: str, parameters: Mapping[str, Any]) -> Call | None:
+        """Return the call of a request that no engine has changed yet. Of several, that of a test comes first."""
+        found = [
+            each for each in list(self._open) if (each.operation, each.parameters) == (operation, parameters)
+        ]
+        return min(found, key=lambda call: call.stack.under_test, default=None)
+
+    @contextmanager
+    def noted(self, operation: str, body: bytes, *, retries_off: bool = False) -> Iterator[None]:
+        try:
+            parameters = orjson.loads(body)
+        except orjson.JSONDecodeError:  # the cluster will refuse it
+            parameters = {}
+        call = Call(operation, parameters, self.sources.stack(), retries_off)
+        latest_call.set(call)
+        self._open[call] = None
+        try:
+            yield
+        finally:
+            del self._open[call]
+
+
+@functools.cache
+def _patch_clients() -> None:
+    when_imported("botocore.client", _patch_botocore)
+    when_imported("aiobotocore.client", _patch_aiobotocore)
+    when_imported("trinamo.client.caller", _patch_own_client)
+
+
+@contextmanager
+def _noted_in_botocore(client: Any, model: Any, request: Mapping[str, Any]) -> Iterator[None]:
+    if _calls is None or model.service_model.service_name not in _SERVICES:
+        yield
+        return
+    once = (client.meta.config.retries or {}).get("total_max_attempts") == 1
+    retries_off = once and vars(client).get(_MAKER, False) and "AWS_MAX_ATTEMPTS" not in os.environ
+    with _calls.noted(model.name, request["body"], retries_off=retries_off):
+        yield
+
+
+def _replace(owner: type, name: str) -> Callable[[Callable[..., Any]], None]:
+    return lambda method: setattr(owner, name, functools.wraps(getattr(owner, name))(method))
+
+
+def _patch_botocore(module: Any) -> None:
+    send, make = module.BaseClient._make_request, module.BaseClient.__init__
+
+    @_replace(module.BaseClient, "_make_request")
+    def make_request(client: Any, model: Any, request: Any, *more: Any, **named: Any) -> Any:
+        __tracebackhide__ = True
+        with _noted_in_botocore(client, model, request):
+            return send(client, model, request, *more, **named)
+
+    @_replace(module.BaseClient, "__init__")
+    def initialize(client: Any, *more: Any, **named: Any) -> None:
+        make(client, *more, **named)
+        vars(client)[_MAKER] = _calls is not None and _calls.sources.stack().entry is not None
+
+
+def _patch_aiobotocore(module: Any) -> None:
+    send = module.AioBaseClient._make_request
+
+    @_replace(module.AioBaseClient, "_make_request")
+    async def make_request(client: Any, model: Any, request: Any, *more: Any, **named: Any) -> Any:
+        __tracebackhide__ = True
+        with _noted_in_botocore(client, model, request):
+            return await send(client, model, request, *more, **named)
+
+
+def _patch_own_client(module: Any) -> None:
+    send = module.Caller.call
+
+    @_replace(module.Caller, "call")
+    async def call(client: Any, operation: str, parameters: Mapping[str, Any]) -> Any:
+        from trinamo.client.transport import dump
+
+        __tracebackhide__ = True
+        if _calls is None:
+            return await send(client, operation, parameters)
+        with _calls.noted(operation, dump(parameters)):
+            return await send(client, operation, parameters)
