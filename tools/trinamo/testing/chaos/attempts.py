@@ -5,9 +5,8 @@ reported, as `--pdb` needs. Fixtures of a wider scope stay. pytest has no public
 """
 
 import inspect
-from collections.abc import Iterator
-from contextlib import AbstractContextManager, contextmanager
-from functools import partial
+import sys
+from contextlib import AbstractContextManager
 from typing import Any, Final
 
 import pytest
@@ -21,21 +20,14 @@ class NotRepeatable(Exception):
 
 
 class Outcome:
-    """The hooks of a test during one phase. What they would tell pytest waits for `publish`. Subtests have reports too."""
+    """What a phase of a test would have told pytest. Subtests have reports too."""
 
-    def __init__(self, hooks: Any) -> None:
-        self._hooks = hooks
-        self._held: list[tuple[str, dict[str, Any]]] = []
-
-    def __getattr__(self, name: str) -> Any:
-        return partial(self._hold, name) if name in _HELD else getattr(self._hooks, name)
-
-    def _hold(self, name: str, /, **arguments: Any) -> None:
-        self._held.append((name, arguments))
+    def __init__(self) -> None:
+        self.held: list[tuple[str, dict[str, Any]]] = []
 
     @property
     def reports(self) -> list[pytest.TestReport]:
-        return [arguments["report"] for name, arguments in self._held if name == _HELD[0]]
+        return [arguments["report"] for name, arguments in self.held if name == _HELD[0]]
 
     @property
     def failed(self) -> bool:
@@ -47,11 +39,20 @@ class Outcome:
 
     @property
     def error(self) -> BaseException | None:
-        return next((each["call"].excinfo.value for _, each in self._held if "call" in each), None)
+        return next((each["call"].excinfo.value for _, each in self.held if "call" in each), None)
 
-    def publish(self) -> None:
-        for name, arguments in self._held:
-            getattr(self._hooks, name)(**arguments)
+
+class _Hooks:
+    """The hooks of a test, of which some are held back. A fixture may keep them from one phase to the next."""
+
+    def __init__(self, hooks: Any) -> None:
+        self._hooks = hooks
+        self.outcome = Outcome()
+
+    def __getattr__(self, name: str) -> Any:
+        if name not in _HELD:
+            return getattr(self._hooks, name)
+        return lambda **arguments: self.outcome.held.append((name, arguments))
 
 
 class Attempts:
@@ -59,6 +60,7 @@ class Attempts:
 
     def __init__(self, item: Any) -> None:
         self._item = item
+        self._hooks = _Hooks(item.ihook)
         self._function = getattr(item, "obj", None)
         self._properties = list(item.user_properties)
         self._first: tuple[list[Any], list[Any]] | None = None  # its output and its properties
@@ -69,7 +71,9 @@ class Attempts:
         item = self._item
         if hasattr(item, "_request") and not item._request:
             item._initrequest()
-        return call_and_report(item, "setup").passed
+        outcome = self._phase("setup")
+        self.publish(outcome)
+        return outcome.reports[-1].passed
 
     def call(self, context: AbstractContextManager[object]) -> Outcome:
         with context:
@@ -83,6 +87,7 @@ class Attempts:
             self._first = list(item._report_sections), list(item.user_properties)
             self._first_teardown = teardown
         self.repeats += 1
+        self._forget_subtests()
         item._report_sections.clear()
         item.user_properties[:] = self._properties
         vars(item).pop("_excinfo", None)  # of unittest
@@ -102,22 +107,29 @@ class Attempts:
         stops = item.session.shouldfail or item.session.shouldstop
         try:
             last, first = self._phase("teardown", nextitem=None if stops else nextitem), self._first_teardown
-            (first if first is not None and first.failed else last).publish()
+            self.publish(first if first is not None and first.failed else last)
         finally:
             if hasattr(item, "_request"):
                 item._request, item.funcargs = False, None
 
     def _phase(self, when: Any, **arguments: Any) -> Outcome:
-        with _held(self._item) as outcome:
+        self._hooks.outcome = outcome = Outcome()
+        self._item.session.gethookproxy = lambda _: self._hooks
+        try:
             call_and_report(self._item, when, **arguments)
+        finally:
+            del self._item.session.gethookproxy
         return outcome
 
+    def publish(self, outcome: Outcome) -> None:
+        """Tell pytest of a phase."""
+        if not outcome.failed and self.repeats and outcome.reports[-1].when == "call":
+            self._forget_subtests()
+        for name, arguments in outcome.held:
+            getattr(self._item.ihook, name)(**arguments)
 
-@contextmanager
-def _held(item: Any) -> Iterator[Outcome]:
-    outcome = Outcome(item.ihook)
-    item.session.gethookproxy = lambda _: outcome
-    try:
-        yield outcome
-    finally:
-        del item.session.gethookproxy
+    def _forget_subtests(self) -> None:
+        """pytest counts the subtests of a test that have failed, and fails it for them."""
+        item, key = self._item, getattr(sys.modules.get("_pytest.subtests"), "failed_subtests_key", None)
+        if key is not None:
+            item.config.stash.get(key, {}).pop(getattr(item, "id", item.nodeid), None)

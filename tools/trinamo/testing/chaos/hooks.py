@@ -1,5 +1,6 @@
 """The hooks of `--dynamodb-chaos`. The first run of a test is the usual one, in which no request is changed or added."""
 
+import os
 from collections.abc import Awaitable, Callable, Collection, Generator, Iterable, Iterator
 from contextlib import contextmanager, nullcontext, suppress
 from functools import partial
@@ -82,7 +83,7 @@ class ChaosHooks:
                 note: dict[str, Any] = {}
                 outcome = self._run(item, attempts, note)
                 setattr(outcome.reports[-1], _NOTE, note)
-                outcome.publish()
+                attempts.publish(outcome)
             attempts.tear_down(nextitem)
         finally:
             self._attempts, self._calls.repeating = None, False
@@ -140,7 +141,8 @@ class ChaosHooks:
         return self._blame(item, finding, note) if outcome.failed else outcome
 
     def _blame(self, item: pytest.Item, finding: Finding, note: dict[str, Any]) -> Outcome:
-        explain(finding, item.config.cwd_relative_nodeid(item.nodeid), self._shared.seed)
+        path = os.path.relpath(item.path, item.config.invocation_params.dir)
+        explain(finding, f"{path}::{item.nodeid.partition('::')[2]}", self._shared.seed)
         note["found"] = [str(finding.lines[0]), str(finding.behaviour)]
         return finding.run.outcome
 

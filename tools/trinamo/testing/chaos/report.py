@@ -106,10 +106,14 @@ class Summary:
         terminal.section("DynamoDB chaos", red=bool(self._found))
         for (line, behaviour), tests in sorted(self._found.items()):
             event = EXPLANATIONS[Behaviour(behaviour)].event
-            terminal.line(f"{line}: {behaviour}: {_tests(len(tests))} failed when {event}", red=True)
+            terminal.line(
+                f"{line}: {behaviour}: {_counted(len(tests), 'test')} failed when {event}", red=True
+            )
         shown = ", ".join(f"{each} {self._shown[each]}" for each in Behaviour if self._shown[each])
         terminal.line(
-            f"disturbed {_tests(self._tests)} in {self._runs} runs: {shown}" if shown else "disturbed no test"
+            f"disturbed {_counted(self._tests, 'test')} in {_counted(self._runs, 'run')}: {shown}"
+            if shown
+            else "disturbed no test"
         )
         for reason, text in REASONS.items():
             if tests := self._left.get(reason, []):
@@ -118,5 +122,5 @@ class Summary:
                 terminal.line(f"  {test}", yellow=True)
 
 
-def _tests(count: int) -> str:
-    return "1 test" if count == 1 else f"{count} tests"
+def _counted(count: int, noun: str) -> str:
+    return f"{count} {noun}{'s' * (count != 1)}"

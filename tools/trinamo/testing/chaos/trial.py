@@ -229,9 +229,7 @@ class Trial:
     def _definition(self, handler: Any) -> Line | None:
         while isinstance(handler, functools.partial):
             handler = handler.func
-        function = inspect.unwrap(
-            handler if inspect.isroutine(handler) else getattr(handler, "__call__", handler)
-        )
+        function = inspect.unwrap(handler if inspect.isroutine(handler) else type(handler).__call__)
         code = getattr(function, "__code__", None)
         return (
             None

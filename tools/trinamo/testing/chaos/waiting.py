@@ -43,7 +43,7 @@ class Waiting:
         loops = [vars(sys.modules[name]) for name in _EVENT_LOOPS if name in sys.modules]
         originals = [_SLEEP, *(each["sleep"] for each in loops if _is_of_a_loop(each.get("sleep")))]
         replaced = [
-            (module, original, self._watched(original))
+            (module, original, self._watched(module["sleep"]))
             for module in {id(each): each for each in (vars(time), *loops, *modules)}.values()
             for original in originals
             if module.get("sleep") is original

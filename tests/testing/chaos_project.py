@@ -1,0 +1,476 @@
+"""A user's project for `test_chaos.py`. A test that must fail has the behaviour in its name, and the line has it in a comment."""
+
+APP = """
+import asyncio, time
+from contextlib import suppress
+from time import sleep
+
+import boto3
+from aiobotocore.session import get_session
+from boto3.dynamodb.conditions import Attr, Key
+from pynamodb.attributes import NumberAttribute, UnicodeAttribute, VersionAttribute
+from pynamodb.models import Model
+
+from trinamo.client import Key as OwnKey
+
+db = boto3.resource("dynamodb")
+client, rows = db.meta.client, db.Table("rows")
+errors = client.exceptions
+GROUP = Key("id").eq("a")
+
+
+class Row(Model):
+    class Meta:
+        table_name = "rows"
+
+    id = UnicodeAttribute(hash_key=True)
+    n = NumberAttribute(range_key=True)
+    v = NumberAttribute(null=True)
+    version = VersionAttribute()
+
+
+def key(n):
+    return {"id": "a", "n": n}
+
+
+# Faulty code
+
+
+def first_page():
+    return rows.query(KeyConditionExpression=GROUP)["Items"]  # short_pages
+
+
+def two_pages():
+    page = rows.query(KeyConditionExpression=GROUP)  # short_pages
+    if "LastEvaluatedKey" not in page:
+        return page["Items"]
+    rest = rows.query(KeyConditionExpression=GROUP, ExclusiveStartKey=page["LastEvaluatedKey"])
+    return page["Items"] + rest["Items"]
+
+
+async def first_page_with_aiobotocore():
+    async with get_session().create_client("dynamodb") as aio:
+        return (await aio.scan(TableName="rows"))["Items"]  # short_pages
+
+
+async def add_with_aiobotocore():
+    add = {"UpdateExpression": "ADD v :v", "ExpressionAttributeValues": {":v": {"N": "1"}}}
+    async with get_session().create_client("dynamodb") as aio:
+        await aio.update_item(TableName="rows", Key={"id": {"S": "a"}, "n": {"N": "0"}}, **add)  # lost_answer
+
+
+async def first_page_with_our_client(own):
+    return (await own.scan(TableName="rows"))["Items"]  # short_pages
+
+
+def first_page_of_a_statement():
+    return client.execute_statement(Statement='SELECT * FROM "rows"')["Items"]  # short_pages
+
+
+def add_without_a_lock(amount):
+    item = rows.get_item(Key=key(9)).get("Item", {"v": 0})  # stale_reads
+    rows.put_item(Item={**key(9), "v": item["v"] + amount})
+
+
+def revoke(n):
+    rows.delete_item(Key=key(n))
+
+
+def use(n):
+    if "Item" in rows.get_item(Key=key(n)):  # stale_reads
+        rows.put_item(Item={"id": "used", "n": n})
+
+
+def note(event, notes):
+    for record in event["Records"]:
+        rows.put_item(Item={"id": "note", "n": next(notes)})  # duplicate_records
+
+
+# Correct code
+
+
+def get(n):
+    return rows.get_item(Key=key(n)).get("Item")
+
+
+def put(n, **more):
+    rows.put_item(Item={**key(n), **more})
+
+
+def with_paginator():
+    return client.get_paginator("scan").paginate(TableName="rows", FilterExpression=Attr("n").ne(1)).build_full_result()
+
+
+def with_batch_writer(numbers):
+    with rows.batch_writer() as batch:
+        for n in numbers:
+            batch.put_item(Item=key(n))
+
+
+def with_pynamodb(numbers):
+    with Row.batch_write() as batch:
+        for n in numbers:
+            batch.save(Row("b", n))
+    got = Row.batch_get([("b", n) for n in numbers], consistent_read=True)
+    found = Row.query("b", filter_condition=Row.v.does_not_exist(), consistent_read=True)
+    return sorted(row.n for row in got), [row.n for row in found], Row.count("b", consistent_read=True)
+
+
+def versioned():
+    row = Row("c", 0, v=0)
+    row.save()
+    row.update([Row.v.add(1)])
+    return row.v
+
+
+async def with_our_client(own, numbers):
+    table = own.table("rows")
+    await table.batch_put([{"id": "d", "n": n} for n in numbers])
+    return [item["n"] async for item in table.query(OwnKey("id") == "d", consistent=True)]
+
+
+def latest(count):
+    return rows.query(KeyConditionExpression=GROUP, Limit=count, ScanIndexForward=False)["Items"]
+
+
+def any_row():
+    return rows.query(KeyConditionExpression=GROUP)["Items"][0]
+
+
+def page_for_a_client(cursor=None):
+    page = rows.query(KeyConditionExpression=GROUP, **({"ExclusiveStartKey": cursor} if cursor else {}))
+    return page["Items"], page.get("LastEvaluatedKey")
+
+
+def few():
+    return rows.query(KeyConditionExpression=GROUP)["Items"]  # chaos: accept short_pages
+
+
+def put_and_poll(n):
+    put(n)
+    while get(n) is None:
+        sleep(3600)
+
+
+def put_and_wait(n, clock):
+    put(n)
+    clock.advance(2)
+    return get(n)
+
+
+def add_with_a_lock(amount):
+    while True:
+        item = get(9) or {"v": 0}
+        with suppress(errors.ConditionalCheckFailedException):
+            unchanged = Attr("v").eq(item["v"]) | Attr("v").not_exists()
+            return rows.put_item(Item={**key(9), "v": item["v"] + amount}, ConditionExpression=unchanged)
+
+
+def work():
+    for job in rows.get_item(Key=key(7)), rows.get_item(Key=key(8)):
+        if "Item" in job:
+            rows.put_item(Item={"id": "done", "n": job["Item"]["n"]})
+
+
+def all_or_error(numbers):
+    if db.batch_write_item(RequestItems={"rows": [{"PutRequest": {"Item": key(n)}} for n in numbers]})["UnprocessedItems"]:
+        raise TimeoutError("try again")
+
+
+def with_back_off(numbers):
+    left = {"rows": [{"PutRequest": {"Item": key(n)}} for n in numbers]}
+    while left := db.batch_write_item(RequestItems=left)["UnprocessedItems"]:
+        time.sleep(3600)
+
+
+async def with_async_back_off(own):
+    left = {"rows": [{"PutRequest": {"Item": {"id": {"S": "e"}, "n": {"N": n}}}} for n in "12"]}
+    while left := (await own.batch_write_item(RequestItems=left))["UnprocessedItems"]:
+        await asyncio.sleep(3600)
+
+
+def claim(n):
+    new = {"TableName": "rows", "Item": key(n), "ConditionExpression": "attribute_not_exists(id)"}
+    client.transact_write_items(TransactItems=[{"Put": new}, {"Put": {"TableName": "rows", "Item": key(n + 1)}}])
+
+
+def get_with(given):
+    return given.get_item(TableName="rows", Key={"id": {"S": "a"}, "n": {"N": "0"}})
+"""
+
+CONFTEST = """
+import pytest
+
+import app
+
+ROWS = {
+    "TableName": "rows",
+    "AttributeDefinitions": [{"AttributeName": "id", "AttributeType": "S"}, {"AttributeName": "n", "AttributeType": "N"}],
+    "KeySchema": [{"AttributeName": "id", "KeyType": "HASH"}, {"AttributeName": "n", "KeyType": "RANGE"}],
+    "BillingMode": "PAY_PER_REQUEST",
+    "StreamSpecification": {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"},
+}
+
+
+def fill():
+    app.client.create_table(**ROWS)
+    for n in range(4):
+        app.put(n)
+    assert len(app.first_page()) == 4
+
+
+@pytest.fixture
+def rows(dynamodb_url):
+    fill()
+    yield app.rows
+"""
+
+FAULTY = """
+import asyncio, itertools, unittest
+
+import pytest
+import pytest_trio
+
+import app
+from conftest import ROWS, fill
+from trinamo.testing import mock_dynamodb
+
+
+def test_short_pages_beyond_the_second(rows):
+    assert len(app.two_pages()) == 4
+
+
+def test_short_pages_of_a_statement(rows):
+    assert len(app.first_page_of_a_statement()) == 4
+
+
+def test_short_pages_with_aiobotocore(rows):
+    assert len(asyncio.run(app.first_page_with_aiobotocore())) == 4
+
+
+def test_lost_answer_with_aiobotocore(rows):
+    asyncio.run(app.add_with_aiobotocore())
+    assert rows.get_item(Key=app.key(0))["Item"]["v"] == 1
+
+
+@pytest_trio.trio_fixture
+async def arranged(rows, dynamodb):
+    assert len(await app.first_page_with_our_client(dynamodb)) == 4
+
+
+@pytest.mark.trio
+async def test_short_pages_under_trio(arranged, dynamodb):
+    assert len(await app.first_page_with_our_client(dynamodb)) == 4
+
+
+def test_stale_reads_behind_a_read_that_does_no_harm(rows):
+    app.add_without_a_lock(1)
+    assert app.get(9)["v"] == 1
+    app.add_without_a_lock(2)
+    assert app.get(9)["v"] == 3
+
+
+def test_stale_reads_in_a_call_that_should_not_write(rows):
+    app.revoke(1)
+    app.use(1)
+    assert rows.scan()["Count"] == 3
+
+
+def test_duplicate_records_behind_a_wrapper(rows, dynamodb_cluster):
+    notes = itertools.count()
+    filters = [{"dynamodb": {"Keys": {"id": {"S": ["a"]}}}}]
+    dynamodb_cluster.trigger("rows", lambda event: app.note(event, notes), filters=filters).caught_up()
+    assert rows.scan()["Count"] == 8
+
+
+def test_short_pages_in_a_subtest(rows, subtests):
+    with subtests.test():
+        assert len(app.first_page()) == 4
+
+
+def test_short_pages_in_a_block():
+    with mock_dynamodb():
+        app.client.create_table(**ROWS)
+        app.with_batch_writer(range(2))
+        assert len(app.first_page()) == 2
+
+
+@mock_dynamodb
+class Unittest(unittest.TestCase):
+    def setUp(self):
+        assert not hasattr(self, "used")
+        self.used = True
+        fill()
+
+    def test_short_pages_in_unittest(self):
+        self.assertEqual(len(app.first_page()), 4)
+
+
+@pytest.mark.dynamodb
+class AsyncUnittest(unittest.IsolatedAsyncioTestCase):
+    async def asyncSetUp(self):
+        fill()
+
+    async def test_short_pages_in_async_unittest(self):
+        self.assertEqual(len(await app.first_page_with_aiobotocore()), 4)
+
+
+class TestClass:
+    def test_short_pages_in_a_class(self, rows):
+        assert not vars(self)
+        self.used = True
+        assert len(app.first_page()) == 4
+"""
+
+CORRECT = """
+import asyncio, itertools
+
+import boto3
+import pytest
+from botocore.config import Config
+
+import app
+from conftest import fill
+
+
+def test_a_paginator(rows):
+    assert [item["n"] for item in app.with_paginator()["Items"]] == [0, 2, 3]
+
+
+def test_a_batch_writer(rows):
+    app.with_batch_writer(range(60))
+    assert rows.scan()["Count"] == 60
+
+
+def test_pynamodb(rows):
+    assert app.with_pynamodb(range(30)) == ([*range(30)], [*range(30)], 30)
+    assert app.versioned() == 1
+
+
+@pytest.mark.trio
+async def test_our_client(rows, dynamodb):
+    assert await app.with_our_client(dynamodb, range(5)) == [*range(5)]
+
+
+def test_reads_that_need_one_page(rows):
+    assert len(app.latest(3)) == 3
+    assert app.any_row()["n"] == 0
+
+
+def test_a_cursor_for_the_caller(rows):
+    assert len(app.page_for_a_client()[0]) == 4
+
+
+def test_a_line_accepts(rows):
+    assert len(app.few()) == 4
+
+
+@pytest.mark.dynamodb_chaos(accept=["short_pages"])
+def test_a_mark_accepts(rows):
+    assert len(app.first_page()) == 4
+
+
+@pytest.mark.dynamodb_chaos(exempt=True)
+def test_a_mark_exempts(rows):
+    assert len(app.first_page()) == 4
+
+
+def test_what_one_call_writes_another_shows(rows):
+    app.put(7)
+    assert app.get(7)
+    app.revoke(7)
+    assert not app.get(7)
+
+
+def test_what_the_test_arranges_has_long_been_there(rows):
+    rows.put_item(Item={**app.key(9), "v": 1})
+    app.add_without_a_lock(1)
+    assert rows.get_item(Key=app.key(9))["Item"]["v"] == 2
+
+
+def test_code_that_polls_or_waits(rows, dynamodb_cluster):
+    app.put_and_poll(7)
+    assert app.put_and_wait(8, dynamodb_cluster.clock)
+
+
+def test_optimistic_locking(rows):
+    app.add_with_a_lock(1)
+    app.add_with_a_lock(2)
+    assert rows.get_item(Key=app.key(9))["Item"]["v"] == 3
+
+
+def test_a_worker_may_leave_a_job_for_the_next_time(rows):
+    app.put(7)
+    app.put(8)
+    app.work()
+    assert rows.scan()["Count"] == 8
+
+
+def test_an_honest_error(rows):
+    app.all_or_error([7, 8])
+
+
+def test_a_subtest_that_is_excused(rows, subtests):
+    with subtests.test():
+        app.all_or_error([7, 8])
+
+
+def test_back_off_takes_no_time(rows, dynamodb):
+    app.with_back_off([7, 8])
+    asyncio.run(app.with_async_back_off(dynamodb))
+
+
+def test_a_transaction_that_claims_keys(rows):
+    app.claim(7)
+
+
+def test_retries_that_the_test_has_turned_off(rows):
+    assert app.get_with(boto3.client("dynamodb", config=Config(retries={"max_attempts": 0})))
+
+
+def test_a_function_that_only_collects_records(rows, dynamodb_cluster):
+    records = []
+    dynamodb_cluster.trigger("rows", lambda event: records.extend(event["Records"])).caught_up()
+    assert len(records) == 4
+
+
+def test_faults_of_its_own(rows, dynamodb_faults):
+    fault = dynamodb_faults.throttle(count=1)
+    assert len(app.first_page()) == 4
+    assert fault.fired == 1
+
+
+@pytest.mark.parametrize("passes", [{0}, {0, 2, 4, 6, 8}, {0, 2, 3, 6}], ids=["once", "alternately", "at_times"])
+def test_that_is_not_repeatable(rows, passes, request, runs={}):
+    app.with_paginator()
+    assert next(runs.setdefault(request.node.name, itertools.count())) in passes
+
+
+@pytest.fixture
+def checked(rows):
+    yield
+    assert rows.scan()["Count"] == 6
+
+
+def test_only_the_first_teardown_counts(checked):
+    app.all_or_error([7, 8])
+
+
+class TestSharedData:
+    @pytest.fixture(scope="class")
+    @classmethod
+    def shared(cls):
+        from trinamo.testing import mock_dynamodb
+
+        with mock_dynamodb():
+            fill()
+            yield
+
+    def test_writes(self, shared):
+        app.add_without_a_lock(len(app.first_page()))
+
+    def test_has_run_once(self, shared):
+        assert app.get(9)["v"] == 4
+"""
+
+FILES = {"app.py": APP, "conftest.py": CONFTEST, "test_faulty.py": FAULTY, "test_correct.py": CORRECT}
