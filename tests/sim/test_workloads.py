@@ -28,8 +28,8 @@ RATE = 0.2
 class Liar(SimulatedCluster):
     """A cluster whose answers are altered."""
 
-    def __init__(self, machines: Sequence[Machine], lie: Lie) -> None:
-        super().__init__(machines, Knobs())
+    def __init__(self, machines: Sequence[Machine], lie: Lie, knobs: Knobs) -> None:
+        super().__init__(machines, Knobs(partition_limit=knobs.partition_limit))
         self.told = 0
         self._lie = lie
         self._rng = random.Random(1)
@@ -49,8 +49,8 @@ class Liar(SimulatedCluster):
 def play(workload: str, lie: Lie, seed: int = 1) -> tuple[Report, int]:
     liars: list[Liar] = []
 
-    def build(machines: Sequence[Machine], _: Knobs) -> SimulatedCluster:
-        liars.append(Liar(machines, lie))
+    def build(machines: Sequence[Machine], knobs: Knobs) -> SimulatedCluster:
+        liars.append(Liar(machines, lie, knobs))
         return liars[0]
 
     settings = Settings(seed, nodes=3, chaos_s=3.0, faults=("heal",), workload=workload)
@@ -209,6 +209,13 @@ def end_not_seen(operation: str, answer: Answer) -> int:
     return False
 
 
+def capacity_understated(operation: str, answer: Answer) -> int:
+    """An update reports less capacity than it has consumed."""
+    if operation == "UpdateItem":
+        answer["ConsumedCapacity"]["CapacityUnits"] = 0.0
+    return operation == "UpdateItem"
+
+
 ALWAYS: Sequence[Lie] = (entry_missing, deleted_by_nobody, nothing_there_at_all, no_records)
 """Lies that are told every time: a single one may be taken for an earlier state."""
 
@@ -230,6 +237,7 @@ LIES: dict[str, Sequence[Lie]] = {
     "stock": (one_missing, one_twice, entry_missing),
     "stream": (record_missing, record_twice, records_exchanged),
     "tables": (one_missing,),
+    "throttling": (capacity_understated,),
     "transact": (end_not_seen, end_forgotten),
     "trigger": (nothing_there_at_all,),
     "ttl": (nothing_there, deleted_by_nobody),

@@ -1,6 +1,6 @@
 """The rate limiter: the actor of each node that has the buckets of all tables.
 
-Those of a table count on the node that leads its first partition, and gateways ask that node. Buckets are not replicated:
+Those of a table count on the node that has the lease of its first partition, and gateways ask that node. Buckets are not replicated:
 on other nodes they fill up, so a change of the leader allows one more burst.
 """
 
@@ -12,7 +12,7 @@ from trinamo.actor import Actor, ActorSystem, Envelope
 from trinamo.base import NodeId, NotLeader, OperatingError, WrongEpoch
 from trinamo.cluster import CatalogView, Router, TableRecord
 from trinamo.partition import Host
-from trinamo.partition.messages.requests import Done
+from trinamo.partition.messages.requests import Done, Get
 from trinamo.throttling.limits import TableLimits
 from trinamo.throttling.messages import Admit, Charge, Debit, Decision
 
@@ -98,6 +98,12 @@ class RateLimiter(Actor):
         replica = self._host.replicas.get(routes.record.partitions[0].partition)
         if replica is None or not replica.core.leads:
             raise NotLeader(None if replica is None else replica.core.leader)
+        probe = Get(replica.record.epoch, ())
+        if replica.answer_now(probe) is None:  # no lease: it hibernates, or another leader has replaced it
+            self._system.ask(
+                self._system.node, replica.partition, probe, self._clock.monotonic() + DEBIT_MAX_S
+            )
+            raise NotLeader(None)  # the read renews the lease before the sender asks again
         limits, now = self.tables[request.table_id], self._clock.wall()
         return Decision(self._system.node, limits.admit(request.charges, now, together=request.together))
 

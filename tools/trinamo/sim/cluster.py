@@ -28,7 +28,7 @@ from trinamo.node.node import Node
 from trinamo.partition import Replica
 from trinamo.s3.memory import MemoryStore
 from trinamo.server.service.cluster import Cluster
-from trinamo.server.service.config import Config
+from trinamo.server.service.config import WRITES_PER_S, Config
 from trinamo.server.service.control_api import make_router
 from trinamo.sim.clock import SimulatedClock
 from trinamo.sim.delays import MessageDelays
@@ -37,6 +37,7 @@ from trinamo.sim.kinesis import SimulatedKinesis
 from trinamo.sim.knobs import Knobs
 from trinamo.sim.machine import Machine, SimulatedDisk
 from trinamo.sim.workloads.requests import BUCKET, REGION
+from trinamo.usage.charges import FAILED_READ_UNITS, FAILED_WRITE_UNITS, READ_UNITS, WRITE_UNITS
 from trinamo.world import Crashed, World
 
 REFUSED: Final = "ControlRequestRefused"
@@ -76,6 +77,8 @@ class SimulatedCluster:
             partitions=knobs.partitions,
             spread_leaders=knobs.spread_leaders,
             mode="settled" if knobs.settled else "realistic",
+            throttling=knobs.partition_limit is not None,
+            partition_limit=knobs.partition_limit or WRITES_PER_S,
             seed=random.Random(f"{machines[0].seed}/process").getrandbits(32),
             shard_hours=knobs.shard_s / 3600,
             split_bytes=knobs.split_bytes,
@@ -295,6 +298,11 @@ class SimulatedCluster:
             if isinstance(cause, OperatingError) and not cause.outcome_known:
                 raise internal_server_error() from error
             raise ApiError(REFUSED, str(error)) from error
+
+    def units_used(self) -> float:
+        """Return the units that the meter has counted for requests that succeeded."""
+        total = self._cluster.meter.snapshot().total
+        return total(READ_UNITS) + total(WRITE_UNITS) - total(FAILED_READ_UNITS) - total(FAILED_WRITE_UNITS)
 
     def delivered(self, stream_arn: str) -> Sequence[bytes]:
         return [record.data for record in self._kinesis.records(stream_arn)]

@@ -31,6 +31,8 @@ class Knobs:
     """The replicas of a node that is down for so long are rebuilt on other nodes."""
     history_bytes: int = 256 << 20
     """Of the versions that a node keeps. A small bound removes them while they are restored."""
+    partition_limit: int | None = None
+    """If given, the cluster throttles."""
     settled: bool = True
     """False for a cluster in realistic mode."""
 

@@ -23,7 +23,9 @@ Meanwhile = Callable[[float], Awaitable[None]]
 """Injects faults into the cluster until a moment of `trio.current_time()`."""
 
 LIVE: Final = tuple(
-    name for name in WORKLOADS if name not in ("backup", "copy", "funds", "kinesis", "stock", "tables")
+    name
+    for name in WORKLOADS
+    if name not in ("backup", "copy", "funds", "kinesis", "stock", "tables", "throttling")
 )
 """The workloads that need only an endpoint of the API."""
 

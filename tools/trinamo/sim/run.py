@@ -203,6 +203,7 @@ class _Run:
         kinds = [WORKLOADS[name] for name in self._names]
         realistic = traits.random() < REALISTIC_RATE and all(kind.judges_realistic for kind in kinds)
         knobs = attrs.evolve(Knobs.draw(random.Random(f"{seed}/knobs")), settled=not realistic)
+        knobs = attrs.evolve(knobs, partition_limit=kinds[0].partition_limit)
         mix = FaultMix(settings.faults or ())
         if settings.faults is None:
             mix = FaultMix.draw(random.Random(f"{seed}/faults"), nodes)
@@ -265,8 +266,20 @@ class _Run:
             wall_error_s=0.5 + (settings.chaos_s + 60) * DRIFT_MAX / 2,
             clock_may_jump=not any(each.needs_steady_clock for each in kinds),
             histories_overflow=knobs.history_bytes < Knobs().history_bytes,
+            leaders_and_partitions=self._leaders_and_partitions,
+            units_used=lambda: 0.0 if self._whole is None else self._whole.units_used(),
         )
         return kind(context)
+
+    def _leaders_and_partitions(self, table: str) -> tuple[int, int]:
+        assert self._whole is not None, "only a whole cluster has tables"
+        [record] = [each for each in self._whole.catalog.tables.values() if each.spec.name == table]
+        first = record.partitions[0].partition
+        group, replicas = self._invariants.groups.get(first), self._whole.groups().get(first, {})
+        terms = {
+            replica.core.term for replica in replicas.values() if replica.core.leads
+        }  # perhaps not checked yet
+        return len(terms.union(() if group is None else group.leaders)), len(record.partitions)
 
     async def play(self) -> Report:
         trio.lowlevel.add_instrument(self._invariants)

@@ -20,6 +20,7 @@ from trinamo.sim.workloads.scan import Scan
 from trinamo.sim.workloads.stock import Stock
 from trinamo.sim.workloads.stream import Stream
 from trinamo.sim.workloads.tables import Tables
+from trinamo.sim.workloads.throttling import Throttling
 from trinamo.sim.workloads.transact import Transact
 from trinamo.sim.workloads.trigger import Trigger
 from trinamo.sim.workloads.ttl import Ttl
@@ -48,4 +49,5 @@ WORKLOADS: Final[Mapping[str, type[Workload]]] = {
     "unique": Unique,
     "backup": Backup,  # a new one goes last: tests give each the seed of its position
     "copy": Copy,
+    "throttling": Throttling,
 }

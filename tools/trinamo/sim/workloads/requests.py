@@ -65,6 +65,10 @@ class WorkloadContext:
     """False if a workload beside this one needs a steady wall clock."""
     histories_overflow: bool = False
     """True if the histories of a node are so small that copies in progress may lose their versions."""
+    leaders_and_partitions: Callable[[str], tuple[int, int]] = lambda _: (0, 0)
+    """For the name of a table: how many leaders its first partition has had, and the number of its partitions."""
+    units_used: Callable[[], float] = lambda: 0.0
+    """The read and write units that the cluster has counted for requests that succeeded."""
 
 
 @attrs.frozen

@@ -37,6 +37,8 @@ class Workload(ABC):
     """True if no other workload can run beside it."""
     needs_steady_clock: ClassVar[bool] = False
     """True if the wall clock must not jump while it runs."""
+    partition_limit: ClassVar[int | None] = None
+    """If given, the cluster throttles, with this limit."""
 
     def __init__(self, context: WorkloadContext) -> None:
         self.context = context
