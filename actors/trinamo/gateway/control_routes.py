@@ -46,6 +46,7 @@ Order of checks: path (404), method (405), token or signature (401), origin and 
 
 import hmac
 from collections.abc import Awaitable, Callable, Mapping, Sequence
+from functools import partial
 from typing import Any, Final, Protocol
 from urllib.parse import parse_qsl
 
@@ -198,7 +199,9 @@ class ControlRouter:
             b"clock": {b"POST": control.advance_clock},
         }
         for (method, name), act in (routes or {}).items():
-            if method == "GET":
+            if method == "GET" and name.encode() in self._views:
+                self._views[name.encode()] = partial(act, {})
+            elif method == "GET":
                 self._queries[name.encode()] = act
             else:
                 self._changes.setdefault(name.encode(), {})[method.encode()] = act

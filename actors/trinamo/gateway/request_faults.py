@@ -8,8 +8,9 @@ it is active.
 """
 
 from collections.abc import Awaitable, Callable, Mapping, Sequence
+from functools import partial
 from itertools import compress
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 import attrs
 
@@ -52,7 +53,7 @@ from trinamo.model.requests.errors import (
     throttled,
     transaction_conflict,
 )
-from trinamo.model.tables.specs import BillingMode, TableAddress, TableSpec, table_address
+from trinamo.model.tables.specs import BillingMode, TableAddress, table_address
 from trinamo.world import Clock
 
 _ON_ITEMS: Final = (
@@ -61,8 +62,18 @@ _ON_ITEMS: Final = (
 _PAGED: Final = frozenset({"Query", "Scan"})
 
 
+class Billing(NamedTuple):
+    """What decides a table's throttling error: whether it is on demand, and then has a maximum."""
+
+    on_demand: bool = False
+    has_maximum: bool = False
+
+
+BillingOf = Callable[[TableAddress], Billing]
+
+
 @attrs.define
-class _Effects:
+class Effects:
     """The effects of injected faults on the answer to one request."""
 
     unprocessed: dict[str, set[int]] = attrs.field(factory=dict)
@@ -86,11 +97,7 @@ async def perform_with_faults(
     faults: Faults, clock: Clock, database: ClusterDatabase, request: ApiRequest, perform: Perform
 ) -> bytes:
     """Perform an operation with the faults that select it. Raises `ApiError`, `ReplyDropped`."""
-    target = target_of(request.operation, request.parameters)
-    effects = _Effects()
-    for fault in faults.selecting(target):
-        if "operation" in fault.fields or target.operation in _ON_ITEMS:
-            await _apply(fault, target, request, clock, database, effects)
+    effects = await choose_effects(faults, clock, partial(_billing_of, database), request)
     items = database.items.with_lag(effects.lag_s) if effects.lag_s else database.items
     faulty = _FaultyDatabase(
         database.tables,
@@ -109,13 +116,30 @@ async def perform_with_faults(
     return answer
 
 
+async def choose_effects(faults: Faults, clock: Clock, billing_of: BillingOf, request: ApiRequest) -> Effects:
+    """Apply the faults that act before an operation, and return the effects of the others. Raises `ApiError`."""
+    target = target_of(request.operation, request.parameters)
+    effects = Effects()
+    for fault in faults.selecting(target):
+        if "operation" in fault.fields or target.operation in _ON_ITEMS:
+            await _apply(fault, target, request, clock, billing_of, effects)
+    return effects
+
+
+def _billing_of(database: ClusterDatabase, address: TableAddress) -> Billing:
+    spec = database.tables.known_spec(address)
+    if spec is None:
+        return Billing()
+    return Billing(spec.billing_mode is BillingMode.PAY_PER_REQUEST, bool(spec.on_demand))
+
+
 async def _apply(
     fault: Fault,
     target: Target,
     request: ApiRequest,
     clock: Clock,
-    database: ClusterDatabase,
-    effects: _Effects,
+    billing_of: BillingOf,
+    effects: Effects,
 ) -> None:
     """Apply a fault that selects the request: raise its error, wait, or record its effect on the answer."""
     fields = fault.fields
@@ -123,17 +147,17 @@ async def _apply(
     match fault.name:
         case "throttle" | "unprocessed" if target.batch:
             if _leave_unprocessed(fault, target, effects):
-                raise _throttling_error(fields, target, first, request, database)
-            effects.throttle = _throttling_error(fields, target, first, request, database)
+                raise _throttling_error(fields, target, first, request, billing_of)
+            effects.throttle = _throttling_error(fields, target, first, request, billing_of)
         case "throttle" | "conflict" if target.transaction:
             for part in _parts_to_refuse(fault, target):
                 effects.refused[part.position] = (
                     transaction_conflict()
                     if fault.name == "conflict"
-                    else _throttling_error(fields, target, part, request, database)
+                    else _throttling_error(fields, target, part, request, billing_of)
                 )
         case "throttle" if fault.fires():
-            raise _throttling_error(fields, target, first, request, database)
+            raise _throttling_error(fields, target, first, request, billing_of)
         case "conflict" if target.writes and fault.fires():
             raise transaction_conflict()
         case "fail_before" if fault.fires():
@@ -150,7 +174,7 @@ async def _apply(
             effects.page_items, effects.page_bytes = fields.get("items"), fields.get("bytes")
 
 
-def _leave_unprocessed(fault: Fault, target: Target, effects: _Effects) -> bool:
+def _leave_unprocessed(fault: Fault, target: Target, effects: Effects) -> bool:
     """Choose the parts of a batch that are not processed. Returns True if these are the whole batch."""
     left: int | None = fault.fields.get("items")
     if left is not None and not fault.fires():
@@ -179,22 +203,21 @@ def _throttling_error(
     target: Target,
     part: Part | None,
     request: ApiRequest,
-    database: ClusterDatabase,
+    billing_of: BillingOf,
 ) -> ApiError:
     """Return DynamoDB's throttling error for the table of a part, by its billing mode, with one reason."""
     if target.operation in STREAM_READS:
         return stream_limit_exceeded()
     address = TableAddress(request.account, request.region, "")
-    spec: TableSpec | None = None
+    billing = Billing()
     if part is not None:
         address = table_address(str(request.parameters.get("TableName", part.table)), *address[:2])
-        spec = database.tables.known_spec(address)
-    on_demand = spec is not None and spec.billing_mode is BillingMode.PAY_PER_REQUEST
-    code = fields.get("error") or THROTTLING_ERRORS[1 if on_demand else 0]
+        billing = billing_of(address)
+    code = fields.get("error") or THROTTLING_ERRORS[1 if billing.on_demand else 0]
     reason = fields.get("reason") or {
         "ProvisionedThroughputExceededException": "ProvisionedThroughputExceeded",
         "RequestLimitExceeded": "AccountLimitExceeded",
-    }.get(code, "MaxOnDemandThroughputExceeded" if spec and spec.on_demand else "KeyRangeThroughputExceeded")
+    }.get(code, "MaxOnDemandThroughputExceeded" if billing.has_maximum else "KeyRangeThroughputExceeded")
     index = fields.get("index")
     if reason in REASONS:
         reason = f"{'Index' if index else 'Table'}{'Write' if target.writes else 'Read'}{reason}"
@@ -234,7 +257,7 @@ class FaultyTransactions:
 class FaultyItems:
     """Applies the faults of one request to reads and writes of items."""
 
-    def __init__(self, items: Items, effects: _Effects) -> None:
+    def __init__(self, items: Items, effects: Effects) -> None:
         self._items = items
         self._effects = effects
         self._batch_position: dict[str, int] = {}  # by table: the number of batch parts so far

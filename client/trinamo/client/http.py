@@ -7,7 +7,7 @@ from typing import Any, Protocol
 from trinamo.client.destination import Destination
 from trinamo.client.environment import Environment
 from trinamo.client.errors import error_of
-from trinamo.client.http_client import HttpClient
+from trinamo.client.http_client import ANSWER_S_MAX, HttpClient, Response
 from trinamo.client.transport import Lost, dump, load
 from trinamo.model.requests.operations import SERVICES, STREAMS
 from trinamo.model.requests.signing import Credentials, sign, stamp
@@ -34,6 +34,8 @@ class HttpTransport:
         self._client = client
         self._destination = destination
         self._source = source
+        self.signer: Credentials | None = None
+        """The credentials of the latest request."""
 
     def __repr__(self) -> str:
         return f"<HttpTransport {self._destination.url}>"
@@ -43,7 +45,13 @@ class HttpTransport:
         return self._destination
 
     async def call(self, operation: str, parameters: Mapping[str, Any]) -> dict[str, Any]:
-        body = dump(parameters)
+        response = await self.exchange(operation, dump(parameters))
+        if response.status != 200:
+            raise error_of(response.status, response.body)
+        return load(operation, response.body)
+
+    async def exchange(self, operation: str, body: bytes, seconds_max: float = ANSWER_S_MAX) -> Response:
+        """Sign a request and send it once. Raises `NoCredentials` and the `EXCHANGE_ERRORS` of the HTTP client."""
         service = SERVICES[operation]
         destination = self._destination
         origin = destination.streams if service == STREAMS else destination.tables
@@ -54,12 +62,10 @@ class HttpTransport:
             "content-type": "application/x-amz-json-1.0",
             "x-amz-target": f"{service}.{operation}",
         }
-        credentials = await self._source.credentials()
+        credentials = self.signer = await self._source.credentials()
         signed = sign(headers, body, credentials, destination.region, stamp(self._environment.wall()))
-        response = await self._client.exchange(origin, signed, body)
+        response = await self._client.exchange(origin, signed, body, seconds_max=seconds_max)
         checksum = response.headers.get("x-amz-crc32")
         if checksum is not None and checksum != str(zlib.crc32(response.body)):
             raise Lost("the answer is corrupt: its checksum does not match")
-        if response.status != 200:
-            raise error_of(response.status, response.body)
-        return load(operation, response.body)
+        return response

@@ -6,6 +6,7 @@ would stop the cluster. Neither library is imported here.
 
 import sys
 import time
+from collections.abc import Callable
 from datetime import UTC
 
 import trio
@@ -27,6 +28,13 @@ class UnfrozenClock(trio.abc.Clock):
 
     def deadline_to_sleep_time(self, deadline: float) -> float:
         return deadline - self._now()
+
+
+def real_wall() -> Callable[[], float]:
+    """Return a wall clock that no later freeze stops. Another engine refuses signatures of a false time."""
+    elapsed = UnfrozenClock().current_time
+    offset = time.time() - elapsed()
+    return lambda: offset + elapsed()
 
 
 class FreezableClock(SystemClock):

@@ -17,6 +17,7 @@ from trinamo.s3.choice import StoreChoice
 from trinamo.server.control.splits import split_table
 from trinamo.server.control.transactions_in_doubt import transactions_in_doubt
 from trinamo.server.control.wall_clock import parse_duration
+from trinamo.server.launch.clusters import open_cluster
 from trinamo.server.service.cluster import Cluster
 from trinamo.server.service.cluster_faults import ClusterFaults
 from trinamo.server.service.config import Config
@@ -237,7 +238,7 @@ async def cluster(
 async def serving(config: Config, address: socket | None) -> AsyncIterator[tuple[TrioCluster, HttpServer]]:
     """Run a cluster and the servers of its ports."""
     clock = virtual_clock()
-    running = Cluster(config, clock=clock or FreezableClock())
+    running = open_cluster(config, clock=clock or FreezableClock())
     server: HttpServer
     admission = Admission(running.clock, region=running.config.region)
     control = make_router(running, ControlPolicy(), lambda: server.statistics())

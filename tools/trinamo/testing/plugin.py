@@ -18,11 +18,12 @@ from typing import TYPE_CHECKING
 import pytest
 
 from trinamo.testing.pytest_hooks.marks import CHAOS_MARK, MARK, has_own_mark, uses_cluster
-from trinamo.testing.pytest_hooks.settings import declare_settings, read_settings
+from trinamo.testing.pytest_hooks.settings import declare_settings, read_remote, read_settings
 from trinamo.testing.pytest_hooks.usage import FIXTURES, Project
 
 if TYPE_CHECKING:
     from trinamo.client import Client
+    from trinamo.testing.pytest_hooks.remote import RemoteRun
     from trinamo.testing.pytest_hooks.run import Run
     from trinamo.testing.senders import Calls
     from trinamo.testing.threaded import ThreadCluster, ThreadFaults
@@ -43,6 +44,16 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         "--dynamodb-chaos-only",
         metavar="BEHAVIOURS",
         help="Do that with these behaviours, separated by commas. NAME:NUMBER repeats the one run that a report names.",
+    )
+    group.addoption(
+        "--dynamodb-upstream",
+        metavar="URL|aws://REGION",
+        help="Run the tests on this engine, in tables with a prefix that they do not see.",
+    )
+    group.addoption(
+        "--dynamodb-allow-writes",
+        action="store_true",
+        help="With an upstream that is not on this machine: also allow replicas, exports and Kinesis destinations.",
     )
     declare_settings(parser)
 
@@ -84,6 +95,7 @@ def pytest_load_initial_conftests(early_config: pytest.Config) -> None:
     others = {name for name in FIXTURES for plugin in plugins if name in getattr(plugin, "__dict__", ())}
     if (
         read_settings(config).given
+        or read_remote(config) is not None
         or not FIXTURES.difference(others).isdisjoint(config.getini("usefixtures"))
         or project.uses_trinamo(has_own_mark=has_own_mark(config), other_fixtures=others)
     ):
@@ -121,13 +133,25 @@ def _run_of(config: pytest.Config, project: Project | None = None) -> "Run":
         from trinamo.testing.pytest_hooks.run import Run
         from trinamo.testing.routing.patches import CannotRoute
 
+        remote = _remote_run(config)  # before the run changes the environment
         try:
             run = config.stash[_RUN] = Run(read_settings(config), project)
         except CannotRoute as error:
             raise pytest.UsageError(str(error)) from None
         config.add_cleanup(run.close)
         config.pluginmanager.register(run, "trinamo-run")
+        if remote is not None:
+            remote.attach(run.shared)
+            config.pluginmanager.register(remote, "trinamo-remote")
     return config.stash[_RUN]
+
+
+def _remote_run(config: pytest.Config) -> "RemoteRun | None":
+    if (given := read_remote(config)) is None:
+        return None
+    from trinamo.testing.pytest_hooks.remote import RemoteRun
+
+    return RemoteRun(config, given.field, given.target, allow_writes=given.allow_writes)
 
 
 @pytest.fixture(scope="session")

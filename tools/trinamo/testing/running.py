@@ -142,6 +142,8 @@ class RunningCluster:
     def remove_snapshot(self, id_: str) -> None:
         self.control("DELETE", f"snapshot/{id_}")
 
+    _take_baseline = snapshot
+
     def split(self, table: str, key: dict[str, Any] | None = None, *, index: str | None = None) -> list[int]:
         answer = self.control("POST", "split", table=table, key=key, index=index)
         return [each["id"] for each in answer["partitions"]]

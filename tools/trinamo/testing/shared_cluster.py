@@ -15,7 +15,7 @@ import sys
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
-from typing import TYPE_CHECKING, cast
+from typing import TYPE_CHECKING, Any, cast
 
 from trinamo.testing import environment
 from trinamo.testing.options import Kind, Options
@@ -47,6 +47,8 @@ class SharedCluster:
         """Are called in the thread of each cluster that starts, for example to add layers."""
         self.fresh_blocks = 0
         """Counts the blocks that began with fresh data."""
+        self.remote: Callable[[], dict[str, Any]] = dict
+        """Returns the fields of `Config` that name another endpoint."""
         self._lock = threading.RLock()
         self._resources = ExitStack()
         self._socket: socket.socket | None = None
@@ -75,6 +77,12 @@ class SharedCluster:
         if _current is self:
             _current = None
         self._resources.close()
+
+    def stop(self) -> None:
+        """Stop the cluster. The next request starts it again."""
+        with self._lock:
+            self._cluster = None
+            self._running.close()
 
     # -- where requests go ------------------------------------------------------------------------------------
 
@@ -207,7 +215,7 @@ class SharedCluster:
         if not self._baselines:
             self._cluster.reset()
         elif (latest := self._baselines[-1]).snapshot is None:
-            latest.snapshot = self._cluster.snapshot()
+            latest.snapshot = self._cluster._take_baseline()
         else:
             self._cluster.reset(latest.snapshot)
         return self._cluster
@@ -226,8 +234,12 @@ class SharedCluster:
             raise WrongOptions(f"a test cannot change the server at {self.url}: start that with --throttling")
         if self._socket is None and kind != self.defaults.kind(Kind()):
             raise WrongOptions(f"a test cannot change the mode or the account of the server at {self.url}")
-        self._cluster = None
-        self._running.close()
+        remote = self.remote()
+        if throttling and "upstream" in remote:
+            from trinamo.server.upstream.cluster import needs_nodes
+
+            raise needs_nodes("throttling")
+        self.stop()
         if self._socket is None:
             from trinamo.testing.running import ControlRefused, RunningCluster
 
@@ -252,6 +264,7 @@ class SharedCluster:
                     s3=self.defaults.s3,
                     throttling=throttling,
                     partition_limit=partition_limit,
+                    _remote=remote,
                 )
             )
             for prepare in self.on_start:

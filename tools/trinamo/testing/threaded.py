@@ -61,6 +61,10 @@ class _Thread:
             raise RuntimeError("the cluster did not start") from self._failure
 
     def stop(self) -> None:
+        if self._failure is None and self._options.keys() & {"upstream", "compare"}:
+            from trinamo.server.init.initial_data import tell
+
+            tell(self.wait(self.cluster._cluster.finish))  # it may take longer than a stop
         self._token.run_sync_soon(self._stop.set)
         self._thread.join(STOP_SECONDS_MAX)
         if self._failure is not None:
@@ -281,6 +285,10 @@ class ThreadCluster:
         """Free the memory of a snapshot."""
         self._thread.call(self._thread.cluster.remove_snapshot, id_)
 
+    def _take_baseline(self) -> str:
+        """Keep what fixtures have written, for `reset`. Unlike a snapshot, this also works with an upstream."""
+        return self._thread.wait(self._thread.cluster._cluster.take_baseline)
+
     def split(self, table: str, key: dict[str, Any] | None = None, *, index: str | None = None) -> list[int]:
         """Split the largest partition of a table or of its global index, or the one with `key` before that key.
 
@@ -323,6 +331,7 @@ def cluster_in_thread(
     s3: StoreChoice = None,
     throttling: bool = False,
     partition_limit: int = 1000,
+    _remote: Mapping[str, Any] | None = None,
 ) -> Iterator[ThreadCluster]:
     """Run a cluster in memory, in a thread, until the end of the block. The arguments are those of `cluster`.
 
@@ -335,6 +344,7 @@ def cluster_in_thread(
         **({} if account is None else {"shared_account": account}),
     }
     chosen |= {"throttling": throttling, "partition_limit": partition_limit}
+    chosen |= _remote or {}
     thread = _Thread(
         {"nodes": nodes, "partitions": partitions, "mode": mode, "seed": seed, "shared": shared, **chosen},
         address,

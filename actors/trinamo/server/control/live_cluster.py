@@ -3,11 +3,16 @@
 from collections.abc import Mapping, Sequence
 from typing import Any, Protocol
 
+from trinamo.faults import InvalidFault
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.node.node import Node
 from trinamo.server.control.request_barrier import RequestBarrier
 from trinamo.server.rpc import Function, Processes
 from trinamo.world import Clock
+
+
+class NeedsNodes(BadControlRequest, InvalidFault):
+    """The service runs on another engine, and so cannot do this."""
 
 
 class LiveCluster(Protocol):
@@ -38,12 +43,16 @@ class LiveCluster(Protocol):
         """The barrier that every request enters."""
         ...
 
+    def without_nodes(self) -> BadControlRequest:
+        """Return the error of a control request that finds no live node."""
+        ...
+
 
 def live_node(cluster: LiveCluster) -> Node:
     """Return a live node, if possible one in contact with a quorum. Raises `BadControlRequest` if no node is alive."""
     nodes = cluster.nodes
     if not nodes:
-        raise BadControlRequest("no node is alive")
+        raise cluster.without_nodes()
     return next((node for node in nodes if node.has_quorum_contact), nodes[0])
 
 

@@ -80,7 +80,12 @@ class InitialLoader:
         return True
 
     async def _is_active(self, name: str) -> bool:
-        described = await self._ask("DescribeTable", {"TableName": name})
+        try:
+            described = await self._ask("DescribeTable", {"TableName": name})
+        except ApiError as error:
+            if error.code != "ResourceNotFoundException":
+                raise
+            return False  # DynamoDB itself, as an upstream, may not describe a new table at once
         return bool(described["Table"]["TableStatus"] == "ACTIVE")
 
     async def _fill(self, table: InitialTable) -> None:
@@ -92,7 +97,7 @@ class InitialLoader:
     async def _write(self, name: str, writes: list[dict[str, Any]]) -> list[dict[str, Any]]:
         """Write items, and return the writes that were not processed."""
         answer = await self._ask("BatchWriteItem", {"RequestItems": {name: writes}})
-        left: list[dict[str, Any]] = answer["UnprocessedItems"].get(name, [])
+        left: list[dict[str, Any]] = answer.get("UnprocessedItems", {}).get(name, [])
         return left
 
     async def _pause(self, deadline: float, table: InitialTable, failure: str) -> None:

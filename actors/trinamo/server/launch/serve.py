@@ -33,6 +33,7 @@ from trinamo.gateway.http.web_pages import WebPolicy
 from trinamo.gateway.memory_budget import MemoryBudget
 from trinamo.gateway.operations.dispatch import import_all_operations
 from trinamo.gateway.tcp_port import CallServer
+from trinamo.server.launch.clusters import open_cluster
 from trinamo.server.service.cluster import Cluster
 from trinamo.server.service.config import Config
 from trinamo.server.service.control_api import make_router
@@ -98,6 +99,7 @@ async def serve(
 
     credentials = read_keys(config.auth)
     async with listening(hosts, port, tcp_port) as (listener, *call_listeners):
+        _check_remote(config, listener)
         service = Service(
             config=config,
             listener=listener,
@@ -108,7 +110,7 @@ async def serve(
             observe=observe,
         )
         with trio.open_signal_receiver(signal.SIGINT, signal.SIGTERM) as signals:
-            await run(service, signals, report, _stop_at_once)
+            await run(service, signals, report, _finish)
 
 
 async def run(
@@ -139,7 +141,7 @@ async def _run(
     if service.single is not None:  # later, the other nodes could take the pause of an import for a failure
         import_all_operations()
         load_structlog()
-    cluster = Cluster(config, single=service.single)
+    cluster = open_cluster(config, single=service.single)
     admission = Admission(
         cluster.clock, region=config.region, credentials=credentials, find_page=console_page
     )
@@ -208,8 +210,11 @@ async def _load_log_soon(cluster: Cluster) -> None:
     load_structlog()
 
 
-async def _stop_at_once(_: Cluster) -> None:
-    """All nodes are in this process."""
+async def _finish(cluster: Cluster) -> None:
+    if lines := await cluster.finish():
+        from trinamo.server.init.initial_data import tell
+
+        tell(lines)
 
 
 async def _stop_on_signal(
@@ -246,6 +251,18 @@ def read_keys(auth: Path | None) -> Credentials | None:
         return read_credentials(auth)
     except ValueError as error:
         raise StartFailed(str(error)) from error
+
+
+def _check_remote(config: Config, listener: TcpListener) -> None:
+    """Whoever can use the port acts with the user's credentials at the other endpoint."""
+    remote = config.upstream
+    if remote is None:
+        return
+    if remote.is_port(listener.port):
+        raise StartFailed(f"{remote.target} is this server itself: choose another --port")
+    if not remote.is_loopback and config.auth is None and (listener.exposed or "*" in config.cors):
+        cause = "listening beyond loopback" if listener.exposed else "--cors '*'"
+        raise StartFailed(f"{cause} needs --auth, since the port lends your credentials for {remote.target}")
 
 
 @asynccontextmanager

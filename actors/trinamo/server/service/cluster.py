@@ -17,7 +17,7 @@ from trinamo.cluster.records import Topology
 from trinamo.cluster.topology import with_leaving_node
 from trinamo.faults import InvalidFault
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
-from trinamo.gateway.control_routes import Act
+from trinamo.gateway.control_routes import Act, BadControlRequest
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.requests.operations import service_of
@@ -152,6 +152,9 @@ class Cluster:
         """The nodes of this process that are alive, in order."""
         return [slot.node for slot in self._slots.values() if slot.node is not None and slot.node.alive]
 
+    def without_nodes(self) -> BadControlRequest:
+        return BadControlRequest("no node is alive")
+
     def slot(self, name: str) -> NodeSlot:
         """Return the slot of a node of this process. Raises `InvalidFault` for an unknown name."""
         return self._slots[self.check_node(name)]
@@ -178,7 +181,8 @@ class Cluster:
                 for slot in self.slots:
                     await self.start_node(slot)
                 with trio.move_on_after(START_MAX_S) as limit:
-                    await self.nodes[0].wait_ready()
+                    for node in self.nodes[:1]:  # there is none with an upstream
+                        await node.wait_ready()
                 if limit.cancelled_caught:
                     raise OSError(f"no majority of the nodes has answered within {START_MAX_S:.0f} seconds")
                 deployment.on_ready(nursery)
@@ -187,6 +191,10 @@ class Cluster:
         finally:
             for slot in self._slots.values():
                 slot.storage.close()
+
+    async def finish(self) -> list[str]:
+        """End the use of another endpoint, after the last request. Return what the user must be told."""
+        return []
 
     async def add_node(self) -> NodeId:
         """Start a new node, and return its name. It gets its share of the replicas while requests continue.
@@ -270,12 +278,19 @@ class Cluster:
             await self.faults.share()
             if snapshot is None:
                 await self.snapshots.clear_everywhere()
-        await reset_catalog(self, account, region)
+        await self._remove_tables(account, region)
         await self.usage.clear(account, region)
         if everything:
             await everywhere(self, "reset triggers")
         if snapshot is not None:
             await self.snapshots.restore(snapshot)
+
+    async def _remove_tables(self, account: str | None, region: str | None) -> None:
+        await reset_catalog(self, account, region)
+
+    async def take_baseline(self) -> str:
+        """Keep what fixtures have written, and return the `snapshot` for `reset`. Raises `BadControlRequest`."""
+        return await self.snapshots.take()
 
     async def ask(
         self,

@@ -16,6 +16,7 @@ from trinamo.gateway.memory_budget import COPIES, DEFAULT_SIZE
 from trinamo.model.requests.limits import REQUEST_SIZE_MAX
 from trinamo.ring import REPLICATION_FACTOR
 from trinamo.s3.choice import StoreChoice, open_store
+from trinamo.server.service.remote import Remote
 from trinamo.server.triggers.triggers import TriggerSpec
 from trinamo.triggers.members import SCHEMES
 from trinamo.world import Durability
@@ -116,6 +117,8 @@ class Config:
     """The triggers of the command line."""
     chaos_rate: float = 0.0
     """The share of requests that chaos tries to disturb (docs/chaos.md)."""
+    upstream: Remote | None = None
+    """The engine that stores the data, in place of nodes."""
 
     def __attrs_post_init__(self) -> None:
         _check_count("--nodes", self.nodes, NODES_MAX)
@@ -174,6 +177,8 @@ class Config:
 
     def summary(self, count: int) -> str:
         """Return a summary of a cluster with this number of nodes, for the line that reports that it is ready: `3 nodes, in memory`."""
+        if self.upstream is not None:
+            return f"upstream {self.upstream.target}"
         nodes = "1 node" if count == 1 else f"{count} nodes"
         if self.data is None:
             return f"{nodes}, in memory"

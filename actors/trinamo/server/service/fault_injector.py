@@ -38,6 +38,10 @@ class FaultInjector:
         return f"<FaultInjector {self._faults!r}>"
 
     @property
+    def faults(self) -> Faults:
+        return self._faults
+
+    @property
     def active(self) -> list[Fault]:
         """The active faults, in the order in which they were added."""
         return list(self._faults)

@@ -8,6 +8,7 @@ import click
 
 from trinamo.cli.common.examples import examples
 from trinamo.cli.common.parameters import parameter_option
+from trinamo.cli.serve.remote import read_remote, remote_options
 from trinamo.cli.serve.server import (
     LossyStderr,
     auth_option,
@@ -207,6 +208,7 @@ CHAOS_RATE = 0.05
 )
 @s3_option
 @control_token_option
+@remote_options
 def dev(
     hosts: tuple[str, ...],
     port: int,
@@ -244,6 +246,8 @@ def dev(
     kinesis_endpoint: str | None,
     s3: str | None,
     control_token: str | None,
+    upstream: str | None,
+    allow_writes: bool,
 ) -> None:
     """Run a cluster on this machine until Ctrl-C.
 
@@ -263,6 +267,8 @@ def dev(
     chosen |= {} if history_bytes is None else {"history_bytes": history_bytes}
     chosen |= {} if split_heat is None else {"split_heat": split_heat}
     try:
+        remote = read_remote(upstream, allow_writes)
+        chosen, shared = chosen | remote, shared or bool(remote)
         tables: list[InitialTable] = []
         specs = [spec for text in triggers for spec in read_trigger(text)]
         if init is not None:

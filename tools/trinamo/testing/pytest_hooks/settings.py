@@ -30,6 +30,14 @@ class Settings(NamedTuple):
     other_endpoints: frozenset[str]
 
 
+class GivenRemote(NamedTuple):
+    """Another endpoint on the command line. `field` is `upstream` or `compare`."""
+
+    field: str
+    target: str
+    allow_writes: bool
+
+
 def declare_settings(parser: pytest.Parser) -> None:
     for name, text in _LISTS.items():
         parser.addini(name, text, type="linelist")
@@ -63,6 +71,28 @@ def read_settings(config: pytest.Config) -> Settings:
     if endpoint is not None and defaults.s3 is not None:
         raise pytest.UsageError("dynamodb_s3 cannot change a running server: start that with --s3")
     return Settings(any(values.values()), defaults, endpoint, others)
+
+
+def read_remote(config: pytest.Config) -> GivenRemote | None:
+    """Works before the command line is parsed in full. Raises `pytest.UsageError`."""
+    upstream, compare, allow_writes = (
+        config.getoption(name, None) or getattr(config.known_args_namespace, name, None)
+        for name in ("dynamodb_upstream", "dynamodb_compare", "dynamodb_allow_writes")
+    )
+    if allow_writes and upstream is None:
+        raise pytest.UsageError("--dynamodb-allow-writes needs --dynamodb-upstream")
+    if upstream is not None and compare is not None:
+        raise pytest.UsageError(
+            "--dynamodb-compare needs Trinamo's own nodes, and with an upstream there are none"
+        )
+    field, target = ("compare", compare) if upstream is None else ("upstream", upstream)
+    if target is None:
+        return None
+    if config.getini("dynamodb_endpoint"):
+        raise pytest.UsageError(
+            f"--dynamodb-{field} cannot change a running server: add -o dynamodb_endpoint="
+        )
+    return GivenRemote(field, target, bool(allow_writes))
 
 
 def _parameter(line: str) -> tuple[str, str]:

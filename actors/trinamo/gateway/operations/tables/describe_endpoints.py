@@ -21,8 +21,12 @@ CACHE_MINUTES: Final = 1440  # observed
 
 
 async def _perform(_database: Database, caller: Caller, request: Request) -> bytes:
+    return endpoints_of(request.get(HOST), caller.region)
+
+
+def endpoints_of(host: str | None, region: str) -> bytes:
     endpoint = {
-        "Address": request.get(HOST, f"dynamodb.{caller.region}.{aws_domain(caller.region)}"),
+        "Address": host or f"dynamodb.{region}.{aws_domain(region)}",
         "CachePeriodInMinutes": CACHE_MINUTES,
     }
     return orjson.dumps({"Endpoints": [endpoint]})

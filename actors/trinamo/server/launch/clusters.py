@@ -1,0 +1,14 @@
+"""Chooses the kind of cluster for a configuration. Those with another endpoint are imported on first use."""
+
+from trinamo.server.service.cluster import Cluster
+from trinamo.server.service.config import Config
+from trinamo.server.service.single_node import SingleNode
+from trinamo.world import Clock
+
+
+def open_cluster(config: Config, *, single: SingleNode | None = None, clock: Clock | None = None) -> Cluster:
+    if config.upstream is not None:
+        from trinamo.server.upstream.cluster import UpstreamCluster
+
+        return UpstreamCluster(config, clock=clock)
+    return Cluster(config, single=single, clock=clock)

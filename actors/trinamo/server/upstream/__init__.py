@@ -1,0 +1,6 @@
+"""Runs the service on another engine (`--upstream`), without harm to the tables that are there.
+
+    faults → Prefix → Ownership → Forwarder → the engine
+
+Of its sibling packages it may import `service` and `control`.
+"""

@@ -1,0 +1,156 @@
+"""Signs requests anew and sends them to the engine.
+
+1. A request is sent once. If it certainly was not sent the answer is a 503, and if it may have been performed a 500.
+2. Answers and errors return byte for byte, except that credentials are taken out of errors: DynamoDB's quote the session token.
+"""
+
+import os
+from collections.abc import AsyncIterator, Callable
+from contextlib import AsyncExitStack, asynccontextmanager
+from http import HTTPStatus
+from typing import Any, Final
+
+import orjson
+
+from trinamo.client.connection import over_http
+from trinamo.client.environment import SystemEnvironment
+from trinamo.client.errors import NoCredentials, Unreachable, error_of
+from trinamo.client.http import HttpTransport
+from trinamo.client.transport import Lost, Unsent
+from trinamo.model.requests.errors import ApiError, serialization
+from trinamo.model.requests.signing import Credentials
+from trinamo.server.service.remote import Remote
+
+CHECK_S: Final = 10.0
+_SECRET_SIZE_MIN: Final = 8  # `test` and `any` are words of messages, and no secrets
+_STATUSES: Final = frozenset(status.value for status in HTTPStatus if status >= 400)
+
+
+class RemoteFailed(OSError):
+    """The endpoint cannot be used. `str(error)` is one line for the user."""
+
+
+class ForwardedError(ApiError):
+    """An error of the engine, with the body that it sent."""
+
+    def __init__(self, status: int, body: bytes) -> None:
+        read = error_of(status, body)
+        known = status if status in _STATUSES else HTTPStatus.BAD_GATEWAY.value
+        super().__init__(read.code, read.message or None, status=known, members=read.members)
+        self._body = body
+
+    def body(self) -> bytes:
+        return self._body
+
+
+class NoAnswer(ApiError):
+    """The engine has not answered."""
+
+
+class Forwarder:
+    """Performs operations at the engine, over pooled connections."""
+
+    def __init__(self, remote: Remote, transport: HttpTransport) -> None:
+        self._remote = remote
+        self._transport = transport
+        self.region = transport.destination.region
+        self.is_like_dynamodb = False
+        """Whether its answers have the header of DynamoDB and Trinamo. Others may refuse to count capacity by index."""
+
+    def __repr__(self) -> str:
+        return f"<Forwarder to {self._remote.target}>"
+
+    async def send(self, operation: str, parameters: dict[str, Any], seconds: float | None = None) -> bytes:
+        """Return the body of the answer. Raises `ApiError`."""
+        target = self._remote.target
+        try:
+            body = orjson.dumps(parameters)
+        except orjson.JSONEncodeError:  # nested far deeper than an item may be
+            raise serialization() from None
+        try:
+            response = await self._transport.exchange(operation, body, seconds or self._remote.answer_s)
+        except (Unsent, Unreachable, NoCredentials, ValueError) as error:
+            text = f"the request was not sent to {target}: {error}"
+            raise NoAnswer("ServiceUnavailable", text, status=503) from None
+        except Lost as error:
+            text = f"the request was sent to {target}, and may have been performed: {error}"
+            raise NoAnswer("InternalServerError", text, status=500) from None
+        self.is_like_dynamodb = response.headers.get("server") == "Server"
+        if response.status != 200:
+            raise _without_credentials(ForwardedError(response.status, response.body), self._transport.signer)
+        if response.body and not response.body.lstrip().startswith(b"{"):
+            raise NoAnswer("InternalServerError", f"{target} is not DynamoDB: it answers no JSON", status=500)
+        return response.body
+
+    async def ask(self, operation: str, parameters: dict[str, Any]) -> dict[str, Any]:
+        """Return the answer as a tree. Raises `ApiError`."""
+        return tree_of(await self.send(operation, parameters))
+
+    async def find_problem(self, seconds: float = CHECK_S) -> str | None:
+        """Return why the engine cannot be used, None if it can. The credentials need no right to list tables."""
+        try:
+            await self.send("ListTables", {"Limit": 1}, min(seconds, self._remote.answer_s))
+        except NoAnswer as error:
+            return f"{self._remote.target} cannot be used: {str(error.message).partition(': ')[2]}"
+        except ApiError as error:
+            if error.code not in ("AccessDeniedException", "ThrottlingException"):
+                return f"{self._remote.target} refuses requests: {' '.join(str(error).split())[:300]}"
+        return None
+
+    @property
+    def signer(self) -> Credentials:
+        assert self._transport.signer is not None, "a request was sent"
+        return self._transport.signer
+
+    @property
+    def owner(self) -> str:
+        """What stands for the account in a later run too: a permanent key, or else the profile."""
+        return self.signer.key if self.signer.token is None else os.environ.get("AWS_PROFILE", "")
+
+
+@asynccontextmanager
+async def open_forwarder(remote: Remote) -> AsyncIterator[Forwarder]:
+    """Raises `RemoteFailed` if the engine does not answer, or refuses the credentials."""
+    environment = SystemEnvironment() if remote.wall is None else _EnvironmentWithWall(remote.wall)
+    # The endpoint of the user's environment is often this very server, so `aws://` must not follow it.
+    opening = over_http(remote.target, environment, remote.credentials, remote.region, None, configured=False)
+    async with AsyncExitStack() as stack:
+        try:
+            forwarder = Forwarder(remote, await stack.enter_async_context(opening))
+        except (ValueError, NoCredentials) as error:
+            raise RemoteFailed(f"{remote.target} cannot be used: {error}") from None
+        if (problem := await forwarder.find_problem()) is not None:
+            raise RemoteFailed(problem)
+        yield forwarder
+
+
+class _EnvironmentWithWall(SystemEnvironment):
+    def __init__(self, wall: Callable[[], float]) -> None:
+        super().__init__()
+        self._wall = wall
+
+    def wall(self) -> float:
+        return self._wall()
+
+
+def tree_of(answer: bytes) -> dict[str, Any]:
+    """Return the tree of an answer, which may be empty. Raises `ApiError`."""
+    try:
+        tree: dict[str, Any] = orjson.loads(answer or b"{}")
+    except orjson.JSONDecodeError as error:
+        raise NoAnswer(
+            "InternalServerError", f"the engine's answer is no JSON: {error}", status=500
+        ) from None
+    return tree
+
+
+def _without_credentials(error: ForwardedError, signer: Credentials | None) -> ForwardedError:
+    if signer is None or error.code in ("ConditionalCheckFailedException", "TransactionCanceledException"):
+        return error  # these carry the user's items
+    body = error.body()
+    key = None if signer.key.isdigit() else signer.key  # at a Trinamo, that is the account of ARNs
+    for secret in signer.token, signer.secret, key:
+        if secret is not None and len(secret) >= _SECRET_SIZE_MIN:
+            for written in secret, secret.replace("/", "\\/"):
+                body = body.replace(written.encode(), b"[redacted]")
+    return error if body == error.body() else ForwardedError(error.status, body)

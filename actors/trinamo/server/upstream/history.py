@@ -1,0 +1,102 @@
+"""The writes since the last reset. Performed again in order, they lead to the same tables at any engine."""
+
+from typing import Final, NamedTuple
+
+import orjson
+
+from trinamo.model.requests.errors import ApiError, is_safe_to_retry
+from trinamo.server.upstream.batch_parts import unprocessed_request
+from trinamo.server.upstream.engine import RemoteEngine
+from trinamo.server.upstream.forwarder import tree_of
+from trinamo.server.upstream.names import Tree, created_table
+from trinamo.server.upstream.removal import Patience
+from trinamo.world import Clock
+
+SIZE_MAX: Final = 32 << 20
+_ENTRY_SIZE: Final = 400  # the memory of a write besides its body
+CHANGE_STATUS: Final = frozenset({"CreateTable", "UpdateTable", "DeleteTable"})
+
+
+class Write(NamedTuple):
+    """A request that has changed these tables, or has read them for a transaction."""
+
+    operation: str
+    body: bytes
+    tables: frozenset[str]
+
+    @property
+    def size(self) -> int:
+        return len(self.body) + _ENTRY_SIZE
+
+
+class History:
+    """Writes in order. Beyond `SIZE_MAX` it drops them all, and is no longer complete."""
+
+    def __init__(self) -> None:
+        self.writes: list[Write] = []
+        self.is_complete = True
+        self._size = 0
+
+    def __repr__(self) -> str:
+        return f"<History writes={len(self.writes)} complete={self.is_complete}>"
+
+    def add(self, write: Write) -> None:
+        self._size += write.size
+        self.is_complete = self._size <= SIZE_MAX
+        if self.is_complete:
+            self.writes.append(write)
+        else:
+            self.writes.clear()
+
+    def copy(self) -> "History":
+        other = History()
+        other.writes, other.is_complete, other._size = list(self.writes), self.is_complete, self._size
+        return other
+
+    def leading_to(self, tables: frozenset[str]) -> list[Write]:
+        """Return the writes on which the state of some tables depends."""
+        found = []
+        for write in reversed(self.writes):
+            if not tables.isdisjoint(write.tables):
+                tables |= write.tables
+                found.append(write)
+        return found[::-1]
+
+    async def replay(self, engine: RemoteEngine, clock: Clock) -> None:
+        """Perform all writes at an engine that has none of their tables. Raises `ApiError`."""
+        for operation, body, tables in self.writes:
+            parameters = orjson.loads(body)
+            await perform_fully(engine, clock, operation, parameters)
+            if operation in CHANGE_STATUS or created_table(operation, parameters) is not None:
+                for table in tables:
+                    await engine.wait_settled(table)
+
+
+async def perform_fully(engine: RemoteEngine, clock: Clock, operation: str, parameters: Tree) -> Tree:
+    """Perform an operation, and ask again for what the engine says it has not performed. Raises `ApiError`."""
+    patience = Patience(clock, engine.remote.answer_s)
+    whole: Tree | None = None
+    while True:
+        try:
+            answer = tree_of(await engine.send(operation, parameters))
+        except ApiError as error:
+            # A 503 may come from a proxy that does not know whether the request was performed.
+            if error.status < 500 and is_safe_to_retry(error) and await patience.wait():
+                continue
+            raise
+        rest = unprocessed_request(parameters, answer)
+        whole = answer if whole is None else _joined(whole, answer)
+        if rest is None:
+            return whole
+        if not await patience.wait():
+            raise ApiError("ServiceUnavailable", "the engine leaves parts of a batch unprocessed", status=503)
+        parameters = rest
+
+
+def _joined(first: Tree, second: Tree) -> Tree:
+    """Return the answer to a batch in two parts. It says nothing about capacity."""
+    joined = {member: value for member, value in second.items() if member != "ConsumedCapacity"}
+    for table, items in (first.get("Responses") or {}).items():
+        responses = joined.setdefault("Responses", {})
+        responses[table] = [*items, *responses.get(table, ())]
+    return joined

@@ -1,0 +1,125 @@
+"""The record of what a run has created at an engine. It survives a crash of the process and of the machine.
+
+It is a file of JSON lines in `$XDG_STATE_HOME/trinamo/runs`, named by a hash of its scope and the id of its run:
+
+    {"table": "orders", "id": null}      before the request that creates it
+    {"table": "orders", "id": "7c0e…"}   after the answer
+    {"backup": "arn:…"}
+    {"gone": "orders"}                   a table or a backup
+
+1. A line is on the disk before its request is sent. A torn line does not count.
+2. A run holds a lock on its file. So a file without a lock is that of a run that has crashed.
+"""
+
+import fcntl
+import hashlib
+import os
+from collections.abc import Iterator
+from contextlib import suppress
+from pathlib import Path
+from typing import Any, BinaryIO, Final
+
+import orjson
+
+_SUFFIX: Final = ".jsonl"
+
+
+class Record:
+    """The tables and backups of one run. Methods raise `OSError`."""
+
+    def __init__(self, path: Path, file: BinaryIO) -> None:
+        self.path = path
+        self.run = path.stem.partition("-")[2]
+        self.tables: dict[str, str | None] = {}
+        """The id of each table by its name, None as long as no answer has confirmed its creation."""
+        self.backups: set[str] = set()
+        self._file = file
+
+    def __repr__(self) -> str:
+        return f"<Record {self.run} tables={len(self.tables)} backups={len(self.backups)}>"
+
+    @classmethod
+    def create(cls, directory: Path, scope: str, run: str) -> "Record":
+        directory.mkdir(mode=0o700, parents=True, exist_ok=True)
+        path = directory / f"{_hashed(scope)}-{run}{_SUFFIX}"
+        unseen = path.with_suffix(".new")  # until it is locked, another run would take it for abandoned
+        file = unseen.open("xb", buffering=0)
+        fcntl.flock(file, fcntl.LOCK_EX)
+        unseen.rename(path)
+        descriptor = os.open(directory, os.O_RDONLY)
+        try:
+            os.fsync(descriptor)
+        finally:
+            os.close(descriptor)
+        return cls(path, file)
+
+    @classmethod
+    def abandoned(cls, directory: Path, scope: str) -> Iterator["Record"]:
+        """Yield the records of crashed runs, each with its lock."""
+        for path in sorted(directory.glob(f"{_hashed(scope)}-*{_SUFFIX}")):
+            try:
+                file = path.open("r+b", buffering=0)
+            except FileNotFoundError:
+                continue
+            try:
+                fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+                is_abandoned = path.exists()  # else its run has just ended
+            except BlockingIOError:
+                is_abandoned = False
+            if not is_abandoned:
+                file.close()
+                continue
+            record = cls(path, file)
+            for line in file.read().splitlines():
+                with suppress(orjson.JSONDecodeError, KeyError, TypeError):
+                    record._apply(orjson.loads(line))
+            yield record
+
+    @property
+    def is_empty(self) -> bool:
+        return not self.tables and not self.backups
+
+    def set_table(self, name: str, id_: str | None) -> None:
+        self._append({"table": name, "id": id_})
+
+    def add_backup(self, arn: str) -> None:
+        self._append({"backup": arn})
+
+    def forget(self, name: str) -> None:
+        """Forget a table, or the backup with this ARN."""
+        if name in self.tables or name in self.backups:
+            self._append({"gone": name})
+        if self.is_empty:
+            self._file.truncate(0)
+            self._file.seek(0)
+
+    def close(self, *, discard: bool = False) -> None:
+        """Release the lock. The file stays for a later run, unless it is empty or discarded."""
+        if not self._file.closed and (discard or self.is_empty):
+            self.path.unlink(missing_ok=True)
+        self._file.close()
+
+    def _append(self, entry: dict[str, Any]) -> None:
+        line = b"\n" + orjson.dumps(entry)  # the line before may be torn
+        if self._file.write(line) != len(line):
+            raise OSError("the disk is full")
+        os.fsync(self._file.fileno())
+        self._apply(entry)
+
+    def _apply(self, entry: dict[str, Any]) -> None:
+        if "table" in entry:
+            self.tables[entry["table"]] = entry["id"]
+        elif "backup" in entry:
+            self.backups.add(entry["backup"])
+        else:
+            self.tables.pop(entry["gone"], None)
+            self.backups.discard(entry["gone"])
+
+
+def default_directory() -> Path:
+    state = os.environ.get("XDG_STATE_HOME") or os.path.expanduser("~/.local/state")
+    return Path(state, "trinamo", "runs")
+
+
+def _hashed(scope: str) -> str:
+    return hashlib.sha256(os.fsencode(scope)).hexdigest()[:16]

@@ -1,0 +1,97 @@
+"""Removes what a run has created, and nothing else (`trinamo.server.upstream.ownership`)."""
+
+from typing import Final
+
+import attrs
+
+from trinamo.base.log import Logger
+from trinamo.model.requests.errors import ApiError
+from trinamo.server.upstream.forwarder import Forwarder, NoAnswer
+from trinamo.server.upstream.ownership import NOT_FOUND, describe, owns, prefix_of
+from trinamo.server.upstream.record import Record
+from trinamo.world import Clock
+
+WAIT_MAX_S: Final = 120.0  # for one table: DynamoDB deletes none that it is still creating or updating
+PAUSE_MIN_S: Final = 0.01
+PAUSE_MAX_S: Final = 1.0
+_BUSY: Final = frozenset(
+    {"ResourceInUseException", "BackupInUseException", "LimitExceededException", "ThrottlingException"}
+)
+
+_log = Logger("trinamo.upstream")
+
+
+class Patience:
+    """Growing pauses, up to a deadline."""
+
+    def __init__(self, clock: Clock, seconds: float = WAIT_MAX_S) -> None:
+        self._clock = clock
+        self._until = clock.monotonic() + seconds
+        self._pause_s = PAUSE_MIN_S
+
+    async def wait(self) -> bool:
+        """Pause, or return False if the time is over."""
+        now = self._clock.monotonic()
+        if now >= self._until:
+            return False
+        await self._clock.sleep_until(now + self._pause_s)
+        self._pause_s = min(2 * self._pause_s, PAUSE_MAX_S)
+        return True
+
+
+@attrs.frozen(eq=False)
+class Removal:
+    """The removal of all that is in a record."""
+
+    forwarder: Forwarder
+    record: Record
+    clock: Clock
+
+    async def run(self) -> list[str]:
+        """Return a line about everything that is left. It stays in the record."""
+        problems = []
+        for name in [*self.record.tables, *sorted(self.record.backups)]:
+            try:
+                await self._remove_patiently(name)
+            except ApiError as error:
+                problems.append(f"{name} was not removed: {error.message or error.code}")
+                if isinstance(error, NoAnswer):
+                    break
+        return problems
+
+    async def _remove_patiently(self, name: str) -> None:
+        patience = Patience(self.clock)
+        while name in self.record.tables or name in self.record.backups:
+            try:
+                await (self._remove_table(name) if name in self.record.tables else self._remove_backup(name))
+            except ApiError as error:
+                if error.code in _BUSY and await patience.wait():
+                    continue
+                if error.code not in (NOT_FOUND, "BackupNotFoundException"):
+                    raise
+            self.record.forget(name)
+
+    async def _remove_backup(self, arn: str) -> None:
+        await self.forwarder.send("DeleteBackup", {"BackupArn": arn})
+
+    async def _remove_table(self, name: str) -> None:
+        description = await describe(self.forwarder, name)
+        if description is None:
+            return
+        if not owns(self.record, name, description):
+            is_confirmed = self.record.tables.get(name) is not None
+            reason = "somebody has created it again" if is_confirmed else "its creation was never answered"
+            _log.warning("table is not removed", table=name, reason=reason)
+            return
+        is_temporary = name.startswith(prefix_of(self.record))
+        if is_temporary and description.get("DeletionProtectionEnabled"):
+            await self.forwarder.send("UpdateTable", {"TableName": name, "DeletionProtectionEnabled": False})
+        if description.get("TableStatus") != "DELETING":
+            await self.forwarder.send("DeleteTable", {"TableName": name})
+        patience = Patience(self.clock)
+        while not is_temporary and await self._is_deleting(name) and await patience.wait():
+            pass  # its name is to be free after a reset
+
+    async def _is_deleting(self, name: str) -> bool:
+        description = await describe(self.forwarder, name)
+        return description is not None and owns(self.record, name, description)
