@@ -158,7 +158,10 @@ def _plugin() -> Iterator[str]:
         marker = getattr(value, "_fixture_function_marker", None)
         if marker is not None and not name.startswith("_"):
             yield f"fixture {name}, scope {marker.scope}"
-    parser, config = Mock(), Mock(stash=pytest.Stash())  # they only note what the plugin declares
+    parser, config = (
+        Mock(),
+        Mock(stash=pytest.Stash(), option=object()),
+    )  # they only note what the plugin declares
     plugin.pytest_addoption(parser)
     for call in parser.getgroup.return_value.addoption.call_args_list:
         yield from (f"pytest {option}" for option in call.args)

@@ -40,6 +40,7 @@ MAY_IMPORT: dict[str, set[str]] = {
     "faults": {"base", "wire", "model"},
     "triggers": {"base"},
     "usage": {"base", "wire", "model"},
+    "advice": {"base", "wire", "model", "expressions", "usage"},
     "formats": {"base", "wire", "model"},
     "s3": {"base", "wire", "world"},
     "partition": RUNTIME | PURE_ACTORS,
@@ -71,6 +72,7 @@ MAY_IMPORT: dict[str, set[str]] = {
         "supervisor",
         "gateway",
         "usage",
+        "advice",
         "console",
         "node",
         "client",
@@ -100,7 +102,7 @@ EXCEPTIONS: dict[str, set[str]] = {
     "trinamo.server.service.directory": {"migration"},
 }
 
-PURE = {"base", "wire", "raft", "usage", *PURE_ACTORS}
+PURE = {"base", "wire", "raft", "advice", "usage", *PURE_ACTORS}
 IMPURE_FILES = {"trinamo.raft.storage"}
 IMPURE_MODULES = {
     "asyncio", "multiprocessing", "os", "random", "secrets", "select", "selectors", "signal", "socket",

@@ -13,6 +13,9 @@
 | GET    /_trinamo/backups      | `Control.backup_view(query)` |
 | GET    /_trinamo/past         | `Control.past_view(query)`: `?table=orders&at=1798000000` |
 | GET    /_trinamo/changes      | `Control.change_view(query)`: `?table=orders` |
+| GET    /_trinamo/advice       | the findings of the adviser (`trinamo.server.service.advising`) |
+| POST   /_trinamo/advice       | it begins to watch: `{}` |
+| DELETE /_trinamo/advice       | it stops |
 | GET    /_trinamo/requests     | `RequestLog.show()`; `?after=7`: only those after number 7 |
 | GET    /_trinamo/requests/7   | `RequestLog.show_one(7)` |
 | POST   /_trinamo/reset        | `Control.reset(body)`; an empty body is `{}` |

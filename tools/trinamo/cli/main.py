@@ -13,6 +13,7 @@ from typing import Final
 import click
 
 _COMMANDS: Final = {
+    "advise": ("trinamo.cli.admin.advise", "advise", "Show mistakes and waste in the requests of a program."),
     "backup": (
         "trinamo.cli.data.backup",
         "backup",

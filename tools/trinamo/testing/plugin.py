@@ -55,6 +55,11 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         action="store_true",
         help="With an upstream that is not on this machine: also allow replicas, exports and Kinesis destinations.",
     )
+    group.addoption(
+        "--dynamodb-advice",
+        action="store_true",
+        help="End with the mistakes and the waste in the requests of the code under test.",
+    )
     declare_settings(parser)
 
 
@@ -66,6 +71,16 @@ def pytest_configure(config: pytest.Config) -> None:
 
         hooks = ChaosHooks(config, _run_of(config).shared, calls_of(config))
         config.pluginmanager.register(hooks, "trinamo-chaos")
+    if getattr(config.option, "dynamodb_advice", False):
+        from trinamo.testing.pytest_hooks.advice import AdviceHooks
+
+        if read_settings(config).endpoint is not None:
+            raise pytest.UsageError(
+                "--dynamodb-advice cannot watch dynamodb_endpoint: use `trinamo advise` there"
+            )
+        advice = AdviceHooks(calls_of(config))
+        _run_of(config).shared.on_start.append(advice.watch)
+        config.pluginmanager.register(advice, "trinamo-advice")
 
 
 def _wants_chaos(options: object) -> bool:

@@ -1,6 +1,7 @@
 // The console: its header, and the page that the URL names.
 
 import { h, poll, render } from "./dom.js";
+import { advicePage } from "./advice.js";
 import { control, remember, session } from "./api.js";
 import { backupsPage } from "./backups.js";
 import { clusterPage } from "./cluster.js";
@@ -14,6 +15,7 @@ const DEFAULT_ACCOUNT = "000000000000"; // of requests that name none
 const PAGES = {
   tables: ["Tables", tablesPage],
   requests: ["Requests", requestsPage],
+  advice: ["Advice", advicePage],
   streams: ["Streams", streamsPage],
   backups: ["Backups", backupsPage],
   cluster: ["Cluster", clusterPage],

@@ -184,6 +184,8 @@ async def _run(
         await _start(cluster, process)
         if service.tables:
             await _load(service.tables, cluster)
+        if config.advice:
+            cluster.advising.start()
         if config.chaos_rate:
             from trinamo.server.service.chaos import start_chaos
 

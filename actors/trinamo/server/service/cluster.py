@@ -30,6 +30,8 @@ from trinamo.server.control.request_barrier import RequestBarrier
 from trinamo.server.control.snapshots import Snapshots, reset_catalog
 from trinamo.server.control.usage import ClusterUsage
 from trinamo.server.control.wall_clock import WallClock
+from trinamo.server.rpc import Processes
+from trinamo.server.service.advising import Advising
 from trinamo.server.service.all_nodes import AllNodes, NodesOnMachines
 from trinamo.server.service.cluster_faults import ClusterFaults
 from trinamo.server.service.config import Config
@@ -107,7 +109,7 @@ class Cluster:
         self.functions = {**functions_of_process(self), **self.usage.functions}
         self._slots: Slots = {}
         self._deployment = self._deploy(single, machines)
-        self.processes = self._deployment.processes
+        self.processes: Processes | None = self._deployment.processes
         self.router = RequestRouter(self._slots, self.barrier, self._injector, config.wording, self.meter)
         self.layers = self.router.layers
         if self.processes is not None:
@@ -117,6 +119,7 @@ class Cluster:
         """Answers a request of a client, even if nodes crash meanwhile."""
         self.routes: dict[tuple[str, str], Act] = {}
         """The control requests of features (`Routes`)."""
+        self.advising = Advising(self)
         self._nursery: trio.Nursery | None = None
 
     def _deploy(self, single: SingleNode | None, machines: Machines | None) -> Deployment:

@@ -119,6 +119,8 @@ class Config:
     """The share of requests that chaos tries to disturb (docs/chaos.md)."""
     upstream: Remote | None = None
     """The engine that stores the data, in place of nodes."""
+    advice: bool = False
+    """Whether the adviser watches from the start (docs/advice.md)."""
 
     def __attrs_post_init__(self) -> None:
         _check_count("--nodes", self.nodes, NODES_MAX)

@@ -127,6 +127,9 @@ CHAOS_RATE = 0.05
     help=f"The share of requests that --chaos tries to disturb, from 0 to 1. [default: {CHAOS_RATE}]",
 )
 @click.option(
+    "--advice", is_flag=True, help="Look for mistakes and waste in requests. `trinamo advise` shows them."
+)
+@click.option(
     "--shard-hours",
     type=float,
     default=4.0,
@@ -236,6 +239,7 @@ def dev(
     wording: Literal["older", "newer"],
     chaos: bool,
     chaos_rate: float | None,
+    advice: bool,
     shard_hours: float,
     stream_bytes: int,
     memory: int,
@@ -304,6 +308,7 @@ def dev(
             s3=s3,
             triggers=tuple(specs),
             chaos_rate=(CHAOS_RATE if chaos_rate is None else chaos_rate) if chaos else 0.0,
+            advice=advice,
             **chosen,
         )
         if processes and log is not None:

@@ -1,0 +1,148 @@
+"""Findings, their wording, and the bounded memory of the adviser."""
+
+from collections import OrderedDict
+from collections.abc import Callable, Iterable
+from enum import Enum
+from typing import Any, Final, Generic, NamedTuple, TypeVar
+
+import attrs
+
+from trinamo.advice.exchanges import Sender
+from trinamo.model.tables.specs import TableAddress
+from trinamo.usage.prices import Prices
+
+K = TypeVar("K")
+V = TypeVar("V")
+
+FINDINGS_MAX: Final = 200
+REMEMBERED_MAX: Final = 2_000  # items, pages or indexes, by each rule
+
+
+class Wording(NamedTuple):
+    title: str
+    fix: str
+
+
+class Rule(Enum):
+    """What the adviser looks for. The rules that find wrong results come before those that find waste."""
+
+    UNREAD_PAGE = Wording(
+        "The rest of a result was never read",
+        "Repeat the request with ExclusiveStartKey until an answer has no LastEvaluatedKey, or use a paginator.",
+    )
+    DROPPED_UNPROCESSED = Wording(
+        "The unprocessed part of a batch was never sent again",
+        "Send UnprocessedItems or UnprocessedKeys again, with pauses that grow, until they are empty.",
+    )
+    READ_THEN_WRITE = Wording(
+        "An item is read, and then written without a condition",
+        "A write of another client in between is lost. Add a condition on a version or on what was read, or use"
+        " attribute_not_exists for a new item.",
+    )
+    APPLIED_TWICE = Wording(
+        "A retry would apply this update twice",
+        "SDKs repeat a request whose answer was lost. If the result must be exact, add a condition that fails the second"
+        " time, or use TransactWriteItems, whose token makes it happen once.",
+    )
+    NEVER_EXPIRES = Wording(
+        "An item will not expire",
+        "The attribute of the time to live must be a number of seconds since 1970.",
+    )
+    GROWING_ITEM = Wording(
+        "An item keeps growing",
+        "Every write is paid by the whole item, and at 400 KB writes fail. Keep each element as an item of its own,"
+        " under the same partition key.",
+    )
+    HOT_KEY = Wording(
+        "One partition key gets most requests",
+        "An item takes at most 1,000 write or 3,000 read units a second, whatever the table's capacity. Spread writes"
+        " over several keys with a suffix, or cache reads.",
+    )
+    SCAN_FOR_QUERY = Wording(
+        "A Scan is used where a Query would do",
+        "Send a Query with this comparison as its key condition. A Scan reads, and is paid by, the whole table.",
+    )
+    WASTEFUL_FILTER = Wording(
+        "A filter drops most of what is paid for",
+        "A filter applies after the read. Move its attribute into the sort key, or into the key of an index.",
+    )
+    GETS_FOR_BATCH = Wording(
+        "Many GetItems could be one batch",
+        "BatchGetItem reads up to 100 items in one round trip.",
+    )
+    UNREAD_INDEX = Wording(
+        "An index is written and never read",
+        "If no other program reads it, delete it.",
+    )
+
+    @property
+    def id(self) -> str:
+        return self.name.lower().replace("_", "-")
+
+
+@attrs.frozen
+class Finding:
+    """`subject` tells findings of one rule and table apart, such as two expressions. `times` counts its occurrences."""
+
+    rule: Rule
+    table: TableAddress
+    subject: str
+    sender: Sender
+    evidence: str
+    cost: str | None = None
+    times: int = 1
+
+    def tree(self) -> dict[str, Any]:
+        return {
+            "rule": self.rule.id,
+            "title": self.rule.value.title,
+            "account": self.table.account,
+            "region": self.table.region,
+            "table": self.table.name,
+            "subject": self.subject,
+            "evidence": self.evidence,
+            "cost": self.cost,
+            "fix": self.rule.value.fix,
+            "times": self.times,
+            "line": self.sender.line or None,
+            "test": self.sender.test or None,
+        }
+
+
+Report = Callable[[Finding], None]
+
+
+def merged(findings: Iterable[dict[str, Any]]) -> list[dict[str, Any]]:
+    """Return findings with one entry for each cause, in the order of their rules. The first has the evidence."""
+    found: dict[tuple[str, ...], dict[str, Any]] = {}
+    for each in findings:
+        cause = tuple(each[name] or "" for name in ("rule", "account", "region", "table", "subject", "line"))
+        found[cause] = (
+            each if cause not in found else found[cause] | {"times": found[cause]["times"] + each["times"]}
+        )
+    order = [rule.id for rule in Rule]
+    return sorted(found.values(), key=lambda each: order.index(each["rule"]))
+
+
+def money(amount: float, prices: Prices) -> str:
+    return f"{amount:,.2f} {prices.currency}"
+
+
+class Recent(Generic[K, V]):
+    """A mapping that forgets the entry that was set longest ago."""
+
+    def __init__(self) -> None:
+        self.entries: OrderedDict[K, V] = OrderedDict()
+
+    def get(self, key: K) -> V | None:
+        return self.entries.get(key)
+
+    def pop(self, key: K) -> V | None:
+        return self.entries.pop(key, None)
+
+    def set(self, key: K, value: V) -> V:
+        self.entries[key] = value
+        self.entries.move_to_end(key)
+        if len(self.entries) > REMEMBERED_MAX:
+            self.entries.popitem(last=False)
+        return value

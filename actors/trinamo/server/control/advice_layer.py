@@ -1,0 +1,101 @@
+"""Shows the requests of clients to the adviser (docs/advice.md). It is imported when somebody asks for advice."""
+
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from typing import Any, Final
+
+import orjson
+
+from trinamo.advice.adviser import Adviser, conclude
+from trinamo.advice.exchanges import Exchange, Sender, TableFacts, tables_in
+from trinamo.advice.findings import Recent
+from trinamo.base.log import Logger
+from trinamo.gateway.http.protocol import DYNAMODB, ApiRequest, Handle
+from trinamo.model.requests.errors import ApiError
+from trinamo.model.tables.specs import TableAddress
+from trinamo.usage.prices import Prices
+from trinamo.world import Clock
+
+FACTS_S: Final = 5.0  # a restore or another client of an upstream may replace a table unseen
+_ON_ITEMS: Final = frozenset({
+    "GetItem", "PutItem", "UpdateItem", "DeleteItem", "Query", "Scan", "BatchGetItem", "BatchWriteItem",
+    "TransactGetItems", "TransactWriteItems", "ExecuteStatement",
+})  # fmt: skip
+_ON_TABLES: Final = frozenset({"CreateTable", "UpdateTable", "DeleteTable", "UpdateTimeToLive"})
+
+FindSender = Callable[[ApiRequest], Sender | None]
+"""Says who has sent a request. None means that the adviser is not to see it."""
+
+_log = Logger("trinamo.advice")
+
+
+class Watcher:
+    """The layer, and the adviser of this process. `engine` describes tables."""
+
+    def __init__(
+        self, engine: Handle, clock: Clock, prices: Prices, find_sender: FindSender = lambda _: Sender()
+    ) -> None:
+        self.adviser = Adviser(prices)
+        self.pass_on: Callable[[dict[str, Any]], Awaitable[bool]] | None = None
+        """Gives an observation to another process. Returns False if this one is to take it."""
+        self._engine = engine
+        self._clock = clock
+        self._prices = prices
+        self._find_sender = find_sender
+        self._facts: Recent[TableAddress, tuple[float, str, TableFacts]] = Recent()
+
+    async def layer(self, handle: Handle, request: ApiRequest) -> bytes | ApiError:
+        watched = request.operation in _ON_ITEMS or request.operation in _ON_TABLES
+        sender = self._find_sender(request) if watched and not request.background else None
+        if sender is None or request.large:  # parsing it again would hold up other clients
+            return await handle(request)
+        began, body = self._clock.monotonic(), orjson.dumps(request.parameters)
+        answer = await handle(request)
+        if isinstance(answer, bytes):
+            seen = {
+                "operation": request.operation,
+                "account": request.account,
+                "region": request.region,
+                "request": body,
+                "answer": answer,
+                "seconds": self._clock.monotonic() - began,
+            }
+            if self.pass_on is None or not await self.pass_on(seen):
+                await self.observe(seen, sender)
+        return answer
+
+    async def observe(self, seen: dict[str, Any], sender: Sender = Sender()) -> None:
+        if seen["operation"] in _ON_TABLES:
+            self._facts = Recent()
+            return
+        try:
+            began, request = self._clock.monotonic() - seen["seconds"], orjson.loads(seen["request"])
+            tables: dict[str, TableFacts] = {}
+            for name, address in tables_in(request, seen["account"], seen["region"]).items():
+                with suppress(ApiError):  # it was deleted meanwhile
+                    tables[name] = await self._facts_of(address, sender.test)
+            answer, ended = orjson.loads(seen["answer"]), self._clock.monotonic()
+            self.adviser.see(Exchange(seen["operation"], request, answer, sender, began, ended, tables))
+        except Exception:  # noqa: BLE001 - advice must never fail a request
+            _log.exception("request not judged", operation=seen["operation"])
+
+    async def _facts_of(self, address: TableAddress, test: str) -> TableFacts:
+        now, known = self._clock.monotonic(), self._facts.get(address)
+        if known is not None and now - known[0] < FACTS_S and known[1] == test:
+            return known[2]
+        table, time_to_live = (await self._describe("DescribeTable", address))["Table"], {}
+        with suppress(ApiError):  # another engine may lack the operation
+            time_to_live = (await self._describe("DescribeTimeToLive", address))["TimeToLiveDescription"]
+        return self._facts.set(address, (now, test, TableFacts.of(address, table, time_to_live)))[2]
+
+    async def _describe(self, operation: str, table: TableAddress) -> Any:
+        request = ApiRequest(
+            operation, DYNAMODB, {"TableName": table.name}, table.account, table.region, background=True
+        )
+        answer = await self._engine(request)
+        if isinstance(answer, ApiError):
+            raise answer
+        return orjson.loads(answer)
+
+    def advice(self) -> dict[str, Any]:
+        return conclude([self.adviser.observations(self._clock.monotonic())], self._prices)

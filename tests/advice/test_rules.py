@@ -1,0 +1,265 @@
+"""Each rule finds its mistake in boto3's requests, and says nothing about the mended code."""
+
+import json
+import urllib.request
+
+import boto3
+import pytest
+from boto3.dynamodb.conditions import Attr, Key
+
+from trinamo.testing import cluster_in_thread
+
+ORDERS = {
+    "TableName": "orders",
+    "KeySchema": [{"AttributeName": "pk", "KeyType": "HASH"}, {"AttributeName": "sk", "KeyType": "RANGE"}],
+    "AttributeDefinitions": [
+        {"AttributeName": name, "AttributeType": type_}
+        for name, type_ in (("pk", "S"), ("sk", "N"), ("state", "S"))
+    ],
+    "GlobalSecondaryIndexes": [
+        {
+            "IndexName": "by-state",
+            "KeySchema": [{"AttributeName": "state", "KeyType": "HASH"}],
+            "Projection": {"ProjectionType": "ALL"},
+        }
+    ],
+    "BillingMode": "PAY_PER_REQUEST",
+}
+KEY = {"pk": "ann", "sk": 1}
+
+
+def control(cluster, method):
+    request = urllib.request.Request(
+        f"{cluster.url}/_trinamo/advice",
+        None if method == "GET" else b"{}",
+        {"Content-Type": "application/json"},
+        method=method,
+    )
+    with urllib.request.urlopen(request) as answer:
+        return json.load(answer)
+
+
+@pytest.fixture(scope="module")
+def running():
+    with cluster_in_thread(nodes=1) as cluster:
+        keys = {"aws_access_key_id": "a", "aws_secret_access_key": "b"}
+        yield cluster, boto3.resource("dynamodb", "us-east-1", endpoint_url=cluster.url, **keys)
+
+
+@pytest.fixture
+def cluster(running):
+    return running[0]
+
+
+@pytest.fixture
+def table(running, monkeypatch):
+    # Neither how long a follow-up may take nor how fast this machine is decides a test.
+    monkeypatch.setattr("trinamo.advice.follow_ups.PATIENCE_S", 0)
+    monkeypatch.setattr("trinamo.advice.reads.GET_GAP_MAX_S", 600)
+    monkeypatch.setattr("trinamo.advice.writes.READ_BEFORE_S", 600)
+    cluster, resource = running
+    cluster.reset()
+    control(cluster, "POST")
+    return resource.create_table(**ORDERS)
+
+
+def rules(cluster):
+    return [each["rule"] for each in control(cluster, "GET")["findings"]]
+
+
+def fill(table, count, **attributes):
+    with table.batch_writer() as batch:
+        for number in range(count):
+            batch.put_item({"pk": "ann", "sk": number, **attributes})
+
+
+def test_nothing_is_watched_until_somebody_asks(cluster, table):
+    control(cluster, "DELETE")
+    table.scan(FilterExpression=Attr("pk").eq("ann"))
+    assert control(cluster, "GET") == {"watching": False, "requests": 0, "dropped": 0, "findings": []}
+
+
+def test_a_page_is_a_finding_until_the_next_one_is_read(cluster, table):
+    fill(table, 4, text="x" * 390_000)
+    ann = {"KeyConditionExpression": Key("pk").eq("ann"), "ProjectionExpression": "sk"}
+    last = table.query(**ann)["LastEvaluatedKey"]
+    assert rules(cluster) == ["unread-page"]
+    table.query(**ann, ExclusiveStartKey=last)
+    assert rules(cluster) == []
+
+
+def test_a_limit_asks_for_some_items_only_unless_a_filter_leaves_none(cluster, table):
+    fill(table, 3)
+    table.query(KeyConditionExpression=Key("pk").eq("ann"), Limit=1)
+    assert rules(cluster) == []
+    table.query(KeyConditionExpression=Key("pk").eq("ann"), FilterExpression=Attr("paid").exists(), Limit=1)
+    assert rules(cluster) == ["unread-page"]
+
+
+def test_unprocessed_items_are_a_finding_unless_they_are_sent_again(cluster, table):
+    cluster.faults.unprocessed(items=2, count=1)
+    fill(table, 5)
+    assert rules(cluster) == []
+    cluster.faults.unprocessed(items=2, count=1)
+    writes = [{"PutRequest": {"Item": {"pk": "bob", "sk": number}}} for number in range(5)]
+    table.meta.client.batch_write_item(RequestItems={"orders": writes})
+    [finding] = control(cluster, "GET")["findings"]
+    assert (finding["rule"], finding["times"]) == ("dropped-unprocessed", 2)
+    assert finding["evidence"].startswith("BatchWriteItem left 2 of 5 items unprocessed, and pk='bob'")
+
+
+def update(expression, condition=None, **values):
+    def send(table):
+        table.update_item(
+            Key=KEY,
+            UpdateExpression=expression,
+            ExpressionAttributeValues={f":{name}": value for name, value in values.items()},
+            **{} if condition is None else {"ConditionExpression": condition},
+        )
+
+    return send
+
+
+@pytest.mark.parametrize(
+    ("write", "found"),
+    [
+        (lambda table: table.put_item(Item=KEY | {"n": 2}), ["read-then-write"]),
+        (lambda table: table.put_item(Item=KEY | {"n": 2}, ConditionExpression=Attr("n").eq(1)), []),
+        (lambda table: table.put_item(Item=KEY | {"sk": 2}), []),
+        (update("SET n = :n", n=2), ["read-then-write"]),
+        (update("SET seen = :at, note = :s", at=1_800_000_001, s="new"), []),
+    ],
+)
+def test_a_write_after_a_read_needs_a_condition_if_it_may_depend_on_it(cluster, table, write, found):
+    table.put_item(Item=KEY | {"n": 1, "seen": 1_800_000_000, "note": "old"})
+    table.get_item(Key=KEY)
+    write(table)
+    assert rules(cluster) == found
+
+
+@pytest.mark.parametrize(
+    ("write", "twice"),
+    [
+        (update("ADD n :one", one=1), True),
+        (update("SET n = if_not_exists(n, :one) - :one", "n >= :one", one=1), True),
+        (update("SET l = list_append(l, :l)", "attribute_exists(pk)", l=[1]), True),
+        (update("ADD ids :id", id={"a"}), False),
+        (update("SET m = n + :one", one=1), False),
+        (update("ADD n :one", "n = :one", one=1), False),
+        (update("ADD n :one, ids :id", "NOT contains(ids, :a)", one=1, id={"a"}, a="a"), False),
+        (update("ADD n :one SET paid = :a", "attribute_not_exists(paid)", one=1, a="a"), False),
+    ],
+)
+def test_an_update_is_applied_twice_unless_its_condition_fails_the_second_time(cluster, table, write, twice):
+    table.put_item(Item=KEY | {"n": 1, "l": []})
+    write(table)
+    assert rules(cluster) == ["applied-twice"] * twice
+
+
+def test_a_transaction_with_a_token_is_applied_once(cluster, table):
+    add = {
+        "TableName": "orders",
+        "Key": KEY,
+        "UpdateExpression": "ADD n :n",
+        "ExpressionAttributeValues": {":n": 1},
+    }
+    table.meta.client.transact_write_items(TransactItems=[{"Update": add}])
+    assert rules(cluster) == []
+
+
+@pytest.mark.parametrize(
+    ("ends", "wrong"), [(4_000_000_000, False), (4_000_000_000_000, True), ("4000000000", True)]
+)
+def test_a_time_to_live_is_a_number_of_seconds(cluster, table, ends, wrong):
+    table.put_item(Item=KEY | {"ends": ends})
+    assert rules(cluster) == []
+    setting = {"Enabled": True, "AttributeName": "ends"}
+    table.meta.client.update_time_to_live(TableName="orders", TimeToLiveSpecification=setting)
+    table.put_item(Item=KEY | {"ends": ends})
+    update("SET ends = :e", e=ends)(table)
+    assert [(each["rule"], each["times"]) for each in control(cluster, "GET")["findings"]] == [
+        ("never-expires", 2)
+    ] * wrong
+
+
+@pytest.mark.parametrize(("kept", "found"), [(100, ["growing-item"]), (10, [])])
+def test_an_item_that_never_shrinks_keeps_growing(cluster, table, kept, found):
+    for count in range(30):
+        table.put_item(Item=KEY | {"events": ["an event of some size"] * min(count, kept)})
+    assert rules(cluster) == found
+
+
+def test_appending_without_an_end_makes_an_item_grow(cluster, table):
+    for _ in range(20):
+        update("SET l = list_append(if_not_exists(l, :none), :l)", none=[], l=["an event of some size"])(
+            table
+        )
+    assert rules(cluster) == ["applied-twice", "growing-item"]
+
+
+@pytest.mark.parametrize(("hot_of_ten", "found"), [(7, ["hot-key"]), (3, []), (10, [])])
+def test_a_key_is_hot_if_it_gets_most_of_the_requests_of_many(cluster, table, hot_of_ten, found):
+    for number in range(210):
+        table.put_item(Item={"pk": "hot" if number % 10 < hot_of_ten else str(number), "sk": 1})
+    assert rules(cluster) == found
+
+
+@pytest.mark.parametrize(
+    ("condition", "found"),
+    [
+        (Attr("pk").eq("ann") & Attr("n").not_exists(), "pk, the partition key of the table"),
+        (Attr("state").eq("open"), "state, the partition key of the index by-state"),
+        (Attr("pk").eq("ann") | Attr("n").gt(1), None),
+        (Attr("sk").eq(1), None),
+    ],
+)
+def test_a_scan_that_fixes_a_partition_key_could_be_a_query(cluster, table, condition, found):
+    fill(table, 3)
+    table.scan(FilterExpression=condition)
+    findings = [(each["rule"], each["subject"]) for each in control(cluster, "GET")["findings"]]
+    assert findings == ([("scan-for-query", found)] if found else [])
+
+
+def test_a_filter_that_drops_most_items_has_a_price(cluster, table):
+    fill(table, 120, text="x" * 1000)
+    table.scan(FilterExpression=Attr("sk").lt(100))
+    assert rules(cluster) == []
+    paid = table.scan(FilterExpression=Attr("sk").lt(4), ReturnConsumedCapacity="TOTAL")["ConsumedCapacity"]
+    [finding] = control(cluster, "GET")["findings"]
+    assert finding["evidence"] == "Scan with the filter sk < :v0 read 120 items and kept 4"
+    assert finding["cost"].startswith(f"about {paid['CapacityUnits']:g} read units instead of 0.5: 1.81 USD")
+
+
+def test_gets_in_a_row_could_be_a_batch_unless_each_item_names_the_next(cluster, table):
+    for number in range(12):
+        table.put_item(Item={"pk": f"node{number}", "sk": 1, "next": f"node{number + 1}"})
+    for number in range(12):
+        table.get_item(Key={"pk": f"node{number}", "sk": 1})
+    assert rules(cluster) == []
+    for number in range(12):
+        table.get_item(Key={"pk": "ann", "sk": number})
+    assert rules(cluster) == ["gets-for-batch"]
+
+
+@pytest.mark.parametrize(
+    "read",
+    [
+        lambda table: table.query(IndexName="by-state", KeyConditionExpression=Key("state").eq("x")),
+        lambda table: table.meta.client.execute_statement(Statement='SELECT * FROM orders."by-state"'),
+    ],
+)
+def test_an_index_is_a_finding_until_somebody_reads_it(cluster, table, read):
+    fill(table, 100)
+    assert rules(cluster) == []
+    fill(table, 100, state="open")
+    assert rules(cluster) == ["unread-index"]
+    read(table)
+    assert rules(cluster) == []
+
+
+def test_findings_are_bounded_and_the_rest_is_counted(cluster, table, monkeypatch):
+    monkeypatch.setattr("trinamo.advice.adviser.FINDINGS_MAX", 2)
+    for name in "abc":
+        update(f"ADD {name} :n", n=1)(table)
+    advice = control(cluster, "GET")
+    assert (len(advice["findings"]), advice["dropped"]) == (2, 1)
