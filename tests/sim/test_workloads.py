@@ -226,6 +226,7 @@ LIES: dict[str, Sequence[Lie]] = {
     "batch": (batch_lacks_one, nothing_there),
     "copy": (no_records,),
     "counter": (one_less, nothing_there),
+    "disturbed": (batch_lacks_one, one_twice),
     "eventual": (nothing_there,),
     "funds": (money_missing,),
     "index": (invented, entry_missing),

@@ -9,6 +9,7 @@ from trinamo.sim.workloads.bank import Bank
 from trinamo.sim.workloads.batch import Batch
 from trinamo.sim.workloads.copy import Copy
 from trinamo.sim.workloads.counter import Counter
+from trinamo.sim.workloads.disturbed import Disturbed
 from trinamo.sim.workloads.eventual import Eventual
 from trinamo.sim.workloads.funds import Funds
 from trinamo.sim.workloads.index import Index
@@ -50,4 +51,5 @@ WORKLOADS: Final[Mapping[str, type[Workload]]] = {
     "backup": Backup,  # a new one goes last: tests give each the seed of its position
     "copy": Copy,
     "throttling": Throttling,
+    "disturbed": Disturbed,
 }

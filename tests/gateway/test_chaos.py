@@ -1,0 +1,220 @@
+"""Chaos shows only what DynamoDB may show: each answer is compared with those that the engine gives by itself."""
+
+from contextlib import asynccontextmanager
+
+import orjson
+import pytest
+
+import trinamo.testing
+from trinamo.gateway.chaos.at_random import RandomChaos
+from trinamo.gateway.chaos.behaviours import Behaviour, fitting
+from trinamo.gateway.chaos.chaos import Chaos
+from trinamo.gateway.http.protocol import DYNAMODB, ApiRequest
+from trinamo.model.requests.errors import ApiError
+from trinamo.world import seeded_random
+
+TABLE = {
+    "TableName": "rows",
+    "AttributeDefinitions": [
+        {"AttributeName": name, "AttributeType": kind} for name, kind in ("kS", "nN", "gS", "sN")
+    ],
+    "KeySchema": [{"AttributeName": "k", "KeyType": "HASH"}, {"AttributeName": "n", "KeyType": "RANGE"}],
+    "GlobalSecondaryIndexes": [
+        {
+            "IndexName": "by-g",
+            "KeySchema": [
+                {"AttributeName": "g", "KeyType": "HASH"},
+                {"AttributeName": "s", "KeyType": "RANGE"},
+            ],
+            "Projection": {"ProjectionType": "INCLUDE", "NonKeyAttributes": ["v"]},
+        }
+    ],
+    "BillingMode": "PAY_PER_REQUEST",
+}
+ROWS = {"TableName": "rows"}
+
+
+def key(n):
+    return {"k": {"S": "a"}, "n": {"N": str(n)}}
+
+
+def row(n, v=0, g="x"):
+    return {**key(n), "v": {"N": str(v)}, "g": {"S": g}, "s": {"N": str(10 - n)}, "other": {"S": "o"}}
+
+
+def query(condition="k = :k", values=(), **more):
+    values = {":k": {"S": "x" if "IndexName" in more else "a"}, **dict(values)}
+    return "Query", {**ROWS, "KeyConditionExpression": condition, "ExpressionAttributeValues": values, **more}
+
+
+def puts(*items):
+    return "BatchWriteItem", {"RequestItems": {"rows": [{"PutRequest": {"Item": item}} for item in items]}}
+
+
+class Bench:
+    """A table of six rows, and chaos in front of it, with a clock of its own."""
+
+    def __init__(self, engine):
+        self.engine = engine
+        self.now = 0.0
+        self.chaos = Chaos(lambda: self.now)
+
+    async def send(self, operation, parameters, behaviour=None, **how):
+        assert behaviour is None or behaviour in fitting(operation, parameters)
+        self.request = request(operation, parameters)
+        answer = (await self.chaos.perform(self.engine, self.request, behaviour, **how)).answer
+        return answer if isinstance(answer, ApiError) else orjson.loads(answer)
+
+
+def request(operation, parameters):
+    return ApiRequest(
+        operation, DYNAMODB, orjson.loads(orjson.dumps(parameters)), "000000000000", "us-east-1"
+    )
+
+
+@asynccontextmanager
+async def bench():
+    async with trinamo.testing.cluster() as cluster:
+        await cluster.request("CreateTable", TABLE)
+        await cluster.request(*puts(*(row(n, v=n % 3) for n in range(6))))
+        yield Bench(cluster._cluster.layers.engine)
+
+
+ZERO = {":v": {"N": "0.0"}}
+READS = [
+    ("GetItem", {**ROWS, "Key": key(3)}),
+    (
+        "GetItem",
+        {**ROWS, "Key": key("7.0"), "ProjectionExpression": "#v", "ExpressionAttributeNames": {"#v": "v"}},
+    ),
+    ("BatchGetItem", {"RequestItems": {"rows": {"Keys": [key(3), key(7)], "ProjectionExpression": "v"}}}),
+    query(),
+    query("k = :k AND n > :v", ZERO, ScanIndexForward=False, Limit=3),
+    query(values=ZERO, FilterExpression="v = :v", Select="COUNT"),
+    query("g = :k", IndexName="by-g"),
+    query("g = :k", ZERO, IndexName="by-g", FilterExpression="v > :v", ProjectionExpression="n", Limit=2),
+    ("Scan", {**ROWS, "ExpressionAttributeValues": ZERO, "FilterExpression": "v = :v"}),
+]
+WRITES = [
+    ("PutItem", {**ROWS, "Item": row(7, v=1)}),
+    ("UpdateItem", {**ROWS, "Key": key(3), "UpdateExpression": "REMOVE g, v"}),
+    puts(row(3), row(7, g="y")),
+    ("TransactWriteItems", {"TransactItems": [{"Delete": {**ROWS, "Key": key(n)}} for n in (3, 7)]}),
+]
+
+
+def comparable(operation, answer):
+    """Only a Query promises an order."""
+    for items in (
+        () if operation == "Query" else [answer.get("Items", []), *answer.get("Responses", {}).values()]
+    ):
+        items.sort(key=lambda item: orjson.dumps(item, option=orjson.OPT_SORT_KEYS))
+    return answer
+
+
+async def test_a_stale_answer_is_the_one_that_the_engine_gave_before_the_write(autojump_clock):
+    stale = set()
+    async with bench() as b:
+        for write in WRITES:
+            before = [comparable(read[0], await b.send(*read)) for read in READS]
+            b.now += 2
+            await b.send(*write, author="somebody")
+            for number, read in enumerate(READS):
+                lag = Behaviour.INDEX_LAG if "IndexName" in read[1] else Behaviour.STALE_READS
+                present = comparable(read[0], await b.send(*read))
+                assert comparable(read[0], await b.send(*read, lag, reader=number)) == before[number]
+                assert bool(b.request.notes) == (before[number] != present)
+                stale |= {number} if b.request.notes else set()
+                assert comparable(read[0], await b.send(*read, lag, reader=number)) == present
+    assert len(stale) == len(READS)
+
+
+async def test_a_write_is_settled_by_time_and_by_a_later_one_that_is_not_recorded(autojump_clock):
+    get = "GetItem", {**ROWS, "Key": key(7)}
+    async with bench() as b:
+        await b.send("PutItem", {**ROWS, "Item": row(7)}, author="somebody")
+        assert await b.send(*get, Behaviour.STALE_READS, reader=1) == {}
+        b.now += 1.1
+        assert "Item" in await b.send(*get, Behaviour.STALE_READS, reader=2)
+        await b.send("DeleteItem", get[1], author="somebody")
+        await b.send("PutItem", {**ROWS, "Item": row(8)})
+        assert await b.send(*get, Behaviour.STALE_READS, reader=3) == {}
+
+
+@pytest.mark.parametrize(
+    ("read", "spared"),
+    [
+        (query(ConsistentRead=True), Behaviour.STALE_READS),
+        (("TransactGetItems", {"TransactItems": []}), Behaviour.STALE_READS),
+        (query(Limit=10), Behaviour.SHORT_PAGES),
+        (query(), Behaviour.EMPTY_PAGES),
+        (("PutItem", {}), Behaviour.TRANSACTION_CONFLICT),
+        (("CreateTable", TABLE), Behaviour.THROTTLE),
+    ],
+)
+def test_a_request_is_spared_what_it_would_not_meet(read, spared):
+    assert spared not in fitting(*read)
+
+
+async def test_pages_add_up_and_only_those_called_empty_are(autojump_clock):
+    operation, parameters = query(values=ZERO, FilterExpression="v > :v")
+    async with bench() as b:
+        whole = (await b.send(operation, parameters))["Items"]
+        for behaviour, counts in (Behaviour.SHORT_PAGES, [2, 1, 1]), (Behaviour.EMPTY_PAGES, [0, 2, 0, 2]):
+            pages = [await b.send(operation, parameters, behaviour)]
+            while start := pages[-1].get("LastEvaluatedKey"):
+                pages.append(await b.send(operation, {**parameters, "ExclusiveStartKey": start}, behaviour))
+            assert [page["Count"] for page in pages] == counts
+            assert [item for page in pages for item in page["Items"]] == whole
+
+
+async def test_unprocessed_writes_are_not_done_and_their_retry_is_spared(autojump_clock):
+    async with bench() as b:
+        left = (await b.send(*puts(row(7), row(8), row(9)), Behaviour.UNPROCESSED_ITEMS))["UnprocessedItems"]
+        assert left == puts(row(8), row(9))[1]["RequestItems"]
+        assert (await b.send(*query()))["Count"] == 7
+        again = await b.send("BatchWriteItem", {"RequestItems": left}, Behaviour.UNPROCESSED_ITEMS)
+        assert again["UnprocessedItems"] == {}
+
+
+async def test_a_request_that_is_invalid_gets_its_error_and_has_no_effect(autojump_clock):
+    wrong = [
+        row(7),
+        {"k": {"S": "a"}},
+        {**row(8), "g": {"N": "1"}},
+        {**row(8), "v": {"SS": []}},
+        {**key(8), "k": 5},
+    ]
+    requests = [
+        *(puts(row(7), item) for item in wrong),
+        puts(*map(row, range(7, 40))),
+        ("BatchWriteItem", {"RequestItems": {"rows": 5}}),
+        ("BatchWriteItem", {"RequestItems": {"rows": [{"PutRequest": {"Item": row(7)}}, None]}}),
+        ("BatchGetItem", {"RequestItems": {"rows": {"Keys": [key(1), key(1)]}}}),
+        ("BatchGetItem", {"RequestItems": []}),
+        ("Query", {"TableName": 5, "Limit": "x"}),
+        ("PutItem", {"TableName": "missing", "Item": []}),
+        ("PutItem", {**ROWS, "Item": {"k": [], "n": None}}),
+    ]
+    async with bench() as b:
+        for each in requests:
+            expected = await b.send(*each)
+            assert isinstance(expected, ApiError)
+            for behaviour in set(fitting(*each)) - {Behaviour.THROTTLE}:
+                assert str(await b.send(*each, behaviour, author="somebody")) == str(expected)
+        assert (await b.send(*query()))["Count"] == 6
+
+
+async def test_at_the_highest_rate_one_retry_absorbs_each_error_and_the_console_is_spared(autojump_clock):
+    async with bench() as b:
+        layer, codes = RandomChaos(1.0, seeded_random(1), lambda: 0.0, lambda: 0), set()
+        for write in WRITES * 5:
+            first = await layer(b.engine, request(*write))
+            if isinstance(first, ApiError):
+                codes.add(first.code)
+                assert isinstance(await layer(b.engine, request(*write)), bytes)
+        assert codes == {"ThrottlingException", "InternalServerError", "TransactionCanceledException"}
+        polling = request(*query())
+        polling.background = True
+        assert isinstance(await layer(b.engine, polling), bytes)
+        assert polling.notes == ()
