@@ -283,6 +283,14 @@ def test_duplicate_records_behind_a_wrapper(rows, dynamodb_cluster):
     assert rows.scan()["Count"] == 8
 
 
+def test_lost_answer_among_many_behaviours(rows):
+    app.with_batch_writer([7, 8])
+    assert app.get(7)
+    assert len(app.with_paginator()["Items"]) == 5
+    asyncio.run(app.add_with_aiobotocore())
+    assert app.get(0)["v"] == 1
+
+
 def test_short_pages_in_a_subtest(rows, subtests):
     with subtests.test():
         assert len(app.first_page()) == 4

@@ -13,6 +13,7 @@ from rich.console import Console
 
 from trinamo.bench import plots, report
 from trinamo.bench.benchmarks import backups as backups_benchmark
+from trinamo.bench.benchmarks import chaos as chaos_benchmark
 from trinamo.bench.benchmarks import copy as copy_benchmark
 from trinamo.bench.benchmarks import feed as feed_benchmark
 from trinamo.bench.benchmarks import hot as hot_benchmark
@@ -485,6 +486,21 @@ def testing(also: tuple[Path, ...], peers: tuple[str, ...], cache: Path, rounds_
         click.echo(report.suites_as_json(found))
     else:
         report.show_suites(found, Console())
+
+
+@bench.command(
+    epilog=examples("trinamo bench chaos docs/examples", "trinamo bench chaos . --rounds 1 -- -k orders")
+)
+@click.argument("folder", type=click.Path(path_type=Path, exists=True, file_okay=False))
+@click.argument("arguments", nargs=-1)
+@options.rounds
+def chaos(folder: Path, arguments: tuple[str, ...], rounds_: int) -> None:
+    """Time pytest in FOLDER, with and without --dynamodb-chaos. ARGUMENTS are for pytest."""
+    with measuring() as progress:
+        usual, disturbed = chaos_benchmark.measure(folder, arguments, rounds_, progress)
+    click.echo(f"{usual.tests} tests; {usual.failed} fail without the flag, and {disturbed.failed} with it")
+    for name, before, after in zip(("whole run", "tests alone"), usual, disturbed, strict=False):
+        click.echo(f"{name:12} {before:7.2f} s without, {after:7.2f} s with: {after / before:.1f} times")
 
 
 @bench.command(

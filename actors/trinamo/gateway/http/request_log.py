@@ -59,8 +59,8 @@ Entry = tuple[float, float, Subject, Failure | None, tuple[str, ...]]
 """When a request began and ended by the monotonic clock, what it was, and its notes. A plain tuple, since each request makes one."""
 
 
-Observe = Callable[[Subject, float, Failure | None], None]
-"""Is called with each request that has ended, and with its duration in seconds."""
+Observe = Callable[[Subject, float, Failure | None, tuple[str, ...]], None]
+"""Is called with each request that has ended, its duration in seconds, and its notes."""
 
 
 class Bodies(NamedTuple):
@@ -116,7 +116,7 @@ class RequestLog:
         duration = ended - started
         self.durations.add(subject.operation, "OK" if failure is None else failure.error, duration)
         if self._observe is not None:
-            self._observe(subject, duration, failure)
+            self._observe(subject, duration, failure, notes)
         self._last += 1
         if ended < self._watched_until:
             self._keep(Bodies(subject.account, request, _answer_of(outcome)))

@@ -5,10 +5,13 @@ from typing import Any
 
 from trinamo.base.log import Logger
 from trinamo.gateway.chaos.at_random import RandomChaos
+from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.gateway.layers import Place
+from trinamo.model.requests.errors import ApiError
 from trinamo.server.service.cluster import Cluster
 from trinamo.server.triggers.functions import name_of
 from trinamo.server.triggers.triggers import Handler
+from trinamo.usage.answers import count_answer
 
 _log = Logger("trinamo.node")
 
@@ -28,7 +31,17 @@ def start_chaos(cluster: Cluster) -> None:
         _log.warning("chaos delivers records twice", function=name_of(handler))
         return await deliver()
 
-    cluster.layers.set(Place.CHAOS, chaos)
+    async def layer(handle: Handle, request: ApiRequest) -> bytes | ApiError:
+        answer = await chaos(handle, request)
+        if isinstance(answer, ApiError) and any(note.startswith("chaos throttle") for note in request.notes):
+            caller = (
+                request.account,
+                request.region,
+            )  # the engine, which counts requests, has not seen this one
+            count_answer(cluster.meter, request.operation, caller, request.parameters, answer)
+        return answer
+
+    cluster.layers.set(Place.CHAOS, layer)
     cluster.triggers.around = around
 
 

@@ -23,13 +23,15 @@ class _Total:
 
 
 class RequestLines:
-    """Writes a line for each request: operation, table, status, duration, and the text of an error."""
+    """Writes a line for each request: operation, table, status, duration, the text of an error, and notes."""
 
     def __init__(self, write: Callable[[str], None]) -> None:
         self._write = write
         self._totals: dict[str, _Total] = {}
 
-    def add(self, subject: Subject, seconds: float, failure: Failure | None) -> None:
+    def add(
+        self, subject: Subject, seconds: float, failure: Failure | None, notes: tuple[str, ...] = ()
+    ) -> None:
         """Write the line of a request that has ended."""
         total = self._totals.setdefault(
             subject.operation if subject.operation in SERVICES else _OTHERS, _Total()
@@ -42,7 +44,7 @@ class RequestLines:
         line = f"{subject.operation:18} {subject.table or '-':20} {status:3} {seconds * 1000:8.1f} ms"
         if failure is not None:
             line += f"  {failure.error}" + (f": {failure.message}" if failure.message else "")
-        self._write(printable(line) + "\n")
+        self._write(printable("  ".join((line, *notes))) + "\n")
 
     def write_summary(self) -> None:
         """Write the numbers of requests and errors, and the durations, of each operation."""

@@ -24,8 +24,8 @@ _CURSORS: Final = {"LastEvaluatedKey", "last_evaluated_key", "NextToken"}
 
 def is_excused(disturbance: Disturbance, trial: Trial, usual: Trial, error: BaseException | None) -> bool:
     """Whether the code under test has coped with a disturbance, although the test has failed with `error`."""
-    sent, behaviour = disturbance.sent, trial.behaviour
-    if sent is None or behaviour in (None, Behaviour.DUPLICATE_RECORDS):
+    sent, behaviour = disturbance.sent, disturbance.plan.behaviour
+    if sent is None or behaviour is Behaviour.DUPLICATE_RECORDS:
         return False
     later = trial.sent[trial.sent.index(sent) + 1 :]
     if behaviour in LAGS:
@@ -44,7 +44,6 @@ def is_excused(disturbance: Disturbance, trial: Trial, usual: Trial, error: Base
         )
     if behaviour is Behaviour.TRANSACTION_CONFLICT:  # it tells its caller to try again
         return "TransactionConflict" in names and not again
-    assert behaviour is not None
     return bool(names & _NAMES[behaviour]) and not again and _was_raised_in(sent, error)
 
 

@@ -10,13 +10,13 @@ import pytest
 
 from trinamo.gateway.chaos.behaviours import Behaviour
 from trinamo.gateway.http.protocol import ApiRequest, Handle
-from trinamo.gateway.layers import Place as LayerPlace
+from trinamo.gateway.layers import Place
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.service.cluster import Cluster
 from trinamo.testing.chaos.attempts import Attempts, NotRepeatable, Outcome
 from trinamo.testing.chaos.report import Summary, explain
 from trinamo.testing.chaos.search import Finding, Run, Search
-from trinamo.testing.chaos.trial import Place, Trial
+from trinamo.testing.chaos.trial import Plan, Trial
 from trinamo.testing.senders import Calls
 from trinamo.testing.shared_cluster import SharedCluster
 from trinamo.testing.stacks import Line
@@ -48,7 +48,7 @@ class ChaosHooks:
     # -- in the cluster's thread ------------------------------------------------------------------------------
 
     def _attach(self, cluster: Cluster) -> None:
-        cluster.layers.set(LayerPlace.CHAOS, partial(self._answer, cluster))
+        cluster.layers.set(Place.CHAOS, partial(self._answer, cluster))
         cluster.triggers.around = self._deliver
 
     def _answer(self, cluster: Cluster, handle: Handle, request: ApiRequest) -> Awaitable[bytes | ApiError]:
@@ -111,7 +111,7 @@ class ChaosHooks:
         """Run a test as often as necessary, and return the outcome to report."""
         behaviours = [each for each in self._behaviours if each not in _accepted(item)]
         if self._number is not None and behaviours:
-            return self._run_once(item, attempts, note)
+            return self._run_once(item, attempts, self._number, note)
         usual = Trial(self._calls)
         outcome = attempts.call(self._running(usual))
         if not outcome.passed or not self._saw_request:
@@ -130,14 +130,14 @@ class ChaosHooks:
             note |= {} if search.shown else {"reason": "nothing fits"}
         return outcome if finding is None else self._blame(item, finding, note)
 
-    def _run_once(self, item: pytest.Item, attempts: Attempts, note: dict[str, Any]) -> Outcome:
+    def _run_once(self, item: pytest.Item, attempts: Attempts, number: int, note: dict[str, Any]) -> Outcome:
         (behaviour,) = self._behaviours
-        trial = Trial(self._calls, behaviour, number=self._number)
+        trial = Trial(self._calls, numbered=(behaviour, number))
         outcome = attempts.call(self._running(trial))
         if not trial.disturbances:
             return outcome
         note |= {"shown": [str(behaviour)], "runs": 1}
-        finding = Finding(behaviour, trial.disturbances[0], Run(trial, outcome))
+        finding = Finding(trial.disturbances[0], Run(trial, outcome))
         return self._blame(item, finding, note) if outcome.failed else outcome
 
     def _blame(self, item: pytest.Item, finding: Finding, note: dict[str, Any]) -> Outcome:
@@ -157,17 +157,10 @@ class ChaosHooks:
             return "faults"
         return "shared data" if in_block or fresh_blocks == self._shared.fresh_blocks else None
 
-    def _repeat(
-        self,
-        attempts: Attempts,
-        usual: Trial,
-        behaviour: Behaviour | None,
-        places: Collection[Place],
-        sleeps: bool,
-    ) -> Run:
+    def _repeat(self, attempts: Attempts, usual: Trial, plans: Collection[Plan], sleeps: bool) -> Run:
         self._calls.repeating = True
         attempts.begin_again()
-        trial = Trial(self._calls, behaviour, places, skips_back_off=not sleeps)
+        trial = Trial(self._calls, plans, skips_back_off=not sleeps)
         modules = (line.globals for sent in usual.sent for line in sent.place.lines)
         return Run(trial, attempts.call(self._running(trial, modules)))
 
@@ -175,7 +168,7 @@ class ChaosHooks:
     def _running(self, trial: Trial, modules: Iterable[dict[str, Any]] = ()) -> Iterator[None]:
         self._trial = trial
         try:
-            with nullcontext() if trial.behaviour is None else trial.waiting.watching(modules):
+            with trial.waiting.watching(modules) if trial.behaviours else nullcontext():
                 yield
         finally:
             self._trial = None

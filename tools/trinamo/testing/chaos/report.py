@@ -64,7 +64,7 @@ def _lines(finding: Finding, test: str, seed: int | None) -> Iterator[str]:
         yield _row("missed", f"{missed.call.operation} at {', from '.join(map(str, missed.place.lines))}")
     yield _row("why", explanation.why)
     yield _row("mend", explanation.mend)
-    option = f"--dynamodb-chaos-only={behaviour}:{finding.run.trial.numbers[disturbance.place]}"
+    option = f"--dynamodb-chaos-only={behaviour}:{finding.run.trial.numbers[disturbance.plan]}"
     yield f"repeat    pytest {shlex.quote(test)} {option} --dynamodb-seed={seed}"
     yield f'accept    @pytest.mark.dynamodb_chaos(accept=["{behaviour}"]) on the test,'
     yield f"{_INDENT}or  # chaos: accept {behaviour}  on that line"

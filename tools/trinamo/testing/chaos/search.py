@@ -1,22 +1,35 @@
 """Finds a behaviour, and one place of it, under which a test fails.
 
 1. A behaviour is shown in all its places at once. Only if the test fails are they tried one by one.
-2. A failure that is excused could hide a later one, so the places that were not reached get another run.
-3. Nothing is blamed before the test has passed without it and failed with it again, in an order that neither a test which
-   fails every second time follows, nor one that fails at random, but once in 128 times.
+2. If a test meets many behaviours, those that concern different requests share that first run, to bound the time.
+3. A failure that is excused could hide a later one, so the places that were not reached get another run.
+4. Nothing is blamed before the test has passed without it and failed with it again. A test that fails every second time
+   does not follow the order of these runs, and one that fails at random does so at most once in 128 times.
 """
 
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Callable, Collection, Sequence
 from typing import Final, NamedTuple
 
-from trinamo.gateway.chaos.behaviours import LAGS, Behaviour
+from trinamo.gateway.chaos.behaviours import BATCHES, LAGS, Behaviour
 from trinamo.testing.chaos.attempts import NotRepeatable, Outcome
 from trinamo.testing.chaos.excuses import is_excused
-from trinamo.testing.chaos.trial import Disturbance, Place, Trial
+from trinamo.testing.chaos.trial import Disturbance, Plan, Trial
 from trinamo.testing.stacks import Line
 
 ROUNDS_MAX: Final = 3
-PLACES_MAX: Final = 8  # that are tried one by one after a failure
+PLACES_MAX: Final = 16  # that are tried one by one after a failure
+SEPARATE_MAX: Final = 3  # behaviours of a test that each get a run of their own
+
+_SHARING: Final = (
+    {
+        Behaviour.SHORT_PAGES,
+        *BATCHES,
+        Behaviour.DUPLICATE_RECORDS,
+        Behaviour.LOST_ANSWER,
+        Behaviour.TRANSACTION_CONFLICT,
+    },
+    {Behaviour.STALE_READS, Behaviour.INDEX_LAG},
+)
 _PROOF: Final = (True, False, False, True, True)
 """Whether each further run has the behaviour. The run that has failed and one without the behaviour come before."""
 
@@ -27,20 +40,23 @@ class Run(NamedTuple):
 
 
 class Finding(NamedTuple):
-    behaviour: Behaviour
     disturbance: Disturbance
     run: Run
+
+    @property
+    def behaviour(self) -> Behaviour:
+        return self.disturbance.plan.behaviour
 
     @property
     def lines(self) -> tuple[Line, ...]:
         """The line to blame, and its callers. For records that is the function's first write, if it has one."""
         sent = self.disturbance.sent
         is_delivery = self.behaviour is Behaviour.DUPLICATE_RECORDS
-        return (sent.place if is_delivery and sent is not None else self.disturbance.place).lines
+        return (sent.place if is_delivery and sent is not None else self.disturbance.plan.place).lines
 
 
-Repeat = Callable[[Behaviour | None, Collection[Place], bool], Run]
-"""Runs the test again, with a behaviour in some places, and with real sleeps or not. Raises `NotRepeatable`."""
+Repeat = Callable[[Collection[Plan], bool], Run]
+"""Runs the test again, by some plans, and with real sleeps or not. Raises `NotRepeatable`."""
 
 
 class Search:
@@ -51,65 +67,71 @@ class Search:
         self._repeat = repeat
         self._proven = proven
         self._is_repeatable = False
-        self.shown: dict[Behaviour, None] = {}
+        self.shown: set[Behaviour] = set()
         """The behaviours that have had an effect."""
 
-    def find(self, behaviours: Iterable[Behaviour]) -> Finding | None:
+    def find(self, behaviours: Sequence[Behaviour]) -> Finding | None:
         """Return the first finding. Its run is the last one. Raises `NotRepeatable`."""
-        return next(filter(None, map(self._find, behaviours)), None)
+        met = [each for each in behaviours if any(plan.behaviour is each for plan in self._usual.candidates)]
+        sharing = _SHARING if len(met) > SEPARATE_MAX else ()
+        groups = dict.fromkeys(
+            frozenset(next((group for group in sharing if each in group), {each})).intersection(met)
+            for each in met
+        )
+        return next(filter(None, map(self._find, groups)), None)
 
-    def _find(self, behaviour: Behaviour) -> Finding | None:
-        left = dict(self._usual.candidates.get(behaviour, {}))
+    def _find(self, behaviours: frozenset[Behaviour]) -> Finding | None:
+        functions, lags = self._usual.candidates, behaviours <= LAGS
         writers = {visit.function for visit in self._usual.visits.values() if visit.written}
+        left = [plan for plan in functions if plan.behaviour in behaviours]
         for _ in range(ROUNDS_MAX):
             # A function that only reads is excused, and would end the test before the others are reached.
-            places = [place for place in left if behaviour in LAGS and left[place] in writers] or list(left)
-            if not places:
+            plans = [plan for plan in left if lags and functions[plan] in writers] or left
+            if not plans:
                 break
-            run = self._repeat(behaviour, places, False)
-            reached = {each.place for each in run.trial.disturbances}
-            self.shown |= {behaviour: None} if reached else {}
+            run = self._repeat(plans, False)
+            reached = {each.plan for each in run.trial.disturbances}
+            self.shown |= {plan.behaviour for plan in reached}
             if run.outcome.failed and not reached:
                 raise NotRepeatable
-            if run.outcome.failed and (finding := self._isolate(behaviour, run)):
+            if run.outcome.failed and (finding := self._isolate(run)):
                 return finding
-            done = reached if run.outcome.failed else set(places)
-            readers = {left.get(place) for place in done} - writers if behaviour in LAGS else set()
-            left = {place: each for place, each in left.items() if place not in done and each not in readers}
+            done = reached if run.outcome.failed else set(plans)
+            readers = {functions[plan] for plan in done} - writers if lags else set()
+            left = [plan for plan in left if plan not in done and functions[plan] not in readers]
         return None
 
-    def _isolate(self, behaviour: Behaviour, run: Run) -> Finding | None:
-        suspects = list(dict.fromkeys(each.place for each in self._unexcused(run)))
+    def _isolate(self, run: Run) -> Finding | None:
+        latest_first = dict.fromkeys(each.plan for each in reversed(self._unexcused(run)))
+        suspects = sorted(latest_first, key=lambda plan: list(Behaviour).index(plan.behaviour))
         if suspects and not self._is_repeatable:
             self._control()
-        is_alone = len({each.place for each in run.trial.disturbances}) == 1
-        for place in suspects[::-1][:PLACES_MAX]:  # the cause is mostly just before the failure
-            single = run if is_alone else self._repeat(behaviour, [place], False)
+        is_alone = len({each.plan for each in run.trial.disturbances}) == 1
+        for plan in suspects[:PLACES_MAX]:
+            single = run if is_alone else self._repeat([plan], False)
             if unexcused := self._unexcused(single):
-                return self._prove(Finding(behaviour, unexcused[0], single))
+                return self._prove(Finding(unexcused[0], single))
         return None
 
     def _unexcused(self, run: Run) -> list[Disturbance]:
-        disturbances = run.trial.disturbances if run.outcome.failed else []
-        return [
-            each for each in disturbances if not is_excused(each, run.trial, self._usual, run.outcome.error)
-        ]
+        disturbances, error = run.trial.disturbances if run.outcome.failed else [], run.outcome.error
+        return [each for each in disturbances if not is_excused(each, run.trial, self._usual, error)]
 
     def _control(self) -> None:
-        if not self._repeat(None, (), False).outcome.passed:
+        if not self._repeat((), False).outcome.passed:
             raise NotRepeatable
         self._is_repeatable = True
 
     def _prove(self, finding: Finding) -> Finding:
-        behaviour, place = finding.behaviour, finding.disturbance.place
-        runs = _PROOF[-1:] if (behaviour, finding.lines[0]) in self._proven else _PROOF
+        bug = finding.behaviour, finding.lines[0]
+        runs = _PROOF[-1:] if bug in self._proven else _PROOF
         for number, is_disturbed in enumerate(runs, 1):
             if not is_disturbed:
                 self._control()
                 continue
-            run = self._repeat(behaviour, [place], number == len(runs))  # the code may need its sleep
+            run = self._repeat([finding.disturbance.plan], number == len(runs))  # the code may need its sleep
             if not (unexcused := self._unexcused(run)):
                 raise NotRepeatable
-            finding = Finding(behaviour, unexcused[0], run)
-        self._proven.add((behaviour, finding.lines[0]))
+            finding = Finding(unexcused[0], run)
+        self._proven.add(bug)
         return finding

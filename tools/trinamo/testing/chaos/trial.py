@@ -41,6 +41,13 @@ class Place(NamedTuple):
     lines: tuple[Line, ...]
 
 
+class Plan(NamedTuple):
+    """To show a behaviour in a place."""
+
+    behaviour: Behaviour
+    place: Place
+
+
 @attrs.define(eq=False)
 class Visit:
     """`name` is the same in each run: the lines of the test, the function, and how often they have called it before."""
@@ -66,29 +73,28 @@ class Sent:
 class Disturbance:
     """`sent` is None for a delivery of records. `missed` is the write that a stale read did not see."""
 
-    place: Place
+    plan: Plan
     text: str
     sent: Sent | None = None
     missed: Sent | None = None
 
 
 class Trial:
-    """Shows a behaviour in some `places`, or in the one with a `number`. Without a behaviour it only watches."""
+    """Follows some `plans`, or the one that has a behaviour and a number. Without either it only watches."""
 
     def __init__(
         self,
         calls: Calls,
-        behaviour: Behaviour | None = None,
-        places: Collection[Place] = (),
+        plans: Collection[Plan] = (),
         *,
-        number: int | None = None,
+        numbered: tuple[Behaviour, int] | None = None,
         skips_back_off: bool = False,
     ) -> None:
-        self.behaviour = behaviour
-        self.candidates: dict[Behaviour, dict[Place, CodeType | None]] = {}
-        """Where each behaviour could have an effect, with the function that the test has called."""
-        self.numbers: dict[Place, int] = {}
-        """Counts the places that the behaviour fits, from 1."""
+        self.behaviours = {plan.behaviour for plan in plans} if numbered is None else {numbered[0]}
+        self.candidates: dict[Plan, CodeType | None] = {}
+        """The plans that could have an effect, each with the function that the test has called."""
+        self.numbers: dict[Plan, int] = {}
+        """Counts the places that the behaviours fit, from 1."""
         self.sent: list[Sent] = []
         self.disturbances: list[Disturbance] = []
         self.visits: dict[FrameType, Visit] = {}
@@ -96,18 +102,18 @@ class Trial:
         """Whether the test has disturbed the cluster itself."""
         self.waiting = Waiting(calls.sources, skips_back_off=skips_back_off)
         self._calls = calls
-        self._places = places
-        self._number = number
+        self._plans = plans
+        self._number = None if numbered is None else numbered[1]
         self._chaos: Chaos | None = None
         self._visited: Counter[Hashable] = Counter()
-        self._recent: dict[
-            str, list[tuple[Part, str]]
-        ] = {}  # the writes of the code under test, with Regions
+        self._recent: dict[str, list[tuple[Part, str]]] = {}  # the tested code's writes, with their Regions
         self._lost: dict[Hashable, bytes] = {}
-        self._paged: dict[Visit, Place] = {}
+        self._paged: dict[Visit, Plan] = {}
 
-    def _is_chosen(self, place: Place) -> bool:
-        return self.numbers.setdefault(place, len(self.numbers) + 1) == self._number or place in self._places
+    def _is_chosen(self, plan: Plan) -> bool:
+        if plan.behaviour not in self.behaviours:
+            return False
+        return self.numbers.setdefault(plan, len(self.numbers) + 1) == self._number or plan in self._plans
 
     # -- requests ---------------------------------------------------------------------------------------------
 
@@ -125,20 +131,22 @@ class Trial:
         sent = Sent(call, Place(call.operation, call.stack.lines), self._visit(call), request.region)
         self.sent.append(sent)
         fits = [each for each in fitting(call.operation, call.parameters) if _is_worth_showing(each, call)]
-        place = self._chosen_place(sent) if self.behaviour in fits else None
+        plan = next(filter(None, (self._plan_for(each, sent) for each in fits)), None)
         result = await chaos.perform(
             handle,
             request,
-            None if place is None else self.behaviour,
-            author=sent if self.behaviour in LAGS else None,
+            None if plan is None else plan.behaviour,
+            author=sent if self.behaviours & LAGS else None,
             reader=sent.visit.name[0],
         )
         answer = self._unless_repeated(sent, result.answer, result.lost)
-        if place is not None and result.disturbance is not None:
+        if plan is not None and result.disturbance is not None:
             missed = result.author if isinstance(result.author, Sent) else None
-            self.disturbances.append(Disturbance(place, result.disturbance, sent, missed))
-            self._paged.setdefault(sent.visit, place)
-            call.may_back_off = self.behaviour not in PAGES
+            self.disturbances.append(Disturbance(plan, result.disturbance, sent, missed))
+            if plan.behaviour in PAGES:
+                self._paged[sent.visit] = plan
+            else:
+                call.may_back_off = True
         self._record(sent, fits, answer)
         return answer
 
@@ -151,20 +159,19 @@ class Trial:
             self.visits[entry] = Visit(entry.f_code, (name, self._visited[name]))
         return self.visits[entry]
 
-    def _chosen_place(self, sent: Sent) -> Place | None:
-        """Return the place for which a request is disturbed. Later pages count for that of the first."""
-        parameters = sent.call.parameters
-        if self.behaviour in PAGES and sent.visit in self._paged and is_later_page(parameters):
-            return self._paged[sent.visit]
-        if not self._is_chosen(sent.place):
+    def _plan_for(self, behaviour: Behaviour, sent: Sent) -> Plan | None:
+        """Return the plan by which a request meets a behaviour. Later pages follow that of the first."""
+        first = self._paged.get(sent.visit)
+        if first is not None and first.behaviour is behaviour and is_later_page(sent.call.parameters):
+            return first
+        plan = Plan(behaviour, sent.place)
+        if not self._is_chosen(plan):
             return None
-        if self.behaviour in _ONCE and any(each.place == sent.place for each in self.disturbances):
-            return None
-        return sent.place
+        return None if behaviour in _ONCE and any(each.plan == plan for each in self.disturbances) else plan
 
     def _unless_repeated(self, sent: Sent, answer: bytes | ApiError, lost: bytes | None) -> bytes | ApiError:
         """Return the lost answer if a condition refuses the repeat. The code has then guarded its write, and cannot do better."""
-        if self.behaviour is not Behaviour.LOST_ANSWER:
+        if Behaviour.LOST_ANSWER not in self.behaviours:
             return answer
         write = sent.place, orjson.dumps(sent.call.parameters.get("Key"))
         if lost is not None:
@@ -184,10 +191,10 @@ class Trial:
             sent.visit.written[sent.place.lines[0]] += max(1, len(parts))
             for part in parts:
                 self._recent.setdefault(part.table, []).append((part, sent.region))
-        if self.behaviour is None:
+        if not self.behaviours:
             for each in fits:
                 if self._could_change(each, sent, answer):
-                    self.candidates.setdefault(each, {})[sent.place] = sent.visit.function
+                    self.candidates[Plan(each, sent.place)] = sent.visit.function
 
     def _could_change(self, behaviour: Behaviour, sent: Sent, answer: bytes | ApiError) -> bool:
         call = sent.call
@@ -213,17 +220,17 @@ class Trial:
         sent = [each for each in self.sent[before:] if each.call.stack.in_trigger]
         if defined is None or (defined.in_test and not sent) or reports_failures(reply):
             return reply
-        place = Place(_DELIVERY, (defined,))
+        plan = Plan(Behaviour.DUPLICATE_RECORDS, Place(_DELIVERY, (defined,)))
         lines = [defined, *(line for each in sent for line in each.place.lines)]
         if any(_accepts(line, Behaviour.DUPLICATE_RECORDS) for line in lines):
             return reply
-        if self.behaviour is None:
-            self.candidates.setdefault(Behaviour.DUPLICATE_RECORDS, {})[place] = None
-        if self.behaviour is not Behaviour.DUPLICATE_RECORDS or not self._is_chosen(place):
+        if not self.behaviours:
+            self.candidates[plan] = None
+        if not self._is_chosen(plan):
             return reply
         write = next((each for each in sent if each.wrote), None)
         text = f"{defined.function} ({defined}) was called twice with the same records"
-        self.disturbances.append(Disturbance(place, text, write))
+        self.disturbances.append(Disturbance(plan, text, write))
         return await deliver()
 
     def _definition(self, handler: Any) -> Line | None:

@@ -1,0 +1,63 @@
+"""`trinamo dev --chaos`: a correct program gets right results, and the log says what it has met."""
+
+import re
+import subprocess
+
+import boto3
+import pytest
+from botocore.config import Config as ClientConfig
+
+from dynamodb.server import command, serving
+
+TABLE = {
+    "TableName": "rows",
+    "AttributeDefinitions": [{"AttributeName": "id", "AttributeType": "N"}],
+    "KeySchema": [{"AttributeName": "id", "KeyType": "HASH"}],
+    "BillingMode": "PAY_PER_REQUEST",
+}
+pytestmark = pytest.mark.slow
+
+MET = {"short_pages", "unprocessed_items", "stale_reads", "lost_answer", "throttle"}
+
+
+def met(texts):
+    return set(re.findall(r"chaos (\w+):", " ".join(texts)))
+
+
+@pytest.mark.parametrize("flags", [("--log", "requests"), ("--processes",)])
+def test_a_correct_program_is_disturbed_and_right(flags):
+    with serving("--chaos", "--chaos-rate", "0.5", *flags) as server:
+        keys = {"aws_access_key_id": "any", "aws_secret_access_key": "any", "region_name": "us-east-1"}
+        once = ClientConfig(retries={"total_max_attempts": 2})
+        table = boto3.resource("dynamodb", endpoint_url=server.url, config=once, **keys).create_table(**TABLE)
+        pages, notes = table.meta.client.get_paginator("scan"), []
+        for number in range(0, 400, 2):
+            with table.batch_writer() as batch:
+                batch.put_item(Item={"id": number})
+                batch.put_item(Item={"id": number + 1})
+            table.get_item(Key={"id": number + 1})
+            found = pages.paginate(TableName="rows", ConsistentRead=True).build_full_result()["Items"]
+            assert sorted(item["id"] for item in found) == list(range(number + 2))
+            notes += [note for each in server.view("requests")["requests"] for note in each.get("notes", ())]
+            if met(notes) == MET:
+                break
+        table.meta.client.close()
+        assert met(notes) == MET
+        if "--log" in flags:
+            server.stderr.seek(0)
+            assert met(server.stderr) == MET
+
+
+@pytest.mark.parametrize(
+    ("flags", "error"),
+    [
+        (["--chaos-rate", "0.1"], "needs --chaos"),
+        (["--chaos", "--chaos-rate", "5"], "must be from 0 to 1, not 5"),
+    ],
+)
+def test_a_wrong_rate_is_refused(flags, error):
+    ended = subprocess.run(
+        command("dev", "--port", "0", *flags), capture_output=True, text=True, timeout=60, check=False
+    )
+    assert ended.returncode == 2
+    assert f"--chaos-rate {error}" in ended.stderr
