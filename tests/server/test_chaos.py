@@ -1,5 +1,6 @@
 """`trinamo dev --chaos`: a correct program gets right results, and the log says what it has met."""
 
+import os
 import re
 import subprocess
 
@@ -20,8 +21,13 @@ pytestmark = pytest.mark.slow
 MET = {"short_pages", "unprocessed_items", "stale_reads", "lost_answer", "throttle"}
 
 
-def met(texts):
-    return set(re.findall(r"chaos (\w+):", " ".join(texts)))
+def met(text):
+    return set(re.findall(r"chaos (\w+):", text))
+
+
+def written(server):
+    """Return its stderr so far, without moving the position at which it writes."""
+    return os.pread(server.stderr.fileno(), 1 << 22, 0).decode()
 
 
 @pytest.mark.parametrize("flags", [("--log", "requests"), ("--processes",)])
@@ -30,7 +36,7 @@ def test_a_correct_program_is_disturbed_and_right(flags):
         keys = {"aws_access_key_id": "any", "aws_secret_access_key": "any", "region_name": "us-east-1"}
         once = ClientConfig(retries={"total_max_attempts": 2})
         table = boto3.resource("dynamodb", endpoint_url=server.url, config=once, **keys).create_table(**TABLE)
-        pages, notes = table.meta.client.get_paginator("scan"), []
+        pages = table.meta.client.get_paginator("scan")
         for number in range(0, 400, 2):
             with table.batch_writer() as batch:
                 batch.put_item(Item={"id": number})
@@ -38,14 +44,12 @@ def test_a_correct_program_is_disturbed_and_right(flags):
             table.get_item(Key={"id": number + 1})
             found = pages.paginate(TableName="rows", ConsistentRead=True).build_full_result()["Items"]
             assert sorted(item["id"] for item in found) == list(range(number + 2))
-            notes += [note for each in server.view("requests")["requests"] for note in each.get("notes", ())]
-            if met(notes) == MET:
+            if met(written(server)) == MET:
                 break
         table.meta.client.close()
-        assert met(notes) == MET
+        assert met(written(server)) == MET
         if "--log" in flags:
-            server.stderr.seek(0)
-            assert met(server.stderr) == MET
+            assert met(str(server.view("requests"))) == MET
 
 
 @pytest.mark.parametrize(
