@@ -51,12 +51,14 @@ def examples(tmp_path_factory):
     return folder, *run(folder, "--dynamodb-chaos", "-W", "ignore")
 
 
-@pytest.fixture(scope="module")
-def project(tmp_path_factory):
+@pytest.fixture(
+    scope="module", params=["0", pytest.param("2", marks=pytest.mark.soak)], ids=["alone", "xdist"]
+)
+def project(tmp_path_factory, request):
     """Sleeps of an hour in it would end the run, unless they are skipped."""
     folder = tmp_path_factory.mktemp("chaos")
     write(folder, FILES)
-    return folder, *run(folder, "--dynamodb-chaos", "-n", "2", "--dist", "loadfile")
+    return folder, *run(folder, "--dynamodb-chaos", "-n", request.param, "--dist", "loadfile")
 
 
 def test_of_all_examples_exactly_the_faulty_library_fails(examples):
@@ -79,6 +81,25 @@ def test_a_planted_bug_is_reported_with_its_cause_and_line(examples, test):
 
 def test_every_behaviour_has_a_planted_bug():
     assert {behaviour for behaviour, *_ in PLANTED.values()} | {"replica_lag"} == set(Behaviour)
+
+
+def test_the_readme_shows_a_real_report(examples):
+    shown = re.search(
+        r"shortened -->\n```text\n(.*?)```", (DOCS.parent / "README.md").read_text(), re.DOTALL
+    )[1]
+    assert set(shown.splitlines()) <= set(examples[2]["test_an_address_has_one_member[faulty]"].splitlines())
+
+
+def test_the_page_shows_the_code_that_is_tested():
+    blocks = dict(
+        re.findall(
+            r"<!-- example: (\w+) -->\n```python\n(.*?)```", (DOCS / "chaos.md").read_text(), re.DOTALL
+        )
+    )
+    assert blocks.keys() == {function for _, function, _ in PLANTED.values()}
+    for block in blocks.values():
+        for kind, code in zip(("faulty", "mended"), block.split("\n\n\n"), strict=True):
+            assert code.removeprefix(f"# {kind}\n") in (DOCS / f"examples/library_{kind}.py").read_text()
 
 
 def test_the_command_of_a_report_repeats_its_one_run(examples):
@@ -110,7 +131,7 @@ def test_correct_code_raises_no_alarm(project):
     assert not any(correct.values()), output
 
 
-def test_the_summary_says_which_tests_have_no_verdict_also_with_workers(project):
+def test_the_summary_says_which_tests_have_no_verdict(project):
     _, output, _ = project
     assert "tests that are exempt: 1\n" in output
     assert "tests that inject faults themselves: 1\n" in output

@@ -46,6 +46,7 @@ nav:
       - Testing: testing.md
       - Coming from moto or DynamoDB Local: moto.md
       - Containers and CI: ci.md
+      - Chaos: chaos.md
       - Advice: advice.md
       - Faults: faults.md
       - Transactions: transactions.md

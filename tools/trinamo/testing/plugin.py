@@ -84,9 +84,8 @@ def pytest_configure(config: pytest.Config) -> None:
 
 
 def _wants_chaos(options: object) -> bool:
-    return (
-        getattr(options, "dynamodb_chaos", False) or getattr(options, "dynamodb_chaos_only", None) is not None
-    )
+    only = getattr(options, "dynamodb_chaos_only", None)
+    return getattr(options, "dynamodb_chaos", None) is True or isinstance(only, str)
 
 
 def calls_of(config: pytest.Config) -> "Calls":
