@@ -42,9 +42,7 @@ async def test_an_update_completes_after_the_leader_of_the_catalog_crashed(autoj
     async with running(mode="realistic") as cluster:
         await make_active(cluster, HERE)
         assert leads(cluster, "n1")
-        assert (
-            await node(cluster, "n2").database.tables.update(HERE, protect)
-        ).status is TableStatus.UPDATING
+        assert (await node(cluster, "n2").database.tables.update(HERE, protect)).target is not None
         await crash(cluster, "n1")
         view = node(cluster, "n2").view
         assert view.tables[HERE].status is TableStatus.UPDATING

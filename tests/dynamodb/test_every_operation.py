@@ -19,7 +19,7 @@ MODELS: dict[str, Any] = {
 }
 KEY = [{"AttributeName": "pk", "KeyType": "HASH"}]
 DEFINITIONS = [{"AttributeName": "pk", "AttributeType": "S"}]
-POLICY = '{"Statement": [{"Effect": "Allow", "Principal": "*", "Action": "dynamodb:*", "Resource": "*"}]}'
+POLICY = '{"Statement": [{"Effect": "Allow", "Principal": {"AWS": "111122223333"}, "Action": "dynamodb:*", "Resource": "*"}]}'
 
 # Members that a valid request needs although the models do not say so.
 MORE: dict[str, dict[str, Any]] = {

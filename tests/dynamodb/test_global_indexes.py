@@ -470,6 +470,7 @@ def test_indexes_are_created_with_their_table(client: Any, name: str) -> None:
         assert described(client, name)["GlobalSecondaryIndexes"] == [
             {
                 **declared("by-sk-b", INDEXES["by-sk-b"]),
+                "Projection": {"ProjectionType": "INCLUDE", "NonKeyAttributes": ["n", "x"]},
                 "IndexStatus": "ACTIVE",
                 "IndexArn": f"arn:aws:dynamodb:us-east-1:000000000000:table/{name}/index/by-sk-b",
                 "ItemCount": len(inside),
@@ -506,14 +507,14 @@ def test_an_index_is_added_and_deleted(client: Any, name: str) -> None:
         assert [each["IndexStatus"] for each in now["GlobalSecondaryIndexes"]] == ["ACTIVE", "ACTIVE"]
         assert [each.get("Backfilling") for each in answer["GlobalSecondaryIndexes"]] == [None, False]
         assert not any("Backfilling" in each for each in now["GlobalSecondaryIndexes"])
-        assert now["AttributeDefinitions"] == definitions("pk", "sk", "s", "n")
+        assert now["AttributeDefinitions"] == definitions("n", "pk", "s", "sk")
         left = [*ITEMS[1:], item(7, n={"N": "7"}, s={"S": "meanwhile"})]
         assert held(client, name, "by-n-s") == ordered(entries(INDEXES["by-n-s"], left))
         answer = update(client, name, GlobalSecondaryIndexUpdates=[{"Delete": {"IndexName": "by-n-s"}}])
         assert [each["IndexStatus"] for each in answer["GlobalSecondaryIndexes"]] == ["ACTIVE", "DELETING"]
         now = described(client, name)
         assert [each["IndexName"] for each in now["GlobalSecondaryIndexes"]] == ["by-s"]
-        assert now["AttributeDefinitions"] == definitions("pk", "sk", "s")
+        assert now["AttributeDefinitions"] == definitions("pk", "s", "sk")
         text = "The table does not have the specified index: by-n-s"
         assert code_and_text(refusal(client, "Scan", {"TableName": name, "IndexName": "by-n-s"})) == (
             VE,
@@ -551,7 +552,7 @@ def test_the_throughput_of_an_index_changes(client: Any, name: str) -> None:
         update(client, name, BillingMode="PAY_PER_REQUEST")
         assert throughput(described(client, name)) == (0, 0)
         request = {"TableName": name, "BillingMode": "PROVISIONED", "ProvisionedThroughput": units(1, 1)}
-        text = f"{P}Both ReadCapacityUnits and WriteCapacityUnits must be specified for index: by-s"
+        text = f"{P}ProvisionedThroughput must be specified for index: by-s"
         assert code_and_text(refusal(client, "UpdateTable", request)) == (VE, text)
         call(client, "UpdateTable", {**request, "GlobalSecondaryIndexUpdates": [change]})
         assert throughput(described(client, name)) == (5, 6)
@@ -586,12 +587,15 @@ def test_the_on_demand_limits_of_an_index_change(client: Any, name: str) -> None
             marks=fact("global.48"),
         ),
         pytest.param(
-            create("by-s", Global(("s",))), VE, f"{P}Index already exists: by-s", marks=fact("global.49")
+            create("by-s", Global(("s",))),
+            VE,
+            "Attempting to create an index which already exists",
+            marks=fact("global.49"),
         ),
         pytest.param(
             {"GlobalSecondaryIndexUpdates": [{"Delete": {"IndexName": "none"}}]},
             "ResourceNotFoundException",
-            "Requested resource not found: Index: none not found",
+            "Requested resource not found: Index none for table global.standing",
             marks=fact("global.50"),
         ),
         pytest.param(
@@ -600,9 +604,8 @@ def test_the_on_demand_limits_of_an_index_change(client: Any, name: str) -> None
                     {"Update": {"IndexName": "none", "OnDemandThroughput": {"MaxReadRequestUnits": 1}}}
                 ]
             },
-            VE,
-            "This operation cannot be performed with given input values. Please contact DynamoDB service team for"
-            " more info: Action Blocked: IndexUpdate",
+            "ResourceNotFoundException",
+            "Requested resource not found: Index none for table global.standing",
             marks=fact("global.51"),
         ),
         pytest.param(

@@ -49,7 +49,7 @@ SELECT = one_of("SPECIFIC_ATTRIBUTES", "COUNT", "ALL_ATTRIBUTES", "ALL_PROJECTED
 KEY_TYPE = one_of("HASH", "RANGE")
 ATTRIBUTE_TYPE = one_of("B", "N", "S")
 BILLING = one_of("PROVISIONED", "PAY_PER_REQUEST")
-CLASS = one_of("STANDARD", "STANDARD_INFREQUENT_ACCESS")
+
 PROJECTION = one_of("ALL", "INCLUDE", "KEYS_ONLY")
 ACTION = one_of("ADD", "PUT", "DELETE")
 
@@ -134,7 +134,10 @@ ROWS = [
     row("protocol.117", "CreateTable", {**DECLARED, "KeySchema": [{**HASH, "KeyType": "X"}]}, violated("keySchema.1.member.keyType", "X", KEY_TYPE)),
     row("protocol.118", "CreateTable", {**DECLARED, "AttributeDefinitions": [{"AttributeName": "pk", "AttributeType": "X"}]}, violated("attributeDefinitions.1.member.attributeType", "X", ATTRIBUTE_TYPE)),
     row("protocol.119", "CreateTable", {**DECLARED, "BillingMode": "X"}, violated("billingMode", "X", BILLING)),
-    row("protocol.120", "CreateTable", {**DECLARED, "TableClass": "X"}, violated("tableClass", "X", CLASS)),
+    row("protocol.200", "CreateTable", {**DECLARED, "StreamSpecification": {"StreamEnabled": True, "StreamViewType": "X"}}, violated("streamSpecification.streamViewType", "X", one_of("OLD_IMAGE", "KEYS_ONLY", "NEW_AND_OLD_IMAGES", "NEW_IMAGE"))),
+    row("protocol.201", "CreateTable", {**DECLARED, "SSESpecification": {"SSEType": "X", "KMSMasterKeyId": ""}}, violated("sSESpecification.sSEType", "X", one_of("AES256", "KMS")), violated("sSESpecification.kMSMasterKeyId", "", longer(1))),
+    row("protocol.202", "UpdateContributorInsights", {"ContributorInsightsAction": "X", "ContributorInsightsMode": "X"}, violated("contributorInsightsAction", "X", one_of("ENABLE", "DISABLE")), violated("contributorInsightsMode", "X", one_of("THROTTLED_KEYS", "ACCESSED_AND_THROTTLED_KEYS"))),
+    row("tables.70", "CreateTable", {**DECLARED, "StreamSpecification": {}}, violated("streamSpecification.streamEnabled", None, "Member must not be null")),
     row("protocol.121", "CreateTable", {**DECLARED, "LocalSecondaryIndexes": [index(Projection={"ProjectionType": "X"})]}, violated("localSecondaryIndexes.1.member.projection.projectionType", "X", PROJECTION)),
     row("protocol.122", "UpdateItem", {**KEY, "AttributeUpdates": {"a": {"Action": "X"}}}, violated("attributeUpdates.a.member.action", "X", ACTION)),
     row("protocol.124", "Scan", {"ReturnConsumedCapacity": "total"}, violated("returnConsumedCapacity", "total", CAPACITY)),
@@ -203,7 +206,7 @@ ON_ITEMS: dict[str, dict[str, Any]] = {
     "Query": {"KeyConditionExpression": "pk = :a", "ExpressionAttributeValues": {":a": {"S": "a"}}},
     "Scan": {},
 }
-ON_TABLES = ("DescribeTable", "DeleteTable")
+ON_TABLES = ("DescribeTable", "UpdateTable", "DeleteTable")
 REQUIRED = "The parameter 'TableName' is required but was not present in the request"
 LENGTH = "TableName must be at least 3 characters long and at most 255 characters long"
 LONG = "x" * 256
@@ -263,9 +266,14 @@ def test_create_table_checks_the_name_first(client: Any, name: str | None, text:
     ("name", "text"),
     [
         pytest.param(None, REQUIRED, marks=fact("protocol.132")),
-        pytest.param("", LENGTH, marks=fact("protocol.133")),
-        pytest.param("ab", LENGTH, marks=fact("protocol.133")),
-        pytest.param(LONG, LENGTH, marks=fact("protocol.133")),
+        pytest.param(
+            "",
+            envelope(violated("tableName", "", longer(3)), violated("tableName", "", PATTERN)),
+            marks=fact("protocol.133"),
+        ),
+        pytest.param("ab", envelope(violated("tableName", "ab", longer(3))), marks=fact("protocol.133")),
+        pytest.param(LONG, envelope(violated("tableName", LONG, shorter(255))), marks=fact("protocol.133")),
+        pytest.param("a😀", envelope(violated("tableName", "a😀", PATTERN)), marks=fact("protocol.203")),
         pytest.param("ab;cd", envelope(violated("tableName", "ab;cd", PATTERN)), marks=fact("protocol.133")),
     ],
 )
@@ -273,6 +281,12 @@ def test_other_operations_on_tables_have_their_own_errors_for_names(
     client: Any, operation: str, name: str | None, text: str
 ) -> None:
     assert code_and_text(refusal(client, operation, named(name))) == (VE, text)
+
+
+@pytest.mark.parametrize("name", ["", "ab", LONG])
+@fact("protocol.204")
+def test_operations_on_settings_have_one_text_for_a_wrong_length(client: Any, name: str) -> None:
+    assert code_and_text(refusal(client, "DescribeTimeToLive", named(name))) == (VE, LENGTH)
 
 
 @fact("protocol.135")

@@ -16,20 +16,22 @@ from dynamodb.facts import fact
 PNF, DENIED = "PolicyNotFoundException", "AccessDeniedException"
 NONE = "Resource-based policy not found for the provided ResourceArn: "
 ONE, TWO = "1" * 12, "2" * 12
+ROOT = {"AWS": f"arn:aws:iam::{TWO}:root"}
 STREAM = {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}
 
 
 def policy(
-    *actions: str, effect: str = "Allow", resource: str = "*", principal: Any = "*", **more: Any
+    *actions: str, effect: str = "Allow", resource: str = "*", principal: Any = None, **more: Any
 ) -> str:
+    """Return a policy in its canonical form. By default it allows the second account, or denies to all."""
     statement = {
         "Effect": effect,
-        "Principal": principal,
-        "Action": list(actions),
+        "Principal": principal or (ROOT if effect == "Allow" else "*"),
+        "Action": actions[0] if len(actions) == 1 else list(actions),
         "Resource": resource,
         **more,
     }
-    return json.dumps({"Version": "2012-10-17", "Statement": [statement]})
+    return json.dumps({"Version": "2012-10-17", "Statement": [statement]}, separators=(",", ":"))
 
 
 @pytest.fixture
@@ -116,6 +118,56 @@ def test_policies_that_cannot_be_kept_are_refused(client: Any, arns: list[str]) 
         assert put(document)[0] == VE
 
 
+@fact("integrations.70", "integrations.71")
+def test_a_policy_is_kept_in_its_canonical_form(client: Any, arns: list[str]) -> None:
+    def put(tree: dict[str, Any], indent: int | None = None) -> str:
+        request = {"ResourceArn": arns[0], "Policy": json.dumps(tree, indent=indent)}
+        return str(call(client, "PutResourcePolicy", request)["RevisionId"])
+
+    written = {
+        "Condition": {"Bool": {"aws:SecureTransport": ["true"]}},
+        "Resource": ["*"],
+        "Action": ["dynamodb:Scan", "dynamodb:Query"],
+        "Principal": {"AWS": [TWO]},
+        "Effect": "Allow",
+        "Sid": "read",
+    }
+    canonical = {
+        "Sid": "read",
+        "Effect": "Allow",
+        "Principal": ROOT,
+        "Action": ["dynamodb:Scan", "dynamodb:Query"],
+        "Resource": "*",
+        "Condition": {"Bool": {"aws:SecureTransport": "true"}},
+    }
+    revision = put({"Statement": written}, indent=2)
+    assert put({"Statement": [canonical]}) == revision
+    shown = {"Version": "2008-10-17", "Statement": [canonical]}
+    assert client.get_resource_policy(ResourceArn=arns[0])["Policy"] == json.dumps(
+        shown, separators=(",", ":")
+    )
+    assert put(shown) != revision
+
+
+@fact("integrations.72")
+def test_a_refused_policy_has_its_fault_in_the_error(client: Any, arns: list[str]) -> None:
+    def put(document: str, arn: str = arns[0]) -> str:
+        code, text = code_and_text(
+            refusal(client, "PutResourcePolicy", {"ResourceArn": arn, "Policy": document})
+        )
+        assert code == VE
+        return text
+
+    twice = json.loads(policy("dynamodb:Scan", Sid="same"))
+    assert "Sid same" in put(json.dumps({"Statement": twice["Statement"] * 2}))
+    assert "principal somebody" in put(policy("dynamodb:Scan", principal={"AWS": "somebody"}))
+    assert "cannot have Actions" in put(policy("dynamodb:Scan", Actions="dynamodb:Query"))
+    for everybody in ("*", {"AWS": [TWO, "*"]}):
+        assert "public access" in put(policy("dynamodb:Scan", principal=everybody))
+    for arn in (f"{arns[0]}/index/idx", arns[0].replace("us-east-1", "eu-west-1")):
+        assert arn in put(policy("dynamodb:Scan"), arn)
+
+
 # --- with --auth
 
 
@@ -154,9 +206,6 @@ def result(work: Callable[[], Any]) -> str:
     except ClientError as error:
         return code_and_text(error)[0]
     return ""
-
-
-ROOT = {"AWS": f"arn:aws:iam::{TWO}:root"}
 
 
 @fact("integrations.48")

@@ -197,9 +197,7 @@ async def test_a_restored_table_keeps_its_shape_and_loses_its_other_settings(aut
             "TableClass": "STANDARD_INFREQUENT_ACCESS",
             "DeletionProtectionEnabled": True,
         }
-        policy = (
-            '{"Statement": [{"Effect": "Allow", "Principal": "*", "Action": "dynamodb:*", "Resource": "*"}]}'
-        )
+        policy = '{"Statement": [{"Effect": "Allow", "Principal": {"AWS": "111122223333"}, "Action": "dynamodb:*", "Resource": "*"}]}'
         source = await db.create(
             **INDEXED,
             **lost,
@@ -248,7 +246,7 @@ async def test_overrides_choose_indexes_and_capacity(autojump_clock):
         table = await db.restore(
             arn, "no-local", LocalSecondaryIndexOverride=[], ProvisionedThroughputOverride=units(7, 8)
         )
-        assert (index_names(table), table["AttributeDefinitions"]) == (["by-g"], defined("pk", "g"))
+        assert (index_names(table), table["AttributeDefinitions"]) == (["by-g"], defined("g", "pk"))
         assert (capacity(table), capacity(table["GlobalSecondaryIndexes"][0])) == ((7, 8), (3, 4))
         assert index_names(await db.restore(arn, "no-global", GlobalSecondaryIndexOverride=[])) == ["local"]
         renamed = BY_G | {
@@ -321,7 +319,7 @@ async def test_an_invalid_restore_is_refused_and_leaves_no_table(autojump_clock)
             ({"GlobalSecondaryIndexOverride": [BY_G | {"WarmThroughput": {}}]}, "WarmThroughput"),
             (
                 {"SSESpecificationOverride": {"Enabled": False, "KMSMasterKeyId": "k"}},
-                "only be specified if Enabled",
+                "can not be specified if Enabled is false",
             ),
             ({"SSESpecificationOverride": {"Enabled": True, "SSEType": "AES256"}}, "AES256"),
             ({"SourceTableName": None}, "The parameter 'TableName' is required"),

@@ -91,7 +91,9 @@ def test_the_audit_checks_answers_of_clients(client: Any, audit: Audit) -> None:
     audit.found.clear()
 
 
-POLICY = '{"Statement": {"Effect": "Allow", "Principal": "*", "Action": "*", "Resource": "*"}}'
+POLICY = (
+    '{"Statement": {"Effect": "Allow", "Principal": {"AWS": "111122223333"}, "Action": "*", "Resource": "*"}}'
+)
 ON_GLOBAL_TABLES = {  # which do not exist, so these never succeed
     "DescribeGlobalTable",
     "DescribeGlobalTableSettings",
@@ -137,12 +139,9 @@ def _settings(client: Any, name: str) -> None:
     client.describe_time_to_live(TableName=name)
     stream = {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}
     client.update_table(TableName=name, StreamSpecification=stream)
-    client.update_table(
-        TableName=name,
-        SSESpecification={"Enabled": True, "SSEType": "KMS"},
-        TableClass="STANDARD_INFREQUENT_ACCESS",
-        OnDemandThroughput={"MaxReadRequestUnits": 5},
-    )
+    client.update_table(TableName=name, SSESpecification={"Enabled": True, "SSEType": "KMS"})
+    client.update_table(TableName=name, TableClass="STANDARD_INFREQUENT_ACCESS")
+    client.update_table(TableName=name, OnDemandThroughput={"MaxReadRequestUnits": 5})
     provisioned = f"{name}.provisioned"
     client.update_table(
         TableName=provisioned, ProvisionedThroughput={"ReadCapacityUnits": 9, "WriteCapacityUnits": 1}

@@ -87,7 +87,7 @@ def test_a_table_on_demand_is_described(client: Any, name: str) -> None:
         "TableName": name,
         "TableArn": _arn(name),
         "TableStatus": "ACTIVE",
-        "AttributeDefinitions": [SK, PK],
+        "AttributeDefinitions": [PK, SK],
         "KeySchema": [HASH, RANGE],
         "BillingModeSummary": {"BillingMode": "PAY_PER_REQUEST"},
         "ProvisionedThroughput": {
@@ -127,12 +127,12 @@ KEY = "arn:aws:kms:us-east-1:000000000000:"
     ("settings", "members"),
     [
         pytest.param(
-            {"SSESpecification": {"Enabled": True, "SSEType": "KMS", "KMSMasterKeyId": "alias/mine"}},
+            {"SSESpecification": {"Enabled": True, "SSEType": "KMS", "KMSMasterKeyId": "mine"}},
             {
                 "SSEDescription": {
                     "Status": "ENABLED",
                     "SSEType": "KMS",
-                    "KMSMasterKeyArn": f"{KEY}alias/mine",
+                    "KMSMasterKeyArn": f"{KEY}key/mine",
                 }
             },
             marks=fact("tables.15"),

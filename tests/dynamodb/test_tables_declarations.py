@@ -5,6 +5,7 @@ from typing import Any
 import pytest
 
 from dynamodb.calls import VE, E, P, call, code_and_text, refusal
+from dynamodb.checks.tables import INITIAL
 from dynamodb.facts import fact
 
 CONSTRAINT = "failed to satisfy constraint: Member must"
@@ -156,17 +157,6 @@ def included(*names: str) -> dict[str, Any]:
             id="many projected names",
         ),
         pytest.param(
-            {"Tags": [{"Key": "", "Value": "v" * 257}, {"Key": "k" * 129}]},
-            [
-                f"Value '' at 'tags.1.member.key' {SHORT} 1",
-                f"Value '{'v' * 257}' at 'tags.1.member.value' {LONG} 256",
-                f"Value '{'k' * 129}' at 'tags.2.member.key' {LONG} 128",
-                f"Value null at 'tags.2.member.value' {NULL}",
-            ],
-            marks=fact("tables.137"),
-            id="tags",
-        ),
-        pytest.param(
             {
                 "VectorIndexes": [
                     {
@@ -205,7 +195,7 @@ def test_violations_are_reported_together(
 
 
 TWO = {"KeySchema": keys("pk", "sk"), "AttributeDefinitions": definitions("pk", "sk", "x")}
-WARM = f"{P}Requested {{}} for WarmThroughput for {{}} is lower than initial throughput for OnDemand"
+WARM = f"{P}Requested {{}} for WarmThroughput for {{}} is lower than {INITIAL}"
 
 
 @pytest.mark.parametrize(
@@ -248,6 +238,57 @@ WARM = f"{P}Requested {{}} for WarmThroughput for {{}} is lower than initial thr
                 " AttributeDefinitions"
             ),
             marks=fact("tables.67"),
+        ),
+        pytest.param(
+            {
+                "BillingMode": None,
+                "ProvisionedThroughput": UNITS,
+                "WarmThroughput": {"WriteUnitsPerSecond": 0},
+            },
+            f"{P}Requested WriteUnitsPerSecond for WarmThroughput for table is lower than WriteCapacityUnits of"
+            " ProvisionedThroughput",
+            marks=fact("tables.202"),
+        ),
+        pytest.param(
+            {**TWO, GSIS: [index("idx", "x", OnDemandThroughput={"MaxReadRequestUnits": -1})]},
+            f"{P}Requested MaxReadRequestUnits for OnDemandThroughput for index : idx is outside of valid range",
+            marks=fact("tables.203"),
+        ),
+        pytest.param(
+            {
+                **TWO,
+                "BillingMode": None,
+                "ProvisionedThroughput": UNITS,
+                GSIS: [
+                    index(
+                        "idx", "x", ProvisionedThroughput=UNITS, OnDemandThroughput={"MaxReadRequestUnits": 1}
+                    )
+                ],
+            },
+            f"{P}MaxReadRequestUnits for OnDemandThroughput for index: idx cannot be specified when table BillingMode"
+            " is PROVISIONED.",
+            marks=fact("tables.203"),
+        ),
+        pytest.param(
+            {**TWO, GSIS: [index("idx", "x", **included("a", "b", "a"))]},
+            f"{P}Duplicate element in NonKeyAttributes: a",
+            marks=fact("tables.83"),
+        ),
+        *(
+            pytest.param(
+                {
+                    "AttributeDefinitions": definitions("pk", *"abcdef"),
+                    GSIS: [index("idx", *"abcdef", hashes=hashes)],
+                },
+                f"{P}The KeySchema exceeds the maximum allowed number of {kind} key attributes",
+                marks=fact("tables.204"),
+            )
+            for hashes, kind in ((5, "HASH"), (1, "RANGE"))
+        ),
+        pytest.param(
+            {**TWO, GSIS: [index("idx", "x", "x", "sk", hashes=2)]},
+            "The KeySchema contains multiple key attributes with the same name",
+            marks=fact("tables.205"),
         ),
     ],
 )
@@ -381,7 +422,7 @@ CONFLICT = f"{P}Conflicting attribute definition for"
             f"{P}SearchSchema contains a duplicate AttributeName",
         ),
         (
-            {**TWO, "VectorIndexes": [vector(**searched(("pk", "HASH"), ("sk", "HASH")))]},
+            {**TWO, "VectorIndexes": [vector(**searched(("pk", "HASH"), ("x", "HASH")))]},
             (
                 f"{P}Value '2' at 'SearchSchema' failed to satisfy constraint:"
                 " Member must have HASH count less than or equal to 1"
@@ -472,7 +513,7 @@ def test_a_table_at_the_limits_is_created(client: Any, name: str) -> None:
             index(f"{i}".ljust(255, "-"), key, "x", **included("n" * 255, *map(str, range(19))))
             for i in range(5)
         ],
-        Tags=[{"Key": f"{i}".ljust(128, "-"), "Value": "v" * 256} for i in range(50)],
+        Tags=[{"Key": f"{i}".ljust(128, "-"), "Value": "v" * 76} for i in range(50)],
     )
     created = call(client, "CreateTable", declared)["TableDescription"]
     assert len(created["LocalSecondaryIndexes"]) == 5

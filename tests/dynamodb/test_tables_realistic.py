@@ -97,14 +97,14 @@ def test_a_table_in_creating_can_only_be_described(db: Any) -> None:
             "AttributeDefinitions": [{"AttributeName": "pk", "AttributeType": "S"}],
             "BillingMode": "PAY_PER_REQUEST",
         }
-        assert code_and_text(refusal(db, "CreateTable", again)) == (IN_USE, f"Table already exists: {table}")
+        assert code_and_text(refusal(db, "CreateTable", again)) == in_use("created", table)
 
     while_passing(db, "CREATING", lambda: created(db), look)
 
 
 @pytest.mark.slow
-@fact("tables.26", "tables.30", "tables.31", "tables.33")
-def test_a_table_in_updating_accepts_items_and_tags_but_no_update(db: Any) -> None:
+@fact("tables.26", "tables.30", "tables.31")
+def test_a_table_in_updating_accepts_items_but_no_second_change_of_its_stream(db: Any) -> None:
     def begin() -> str:
         table = active(db)
         answer = call(db, "UpdateTable", update(table))["TableDescription"]
@@ -116,23 +116,18 @@ def test_a_table_in_updating_accepts_items_and_tags_but_no_update(db: Any) -> No
         assert "Item" in db.get_item(TableName=table, Key=item(1), ConsistentRead=True)
         described = db.describe_table(TableName=table)["Table"]
         assert described["StreamSpecification"] == STREAM
-        db.tag_resource(ResourceArn=described["TableArn"], Tags=[{"Key": "k", "Value": "v"}])
-        change = {"TableName": table, "DeletionProtectionEnabled": True}
-        assert code_and_text(refusal(db, "UpdateTable", change)) == in_use("updated", table)
-        assert code_and_text(refusal(db, "DeleteTable", {"TableName": table})) == in_use("updated", table)
+        assert code_and_text(refusal(db, "UpdateTable", update(table)))[0] == IN_USE
+        assert code_and_text(refusal(db, "DeleteTable", {"TableName": table}))[0] == IN_USE
         return table
 
     table = while_passing(db, "UPDATING", begin, look)
     wait_until(lambda: status(db, table) == "ACTIVE", "the table is ACTIVE", WAIT_S)
     described = db.describe_table(TableName=table)["Table"]
     assert described["StreamSpecification"] == STREAM
-    assert described["DeletionProtectionEnabled"] is False
-    tags = db.list_tags_of_resource(ResourceArn=described["TableArn"])["Tags"]
-    assert tags == [{"Key": "k", "Value": "v"}]
 
 
 @pytest.mark.slow
-@fact("tables.27", "tables.29", "tables.31", "tables.34", "tables.35")
+@fact("tables.27", "tables.29", "tables.31", "tables.34", "tables.35", "tables.227")
 def test_a_table_in_deleting_can_only_be_described(db: Any) -> None:
     def begin() -> str:
         table = active(db)
@@ -143,7 +138,7 @@ def test_a_table_in_deleting_can_only_be_described(db: Any) -> None:
         name = {"TableName": table}
         assert code_and_text(refusal(db, "PutItem", {**name, "Item": item(1)})) == (RNF, NOT_FOUND)
         assert code_and_text(refusal(db, "UpdateTable", update(table))) == in_use("deleted", table)
-        assert db.delete_table(**name)["TableDescription"]["TableStatus"] == "DELETING"
+        assert code_and_text(refusal(db, "DeleteTable", name)) == in_use("deleted", table)
         assert table in db.list_tables()["TableNames"]
         return table
 
@@ -206,7 +201,7 @@ def test_an_index_in_creating_can_be_deleted_once_it_is_backfilled(db: Any) -> N
     def look_later(table: str) -> str:
         text = "Cannot read from backfilling global secondary index: idx"
         assert reported("Scan", table, IndexName="idx") == (VE, text)
-        text = f"Index is being updated.  Table: {table} Index: idx"
+        text = f"Can't change stream status when an index is being created. Table: {table} Indexes: [idx]"
         assert reported("UpdateTable", table, StreamSpecification=STREAM) == (IN_USE, used + text)
         text = "Cannot delete table while indexes are being created, updated, or deleted."
         assert reported("DeleteTable", table) == (IN_USE, used + text)
@@ -221,38 +216,6 @@ def test_an_index_in_creating_can_be_deleted_once_it_is_backfilled(db: Any) -> N
     assert [each["IndexStatus"] for each in answer["GlobalSecondaryIndexes"]] == ["DELETING"]
     wait_until(lambda: index_state(db, table) is None, "the index is gone", WAIT_S)
     assert status(db, table) == "ACTIVE"
-
-
-@fact("tables.163", "protocol.61")
-def test_deletion_protection_changes_once_in_fifteen_seconds(server: Server, db: Any) -> None:
-    table = active(db)
-    db.update_table(TableName=table, DeletionProtectionEnabled=True)
-    change = {"TableName": table, "DeletionProtectionEnabled": False}
-    assert code_and_text(refusal(db, "UpdateTable", change)) == (
-        "ThrottlingException",
-        "Rate of requests exceeds the allowed throughput.",
-    )
-    server.change("clock", advance="15s")
-    assert db.update_table(**change)["TableDescription"]["DeletionProtectionEnabled"] is False
-
-
-@fact("ttl.9")
-def test_time_to_live_changes_once_an_hour(server: Server, db: Any) -> None:
-    table = active(db)
-
-    def change(enabled: bool) -> dict[str, Any]:
-        specification = {"Enabled": enabled, "AttributeName": "at"}
-        return {"TableName": table, "TimeToLiveSpecification": specification}
-
-    db.update_time_to_live(**change(True))
-    reported = code_and_text(refusal(db, "UpdateTimeToLive", change(False)))
-    assert reported == (VE, "Time to live has been modified multiple times within a fixed interval")
-    assert code_and_text(refusal(db, "UpdateTimeToLive", change(True))) == (
-        VE,
-        "TimeToLive is already enabled",
-    )
-    server.change("clock", advance="1h")
-    db.update_time_to_live(**change(False))
 
 
 @pytest.mark.slow

@@ -6,13 +6,33 @@ from typing import Any
 
 import pytest
 
-from dynamodb.calls import RNF, VE, call, code_and_text, refusal
+from dynamodb.calls import RNF, VE, P, call, code_and_text, refusal
 from dynamodb.clients import create_table
 from dynamodb.facts import fact
 from dynamodb.raw import send, target
 
 MISSING = "arn:aws:dynamodb:us-east-1:000000000000:table/no.such"
 TAG = [{"Key": "k", "Value": "v"}]
+STREAM = {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}
+TOO_MANY = "Number of Tags exceed the current limit for the provided ResourceArn"
+
+
+def tag_list(tags: dict[str, str]) -> list[dict[str, str]]:
+    return [{"Key": key, "Value": value} for key, value in tags.items()]
+
+
+def listed(client: Any, arn: str, **more: str) -> dict[str, str]:
+    answer = call(client, "ListTagsOfResource", {"ResourceArn": arn, **more})
+    assert list(answer) == ["Tags"]
+    return {tag["Key"]: tag["Value"] for tag in answer["Tags"]}
+
+
+@pytest.fixture
+def arn(client: Any, name: str) -> Iterator[str]:
+    """The ARN of a table with one tag and a stream."""
+    created = create_table(client, name, Tags=tag_list({"born": "with"}), StreamSpecification=STREAM)
+    yield created["TableDescription"]["TableArn"]
+    client.delete_table(TableName=name)
 
 
 @fact("protocol.152")
@@ -23,42 +43,40 @@ def test_changes_of_tags_are_answered_with_an_empty_body(url: str, arn: str) -> 
         assert (answer.status, answer.body) == (200, b"")
 
 
-def tag_list(tags: dict[str, str]) -> list[dict[str, str]]:
-    return [{"Key": key, "Value": value} for key, value in tags.items()]
-
-
-def listed(client: Any, arn: str) -> dict[str, str]:
-    """Return the tags of all pages."""
-    tags: dict[str, str] = {}
-    request = {"ResourceArn": arn}
-    while True:
-        page = call(client, "ListTagsOfResource", request)
-        assert not tags.keys() & {tag["Key"] for tag in page["Tags"]}
-        tags |= {tag["Key"]: tag["Value"] for tag in page["Tags"]}
-        if "NextToken" not in page:
-            return tags
-        request["NextToken"] = page["NextToken"]
-
-
-@pytest.fixture
-def arn(client: Any, name: str) -> Iterator[str]:
-    """The ARN of a table with one tag."""
-    yield create_table(client, name, Tags=tag_list({"born": "with"}))["TableDescription"]["TableArn"]
-    client.delete_table(TableName=name)
-
-
-@fact("tables.133", "tables.134", "tables.136", "tables.164")
+@fact("tables.133", "tables.134", "tables.136")
 def test_tags_are_added_replaced_and_removed(client: Any, arn: str) -> None:
     assert listed(client, arn) == {"born": "with"}
     new = tag_list({"a": "1", "born": "again"})
-    client.tag_resource(ResourceArn=arn, Tags=tag_list({"é 9+-=._:/": "é 9+-=._:/"}))
-    client.untag_resource(ResourceArn=arn, TagKeys=["é 9+-=._:/"])
     assert call(client, "TagResource", {"ResourceArn": arn, "Tags": new}) == {}
     assert listed(client, arn) == {"born": "again", "a": "1"}
     assert call(client, "UntagResource", {"ResourceArn": arn, "TagKeys": ["born", "never was"]}) == {}
     assert listed(client, arn) == {"a": "1"}
     client.untag_resource(ResourceArn=arn, TagKeys=["a"])
-    assert call(client, "ListTagsOfResource", {"ResourceArn": arn}) == {"Tags": []}
+    assert listed(client, arn) == {}
+
+
+@fact("tables.137", "tables.164", "tables.210")
+def test_tags_are_kept_as_they_are_sent(client: Any, arn: str) -> None:
+    text = "é表ж 9\N{NO-BREAK SPACE}\N{IDEOGRAPHIC SPACE}+-=._:/@"
+    tags = {text: text, "ä" * 128: "ä" * 256, **dict.fromkeys(("k", "K", "k ", " k", " "), "")}
+    client.tag_resource(ResourceArn=arn, Tags=tag_list(tags))
+    assert listed(client, arn) == {"born": "with", **tags}
+    client.untag_resource(ResourceArn=arn, TagKeys=list(tags))
+    assert listed(client, arn) == {"born": "with"}
+
+
+@fact("tables.211", "streams.80")
+def test_a_stream_has_tags_of_its_own(client: Any, name: str, arn: str) -> None:
+    stream = client.describe_table(TableName=name)["Table"]["LatestStreamArn"]
+    assert listed(client, stream) == {}
+    client.tag_resource(ResourceArn=stream, Tags=tag_list({"a": "1", "born": "later"}))
+    client.untag_resource(ResourceArn=stream, TagKeys=["a"])
+    assert (listed(client, stream), listed(client, arn)) == ({"born": "later"}, {"born": "with"})
+    fifty = {"ResourceArn": stream, "Tags": tag_list({str(number): "" for number in range(50)})}
+    assert code_and_text(refusal(client, "TagResource", fifty)) == (VE, TOO_MANY)
+    client.update_table(TableName=name, StreamSpecification={"StreamEnabled": False})
+    renewed = client.update_table(TableName=name, StreamSpecification=STREAM)["TableDescription"]
+    assert listed(client, renewed["LatestStreamArn"]) == {}
 
 
 @fact("tables.86")
@@ -69,18 +87,25 @@ def test_a_new_table_does_not_inherit_tags(client: Any, name: str) -> None:
         client.delete_table(TableName=name)
 
 
-@fact("tables.135", "tables.137", "tables.144")
-def test_fifty_tags_are_listed_page_by_page(client: Any, arn: str) -> None:
-    client.untag_resource(ResourceArn=arn, TagKeys=["born"])
-    tags = {f"{number}-".ljust(128, "ä"): "v" * 256 for number in range(50)}
+@fact("tables.135", "tables.144", "tables.212")
+def test_the_limits_apply_to_the_tags_after_a_change(client: Any, arn: str) -> None:
+    def refused(tags: dict[str, str]) -> tuple[str, str]:
+        return code_and_text(refusal(client, "TagResource", {"ResourceArn": arn, "Tags": tag_list(tags)}))
+
+    tags = {"born": "v" * 240} | {f"k{number:03}": "ä" * 100 for number in range(49)}
     client.tag_resource(ResourceArn=arn, Tags=tag_list(tags))
-    assert listed(client, arn) == tags
-    first = call(client, "ListTagsOfResource", {"ResourceArn": arn})
-    assert len(first["Tags"]) < 50
-    client.tag_resource(ResourceArn=arn, Tags=tag_list(dict.fromkeys(tags, "")))
-    code, _ = code_and_text(refusal(client, "TagResource", {"ResourceArn": arn, "Tags": TAG}))
-    assert code in ("LimitExceededException", VE)
-    assert listed(client, arn) == dict.fromkeys(tags, "")
+    assert listed(client, arn) == listed(client, arn, NextToken="no token") == tags
+    assert refused({"k": ""}) == (VE, TOO_MANY)
+    assert refused({"born": "v" * 241}) == (
+        VE,
+        "Tag set size 10241 bytes is above max size limit of 10240 bytes",
+    )
+    client.tag_resource(ResourceArn=arn, Tags=tag_list({"born": ""}))
+    assert listed(client, arn) == tags | {"born": ""}
+    assert code_and_text(refusal(client, "UntagResource", {"ResourceArn": arn, "TagKeys": [*tags, "k"]})) == (
+        VE,
+        TOO_MANY,
+    )
 
 
 OPERATIONS: dict[str, dict[str, Any]] = {
@@ -88,77 +113,76 @@ OPERATIONS: dict[str, dict[str, Any]] = {
     "UntagResource": {"TagKeys": ["k"]},
     "ListTagsOfResource": {},
 }
+INVALID = "Invalid TableArn: Invalid ResourceArn provided as input {}"
+NOT_FOUND = "Requested resource not found: ResourceArn: {} not found"
 
 
-@pytest.mark.parametrize("operation", OPERATIONS)
 @pytest.mark.parametrize(
-    ("resource", "text"),
+    ("resource", "code", "text"),
     [
-        (None, "Invalid TableArn"),
-        ("", "Invalid TableArn"),
-        ("tab", "Invalid TableArn: Invalid ResourceArn provided as input tab"),
-        (f"{MISSING}!", f"Invalid TableArn: Invalid ResourceArn provided as input {MISSING}!"),
+        ("", VE, "Invalid TableArn"),
+        ("tab", VE, f"{P}ARNs must start with 'arn:': tab"),
+        (f"{MISSING}!", VE, INVALID),
+        (MISSING.replace("us-east-1", "eu-west-1"), VE, INVALID),
+        (MISSING.replace("arn:aws:", "arn:aws-cn:"), VE, INVALID),
+        (
+            f"{MISSING}/index/idx",
+            VE,
+            f"{P}Invalid resource arn provided, only table or stream is accepted. Provided resource arn: {{}}",
+        ),
+        (
+            f"{MISSING}/backup/01700000000000-0123abcd",
+            VE,
+            f"{P}Provided Arn is not a DynamoDB resource arn: {{}}",
+        ),
+        (MISSING.replace("0" * 12, "9" * 12), "AccessDeniedException", "Access is denied"),
+        (MISSING, RNF, NOT_FOUND),
+        (f"{MISSING}/stream/2026-01-01T00:00:00.000", RNF, NOT_FOUND),
     ],
 )
-@fact("tables.139")
-def test_invalid_resource_arns_are_refused(
-    client: Any, operation: str, resource: str | None, text: str
+@fact("tables.139", "tables.141", "tables.142")
+def test_arns_of_other_things_than_own_tables_and_streams_are_refused(
+    client: Any, resource: str, code: str, text: str
 ) -> None:
-    request = {"ResourceArn": resource, **OPERATIONS[operation]}
-    present = {name: value for name, value in request.items() if value is not None}
-    assert code_and_text(refusal(client, operation, present)) == (VE, text)
+    for operation, members in OPERATIONS.items():
+        reported = code_and_text(refusal(client, operation, {"ResourceArn": resource, **members}))
+        assert reported == (code, text.format(resource))
 
 
-@pytest.mark.parametrize("given", [[], None])
-@pytest.mark.parametrize(
-    ("operation", "member", "text"),
-    [
-        ("TagResource", "Tags", "Atleast one Tag needs to be provided as Input."),
-        ("UntagResource", "TagKeys", "Atleast one Tag Key needs to be provided as Input."),
-    ],
-)
-@fact("tables.140")
-def test_requests_without_tags_are_refused(
-    client: Any, arn: str, operation: str, member: str, text: str, given: list[Any] | None
-) -> None:
-    request = {"ResourceArn": arn, **({} if given is None else {member: given})}
-    assert code_and_text(refusal(client, operation, request)) == (VE, text)
+@fact("tables.140", "tables.141")
+def test_requests_without_tags_and_for_unknown_streams_are_refused(client: Any, arn: str) -> None:
+    for operation, member, what in (("TagResource", "Tags", "Tag"), ("UntagResource", "TagKeys", "Tag Key")):
+        for given in ({}, {member: []}):
+            reported = code_and_text(refusal(client, operation, {"ResourceArn": arn, **given}))
+            assert reported == (VE, f"Atleast one {what} needs to be provided as Input.")
+    stream = f"{arn}/stream/2099-01-01T00:00:00.000"
+    for operation, members in OPERATIONS.items():
+        reported = code_and_text(refusal(client, operation, {"ResourceArn": stream, **members}))
+        assert reported == (RNF, NOT_FOUND.format(stream))
 
 
-@pytest.mark.parametrize("operation", ["TagResource", "UntagResource"])
-@fact("tables.141")
-def test_tagging_a_missing_table_is_refused(client: Any, operation: str) -> None:
-    reported = code_and_text(refusal(client, operation, {"ResourceArn": MISSING, **OPERATIONS[operation]}))
-    assert reported == (RNF, f"Requested resource not found: ResourcArn: {MISSING} not found")
+@fact("tables.137", "tables.138", "tables.143", "tables.164", "tables.213")
+def test_a_request_with_an_invalid_tag_changes_nothing(client: Any, arn: str) -> None:
+    def refused(**tag: str) -> tuple[str, str]:
+        return code_and_text(refusal(client, "TagResource", {"ResourceArn": arn, "Tags": [*TAG, tag]}))
 
-
-@fact("tables.142")
-def test_listing_tags_of_a_missing_table_is_access_denied(client: Any) -> None:
-    code, text = code_and_text(refusal(client, "ListTagsOfResource", {"ResourceArn": MISSING}))
-    assert code == "AccessDeniedException"
-    assert f"is not authorized to perform: dynamodb:ListTagsOfResource on resource: {MISSING}" in text
-
-
-@pytest.mark.parametrize(
-    "tags",
-    [
-        pytest.param(TAG * 2, marks=fact("tables.143")),
-        pytest.param([{"Key": "aws:k", "Value": ""}], marks=fact("tables.138")),
-        pytest.param([{"Key": "hi!", "Value": ""}], marks=fact("tables.164")),
-        pytest.param([{"Key": "k", "Value": "d%g"}], marks=fact("tables.164")),
-        pytest.param([{"Key": "", "Value": ""}], marks=fact("tables.137")),
-        pytest.param([{"Key": "k" * 129, "Value": ""}], marks=fact("tables.137")),
-        pytest.param([{"Key": "k", "Value": "v" * 257}], marks=fact("tables.137")),
-    ],
-)
-def test_invalid_tags_are_refused(client: Any, arn: str, tags: list[dict[str, str]]) -> None:
-    assert code_and_text(refusal(client, "TagResource", {"ResourceArn": arn, "Tags": tags}))[0] == VE
-    assert listed(client, arn) == {"born": "with"}
-
-
-def test_an_unknown_next_token_is_refused(client: Any, arn: str) -> None:
-    for token in ("!", "=", "/w=="):
-        assert (
-            code_and_text(refusal(client, "ListTagsOfResource", {"ResourceArn": arn, "NextToken": token}))[0]
-            == VE
+    def refused_key(key: str) -> tuple[str, str]:
+        reported = code_and_text(
+            refusal(client, "UntagResource", {"ResourceArn": arn, "TagKeys": ["born", key]})
         )
+        assert refused(Key=key, Value="") == reported
+        return reported
+
+    characters = "!#%,&*;?\\~<>|\"'([{\n😀"
+    for key in ("", "k" * 129, *characters):
+        assert refused_key(key) == (VE, f"The Tag Key provided is invalid, Key: {key}")
+    for value in ("v" * 257, "a,b"):
+        assert refused(Key="a", Value=value) == (VE, f"The Tag Value provided is invalid, Value: {value}")
+    assert refused(Value="") == (VE, "The Tag Key provided is invalid, Key: null")
+    assert refused(Key="a") == (VE, "The Tag Value provided is invalid, Value: null")
+    assert refused_key("AwS:k") == (VE, "Tag Key cannot be prefixed with aws:, Key: AwS:k")
+    assert refused(Key="k", Value="") == (
+        VE,
+        "Duplicate Tag Keys provided as input: Duplicate Tag Key found k",
+    )
+    assert listed(client, arn) == {"born": "with"}

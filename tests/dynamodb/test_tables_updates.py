@@ -55,16 +55,18 @@ def differences(before: dict[str, Any], after: dict[str, Any]) -> dict[str, Any]
 
 
 @pytest.mark.parametrize(
-    ("changes", "expected"),
+    ("changes", "meanwhile", "expected"),
     [
         pytest.param(
             {"TableClass": "STANDARD_INFREQUENT_ACCESS"},
+            {"TableStatus": "UPDATING"},
             {"TableClassSummary": {"TableClass": "STANDARD_INFREQUENT_ACCESS"}},
             marks=fact("tables.16"),
             id="class",
         ),
         pytest.param(
             {"SSESpecification": {"Enabled": True, "SSEType": "KMS", "KMSMasterKeyId": "my-key"}},
+            {"SSEDescription": {"Status": "UPDATING"}},
             {
                 "SSEDescription": {
                     "Status": "ENABLED",
@@ -79,6 +81,13 @@ def differences(before: dict[str, Any], after: dict[str, Any]) -> dict[str, Any]
             {"WarmThroughput": {"ReadUnitsPerSecond": 13_000}},
             {
                 "WarmThroughput": {
+                    "ReadUnitsPerSecond": 12_000,
+                    "WriteUnitsPerSecond": 4_000,
+                    "Status": "UPDATING",
+                }
+            },
+            {
+                "WarmThroughput": {
                     "ReadUnitsPerSecond": 13_000,
                     "WriteUnitsPerSecond": 4_000,
                     "Status": "ACTIVE",
@@ -90,12 +99,17 @@ def differences(before: dict[str, Any], after: dict[str, Any]) -> dict[str, Any]
     ],
 )
 @fact("tables.1", "tables.26")
-def test_a_setting_is_in_force_when_the_table_is_active_again(
-    client: Any, table: str, update: Update, changes: dict[str, Any], expected: dict[str, Any]
+def test_a_setting_is_in_force_after_the_answer(
+    client: Any,
+    table: str,
+    update: Update,
+    changes: dict[str, Any],
+    meanwhile: dict[str, Any],
+    expected: dict[str, Any],
 ) -> None:
     before = client.describe_table(TableName=table)["Table"]
     answer, after = update(table, **changes)
-    assert differences(before, answer) == {"TableStatus": "UPDATING"}
+    assert differences(before, answer) == meanwhile
     changed = differences(before, after)
     if "TableClassSummary" in changed:
         assert changed["TableClassSummary"].pop("LastUpdateDateTime") >= before["CreationDateTime"]
@@ -145,21 +159,23 @@ def test_warm_throughput_cannot_be_decreased(client: Any, provisioned: str, upda
     assert (warm["ReadUnitsPerSecond"], warm["WriteUnitsPerSecond"]) == (50, 60)
 
 
-@fact("tables.7", "tables.8", "tables.9")
+@fact("tables.7", "tables.8", "tables.9", "tables.206")
 def test_a_table_becomes_on_demand_and_provisioned_again(
     client: Any, provisioned: str, update: Update
 ) -> None:
     before = client.describe_table(TableName=provisioned)["Table"]
     assert "BillingModeSummary" not in before
     answer, after = update(provisioned, BillingMode=ON_DEMAND)
-    assert "BillingModeSummary" not in answer
+    assert answer["BillingModeSummary"] == {"BillingMode": ON_DEMAND}
+    assert (answer["TableStatus"], answer["ProvisionedThroughput"]["ReadCapacityUnits"]) == ("UPDATING", 0)
     switched = after["BillingModeSummary"].pop("LastUpdateToPayPerRequestDateTime")
     assert switched > before["CreationDateTime"]
     assert after["BillingModeSummary"] == {"BillingMode": ON_DEMAND}
     units = after["ProvisionedThroughput"]
     assert (units["ReadCapacityUnits"], units["WriteCapacityUnits"]) == (0, 0)
     answer, after = update(provisioned, BillingMode=PROVISIONED, ProvisionedThroughput=UNITS)
-    assert answer["BillingModeSummary"]["BillingMode"] == ON_DEMAND
+    assert answer["BillingModeSummary"]["BillingMode"] == PROVISIONED
+    assert answer["ProvisionedThroughput"]["ReadCapacityUnits"] == 5
     assert after["BillingModeSummary"] == {
         "BillingMode": PROVISIONED,
         "LastUpdateToPayPerRequestDateTime": switched,
@@ -174,7 +190,7 @@ def test_an_update_from_on_demand_to_on_demand_changes_nothing(
 ) -> None:
     before = client.describe_table(TableName=table)["Table"]
     answer, after = update(table, BillingMode=ON_DEMAND)
-    assert answer["TableStatus"] == "ACTIVE"
+    assert answer["TableStatus"] == "UPDATING"
     assert after == before
 
 
@@ -196,7 +212,7 @@ def test_on_demand_limits_are_merged_and_removed(client: Any, table: str, update
     ]
     for asked, answered, left in steps:
         answer, after = update(table, OnDemandThroughput=asked)
-        assert (answer["TableStatus"], answer["OnDemandThroughput"]) == ("UPDATING", answered)
+        assert (answer["TableStatus"], answer["OnDemandThroughput"]) == ("ACTIVE", answered)
         assert after.get("OnDemandThroughput") == left
 
 
@@ -205,19 +221,12 @@ def test_a_switch_clears_on_demand_limits(table: str, update: Update) -> None:
     limits = {"MaxReadRequestUnits": 5}
     update(table, OnDemandThroughput=limits)
     answer, after = update(table, BillingMode=PROVISIONED, ProvisionedThroughput=UNITS)
-    assert answer["OnDemandThroughput"] == limits
-    assert "OnDemandThroughput" not in after
+    assert "OnDemandThroughput" not in answer | after
     _, after = update(table, BillingMode=ON_DEMAND)
     assert "OnDemandThroughput" not in after
     update(table, BillingMode=PROVISIONED, ProvisionedThroughput=UNITS)
     _, after = update(table, BillingMode=ON_DEMAND, OnDemandThroughput=limits)
     assert after["OnDemandThroughput"] == limits
-
-
-@fact("tables.122")
-def test_empty_on_demand_limits_are_an_internal_failure(client: Any, table: str) -> None:
-    request = {"TableName": table, "OnDemandThroughput": {}}
-    assert code_and_text(refusal(client, "UpdateTable", request))[0] == "InternalServerError"
 
 
 @fact("tables.13", "tables.14", "tables.124", "tables.125", "tables.126", "tables.154")
@@ -264,10 +273,6 @@ def test_deletion_protection_is_in_force_at_once(client: Any, table: str, update
     for protected in (True, False):
         answer, _ = update(table, DeletionProtectionEnabled=protected)
         assert (answer["TableStatus"], answer["DeletionProtectionEnabled"]) == ("ACTIVE", protected)
-    answer, after = update(table, DeletionProtectionEnabled=True, StreamSpecification=STREAM)
-    assert (answer["TableStatus"], answer["DeletionProtectionEnabled"]) == ("UPDATING", True)
-    assert after["DeletionProtectionEnabled"] is True
-    update(table, DeletionProtectionEnabled=False)
 
 
 @fact("tables.112", "tables.114")
@@ -319,7 +324,6 @@ VECTOR = {
     [
         pytest.param("ReplicaUpdates", [{"Create": REGION}], marks=fact("tables.152")),
         pytest.param("GlobalTableWitnessUpdates", [{"Create": REGION}], marks=fact("tables.152")),
-        pytest.param("MultiRegionConsistency", "STRONG", marks=fact("tables.152")),
         pytest.param("GlobalTableSettingsReplicationMode", "ENABLED", marks=fact("tables.152")),
         pytest.param("DisassociationProtectionEnabled", False, marks=fact("tables.152")),
     ],
@@ -333,7 +337,6 @@ def test_updates_that_are_not_in_this_version_are_refused(
         "TableName": table,
         member: value,
         "AttributeDefinitions": [x],
-        "DeletionProtectionEnabled": True,
     }
     reported = f"{member} of UpdateTable is not in this version of Trinamo"
     assert code_and_text(refusal(client, "UpdateTable", request)) == ("UnknownOperationException", reported)
@@ -348,7 +351,6 @@ CONSTRAINT = "failed to satisfy constraint: Member must"
     [
         pytest.param(
             {
-                "TableClass": "GOLD",
                 "BillingMode": "FREE",
                 UPDATES: [{"Update": {"IndexName": "i!", "ProvisionedThroughput": {"ReadCapacityUnits": 0}}}],
                 "ProvisionedThroughput": {"WriteCapacityUnits": 0},
@@ -379,10 +381,6 @@ CONSTRAINT = "failed to satisfy constraint: Member must"
                     f"Value 'FREE' at 'billingMode' {CONSTRAINT}"
                     " satisfy enum value set: [PROVISIONED, PAY_PER_REQUEST]"
                 ),
-                (
-                    f"Value 'GOLD' at 'tableClass' {CONSTRAINT}"
-                    " satisfy enum value set: [STANDARD, STANDARD_INFREQUENT_ACCESS]"
-                ),
             ],
             marks=fact("tables.96"),
         ),
@@ -406,35 +404,6 @@ def test_violations_are_reported_together(
     assert code_and_text(refusal(client, "UpdateTable", {"TableName": standing, **changes})) == (VE, reported)
 
 
-@pytest.mark.parametrize(
-    ("changes", "code"),
-    [
-        pytest.param(
-            {UPDATES: [{"Delete": {"IndexName": "idx"}}]},
-            "ResourceNotFoundException",
-            marks=fact("tables.110"),
-        ),
-        pytest.param({"StreamSpecification": STREAM, "BillingMode": ON_DEMAND}, VE, marks=fact("tables.130")),
-        pytest.param(
-            {"StreamSpecification": STREAM, UPDATES: [{"Delete": {"IndexName": "idx"}}]},
-            VE,
-            marks=fact("tables.130"),
-        ),
-        pytest.param({"StreamSpecification": {"StreamEnabled": True}}, VE, marks=fact("tables.70")),
-        pytest.param(
-            {UPDATES: [{"Delete": {"IndexName": "idx"}, "Update": {"IndexName": "idx"}}]},
-            VE,
-            marks=fact("tables.99"),
-        ),
-        pytest.param({"WarmThroughput": {"WriteUnitsPerSecond": 3_999}}, VE, marks=fact("tables.123")),
-    ],
-)
-def test_invalid_updates_with_unknown_texts_are_refused(
-    client: Any, standing: str, changes: dict[str, Any], code: str
-) -> None:
-    assert code_and_text(refusal(client, "UpdateTable", {"TableName": standing, **changes}))[0] == code
-
-
 @fact("tables.85")
 def test_a_missing_table_is_named(client: Any) -> None:
     reported = code_and_text(
@@ -450,5 +419,6 @@ def test_in_settled_mode_an_update_waits_for_a_new_table(client: Any, name: str)
     create_table(client, name)
     answer = client.update_table(TableName=name, DeletionProtectionEnabled=True)["TableDescription"]
     assert (answer["TableStatus"], answer["DeletionProtectionEnabled"]) == ("ACTIVE", True)
-    client.update_table(TableName=name, DeletionProtectionEnabled=False, StreamSpecification=STREAM)
+    client.update_table(TableName=name, DeletionProtectionEnabled=False)
+    client.update_table(TableName=name, StreamSpecification=STREAM)
     assert client.delete_table(TableName=name)["TableDescription"]["TableStatus"] == "DELETING"

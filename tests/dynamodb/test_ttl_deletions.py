@@ -232,14 +232,10 @@ def test_in_realistic_mode_an_expired_item_is_deleted_minutes_later(realistic: S
 
 
 @pytest.mark.slow
-@fact("ttl.11")
-def test_in_realistic_mode_a_change_takes_time(realistic: Server, slow: Any) -> None:
+@fact("ttl.11", "ttl.24")
+def test_in_realistic_mode_too_a_change_has_its_final_status_at_once(realistic: Server, slow: Any) -> None:
     change(slow, True)
-    assert shown(slow) == {"TimeToLiveStatus": "ENABLING", "AttributeName": "at"}
-    wait_until(lambda: shown(slow)["TimeToLiveStatus"] != "ENABLING", "it is enabled", WAIT_S)
     assert shown(slow) == {"TimeToLiveStatus": "ENABLED", "AttributeName": "at"}
     realistic.change("clock", advance="1h")
     change(slow, False)
-    assert shown(slow) == {"TimeToLiveStatus": "DISABLING", "AttributeName": "at"}
-    wait_until(lambda: shown(slow)["TimeToLiveStatus"] != "DISABLING", "it is disabled", WAIT_S)
     assert shown(slow) == {"TimeToLiveStatus": "DISABLED"}

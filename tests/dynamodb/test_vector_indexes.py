@@ -123,7 +123,7 @@ def test_a_table_with_vector_indexes_is_described(client: Any) -> None:
                 index("searched", *SEARCHED, function="COSINE", projection=("x",)),
             )
         ]
-        assert description["AttributeDefinitions"] == definitions(*TYPES)
+        assert description["AttributeDefinitions"] == definitions(*sorted(TYPES))
 
 
 @fact("vectors.35")
@@ -180,7 +180,7 @@ def test_the_search_schema_of_a_new_index_adds_definitions_and_a_deletion_remove
         VectorIndexUpdates=[{"Create": index("vec", *schema)}],
     )
     described = client.describe_table(TableName=name)["Table"]
-    assert described["AttributeDefinitions"] == definitions("pk", "c")
+    assert described["AttributeDefinitions"] == definitions("c", "pk")
     client.update_table(TableName=name, VectorIndexUpdates=[{"Delete": {"IndexName": "vec"}}])
     described = client.describe_table(TableName=name)["Table"]
     assert described["AttributeDefinitions"] == definitions("pk")
@@ -199,14 +199,14 @@ def test_the_search_schema_of_a_new_index_adds_definitions_and_a_deletion_remove
         pytest.param(
             {"VectorIndexUpdates": [{"Create": index("vec")}]},
             VE,
-            f"{P}Index already exists: vec",
+            "Attempting to create an index which already exists",
             marks=fact("vectors.5"),
             id="existing name",
         ),
         pytest.param(
             {"VectorIndexUpdates": [{"Delete": {"IndexName": "other"}}]},
             RNF,
-            "Requested resource not found: Index: other not found",
+            "Requested resource not found: Index other for table TABLE",
             marks=fact("vectors.5"),
             id="missing index",
         ),
@@ -259,7 +259,8 @@ def test_invalid_updates_are_refused(
     client: Any, one: str, changes: dict[str, Any], code: str, text: str
 ) -> None:
     before = client.describe_table(TableName=one)
-    assert code_and_text(refusal(client, "UpdateTable", {"TableName": one, **changes})) == (code, text)
+    reported = code_and_text(refusal(client, "UpdateTable", {"TableName": one, **changes}))
+    assert reported == (code, text.replace("TABLE", one))
     assert client.describe_table(TableName=one)["Table"] == before["Table"]
 
 

@@ -17,6 +17,8 @@ from trinamo.gateway.http.protocol import DYNAMODB, STREAMS, TARGETS, ApiRequest
 from trinamo.lsm import RocksEngine
 from trinamo.lsm.formats import find_stores
 from trinamo.model.requests.errors import ApiError
+from trinamo.model.tables.encryption import key_arn
+from trinamo.model.tables.specs import Encryption, table_address
 from trinamo.model.values.items import in_order
 from trinamo.server.service.cluster import Cluster
 from trinamo.server.service.config import Config
@@ -39,7 +41,9 @@ def unpack(name: str, folder: Path) -> Directory:
     with tarfile.open(FIXTURES / f"{name}.tar.xz") as archive:
         archive.extractall(folder, filter="data")
     recorded = json.loads((folder / "answers.json").read_text())
-    return Directory(folder / "data", with_sorted_sets(recorded["answers"]), recorded["time"])
+    return Directory(
+        folder / "data", with_corrections(with_sorted_sets(recorded["answers"])), recorded["time"]
+    )
 
 
 def with_sorted_sets(tree: Any) -> Any:
@@ -52,6 +56,18 @@ def with_sorted_sets(tree: Any) -> Any:
             for name, value in tree.items()
         }
     return tree
+
+
+def with_corrections(answers: Tree) -> Tree:
+    """Return answers with the corrections of descriptions since format 5: sorted names, and a key's ARN for an alias."""
+    for table in (answer for question, answer in answers.items() if question.endswith(" description")):
+        table["AttributeDefinitions"].sort(key=lambda each: each["AttributeName"])
+        for index in (*table.get("LocalSecondaryIndexes", ()), *table.get("GlobalSecondaryIndexes", ())):
+            index["Projection"].get("NonKeyAttributes", []).sort()
+        if encryption := table.get("SSEDescription"):
+            stored = Encryption(True, "KMS", encryption["KMSMasterKeyArn"])
+            encryption["KMSMasterKeyArn"] = key_arn(stored, table_address(table["TableArn"], "", ""))
+    return answers
 
 
 def files(path: Path) -> dict[str, bytes]:

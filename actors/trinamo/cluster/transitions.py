@@ -196,6 +196,7 @@ def retire(table: TableRecord) -> TableRecord:
         vector_indexes=(),
         time_to_live=None,
         tags=(),
+        stream_tags=None,
         destinations=(),
         recovery=None,
     )

@@ -152,6 +152,7 @@ class Node:
             shared=config.shared,
             shared_account=config.shared_account,
             isolated=config.isolated,
+            throttling=config.throttling,
             is_delayed=lag_faults.delays_index,
         )
         self.fast_path = FastPath(

@@ -56,7 +56,7 @@ NEW_TABLE = {
     "AttributeDefinitions": [{"AttributeName": "pk", "AttributeType": "S"}],
     "BillingMode": "PAY_PER_REQUEST",
 }
-POLICY = '{"Statement": [{"Effect": "Allow", "Principal": "*", "Action": "dynamodb:*", "Resource": "*"}]}'
+POLICY = '{"Statement": [{"Effect": "Allow", "Principal": {"AWS": "111122223333"}, "Action": "dynamodb:*", "Resource": "*"}]}'
 ORDERS = (
     order(
         "UpdateTimeToLive",
@@ -99,16 +99,16 @@ ORDERS = (
         "TagResource",
         {"ResourceArn": ARN + TABLE, "Tags": [{"Key": "k", "Value": "v"}]},
         wrong_type("Tags.0.Value"),
-        constraint("Tags.0.Key", "", "tags.1.member.key", "have length greater than or equal to 1"),
+        Check("key", {"Tags.0.Key": ""}, "The Tag Key provided is invalid, Key: "),
         Check("tags", {"Tags": []}, "Atleast one Tag needs to be provided as Input."),
-        missing("ResourceArn", f"ResourcArn: {ARN}no.such not found"),
+        missing("ResourceArn", f"ResourceArn: {ARN}no.such not found"),
     ),
     order(
         "UntagResource",
         {"ResourceArn": ARN + TABLE, "TagKeys": ["k"]},
         wrong_type("TagKeys.0"),
         Check("keys", {"TagKeys": []}, "Atleast one Tag Key needs to be provided as Input."),
-        missing("ResourceArn", f"ResourcArn: {ARN}no.such not found"),
+        missing("ResourceArn", f"ResourceArn: {ARN}no.such not found"),
     ),
     order(
         "PutResourcePolicy",

@@ -25,13 +25,21 @@ TOO_MANY = 10**12 + 1
 LSIS, GSIS, UPDATES = "LocalSecondaryIndexes", "GlobalSecondaryIndexes", "GlobalSecondaryIndexUpdates"
 
 NEITHER = f"{P}Neither ReadCapacityUnits nor WriteCapacityUnits can be specified when BillingMode is PAY_PER_REQUEST"
+INITIAL = (
+    "initial throughput for OnDemand. See: https://docs.aws.amazon.com/amazondynamodb/latest/developerguide/"
+    "on-demand-capacity-mode.html#on-demand-capacity-mode-initial"
+)
 UNDEFINED = "Invalid KeySchema: Some index key attribute have no definition"
 FIRST = "Invalid KeySchema: The first KeySchemaElement is not a HASH key type"
 SAME = "Both the Hash Key and the Range Key element in the KeySchema have the same name"
 SECOND = "Invalid KeySchema: The second KeySchemaElement is not a RANGE key type"
 CLASS = (
-    f"{E}Value 'GOLD' at 'tableClass' failed to satisfy constraint:"
-    " Member must satisfy enum value set: [STANDARD, STANDARD_INFREQUENT_ACCESS]"
+    "Invalid table-class parameter provided."
+    " Please try again with a valid table-class value: [STANDARD, STANDARD_INFREQUENT_ACCESS]."
+)
+SHORT_NAME = (
+    f"{E}Value 'ab' at 'tableName' failed to satisfy constraint:"
+    " Member must have length greater than or equal to 3"
 )
 
 
@@ -66,14 +74,8 @@ TABLE_TO_BE = {
 }
 CREATION = [
     wrong_type("DeletionProtectionEnabled", "Boolean"),
-    Check(
-        "table name",
-        {"TableName": "ab"},
-        f"{E}Value 'ab' at 'tableName' failed to satisfy constraint:"
-        " Member must have length greater than or equal to 3",
-        fact="tables.40",
-    ),
-    Check("table class", {"TableClass": "GOLD"}, CLASS, fact="tables.41"),
+    Check("table name", {"TableName": "ab"}, SHORT_NAME, fact="tables.40"),
+    Check("table class", {"TableClass": "GOLD"}, CLASS, fact="protocol.120"),
     Check(
         "throughput of an on-demand table",
         {"BillingMode": "PAY_PER_REQUEST", "ProvisionedThroughput": UNITS},
@@ -139,9 +141,20 @@ CREATION = [
         SECOND,
         fact="tables.53",
     ),
-    Check("definition twice", {"AttributeDefinitions": [PK, SK, X, X]}, None, fact="tables.54"),
+    Check(
+        "definition twice",
+        {"AttributeDefinitions": [PK, SK, X, X]},
+        "Attribute Name is duplicated: x",
+        fact="tables.54",
+    ),
     Check("no local indexes", {LSIS: []}, f"{P}List of LocalSecondaryIndexes is empty", fact="tables.55"),
     Check("no global indexes", {GSIS: []}, f"{P}List of GlobalSecondaryIndexes is empty", fact="tables.55"),
+    Check(
+        "unused definition",
+        {"AttributeDefinitions": [PK, SK, X, Y]},
+        f"{P}Some AttributeDefinitions are not used. AttributeDefinitions: [pk, sk, x, y], keys used: [pk, sk, x]",
+        fact="tables.68",
+    ),
     Check(
         "local index without the table's sort key",
         {"KeySchema": [HASH], "AttributeDefinitions": [PK, X]},
@@ -212,7 +225,7 @@ CREATION = [
     Check(
         "global index: partition key after a sort key",
         {f"{GSIS}.0.KeySchema": [X_HASH, RANGE, HASH]},
-        None,
+        f"{P}All HASH key attributes must precede RANGE key attributes in the KeySchema",
         fact="global.21",
     ),
     Check("global index: key twice", {f"{GSIS}.0.KeySchema": [X_HASH, X_RANGE]}, SAME, fact="tables.63"),
@@ -254,19 +267,16 @@ CREATION = [
         fact="tables.66",
     ),
     Check(
-        "unused definition",
-        {"AttributeDefinitions": [PK, SK, X, Y]},
-        f"{P}Some AttributeDefinitions are not used. AttributeDefinitions: [pk, sk, x, y], keys used: [pk, sk, x]",
-        fact="tables.68",
-    ),
-    Check(
         "disabled stream with a view type",
         {"StreamSpecification": {"StreamEnabled": False, "StreamViewType": "KEYS_ONLY"}},
         f"{P}Table is being created with a stream disabled, UpdateViewType should not be specified",
         fact="tables.69",
     ),
     Check(
-        "stream without a view type", {"StreamSpecification": {"StreamEnabled": True}}, None, fact="tables.70"
+        "stream without a view type",
+        {"StreamSpecification": {"StreamEnabled": True}},
+        f"{P}Table is being created with a stream enabled, UpdateViewType is required",
+        fact="tables.70",
     ),
     Check(
         "on-demand limits of a provisioned table",
@@ -289,7 +299,7 @@ CREATION = [
     Check(
         "warm throughput",
         {"WarmThroughput": {"WriteUnitsPerSecond": 3_999, "ReadUnitsPerSecond": 11_999}},
-        f"{P}Requested ReadUnitsPerSecond for WarmThroughput for table is lower than initial throughput for OnDemand",
+        f"{P}Requested ReadUnitsPerSecond for WarmThroughput for table is lower than {INITIAL}",
         fact="tables.74",
     ),
     Check("tags", {"Tags": [{"Key": "k", "Value": "1"}, {"Key": "k", "Value": "2"}]}, None, fact="tables.75"),
@@ -297,14 +307,10 @@ CREATION = [
     Check("table", {"TableName": TABLE}, f"Table already exists: {TABLE}", code=IN_USE, fact="tables.77"),
 ]
 
-# Changes nothing: the table is not protected.
-UPDATE = {"TableName": TABLE, "DeletionProtectionEnabled": False}
-NAME = "TableName must be at least 3 characters long and at most 255 characters long"
+UPDATE = {"TableName": TABLE}
 NOT_FOUND = "Requested resource not found: Table: no.such not found"
-BLOCKED = (
-    "This operation cannot be performed with given input values. Please contact DynamoDB service team for more info:"
-    " Action Blocked: IndexUpdate"
-)
+NO_INDEX = f"Requested resource not found: Index gsi for table {TABLE}"
+SOME_CHANGE = {"OnDemandThroughput": {}}  # it goes with every other change
 CHANGES = (
     "DeletionProtectionEnabled",
     "ProvisionedThroughput",
@@ -315,12 +321,12 @@ CHANGES = (
 FOR_UNITS = {"IndexName": "gsi", "ProvisionedThroughput": UNITS}
 UPDATE_REQUEST = [  # errors that do not depend on the table
     wrong_type("DeletionProtectionEnabled", "Boolean"),
-    Check("table name", {"TableName": "a"}, NAME, fact="tables.96"),
-    Check("table class", {"TableClass": "GOLD"}, CLASS, fact="tables.96"),
+    Check("table name", {"TableName": "ab"}, SHORT_NAME, fact="tables.96"),
+    Check("table class", {"TableClass": "GOLD"}, CLASS, fact="protocol.120"),
     Check(
         "throughput of an on-demand table",
         {"BillingMode": "PAY_PER_REQUEST", "ProvisionedThroughput": UNITS},
-        NEITHER,
+        f"{P}ProvisionedThroughput cannot be specified when BillingMode is PAY_PER_REQUEST",
         fact="tables.97",
     ),
     Check(
@@ -332,9 +338,17 @@ UPDATE_REQUEST = [  # errors that do not depend on the table
     Check(
         "nothing to do",
         {**dict.fromkeys(CHANGES), "AttributeDefinitions": [PK], UPDATES: []},
-        "At least one of ProvisionedThroughput, BillingMode, UpdateStreamEnabled, GlobalSecondaryIndexUpdates or"
-        " SSESpecification or ReplicaUpdates is required",
+        "At least one of ProvisionedThroughput, BillingMode, UpdateStreamEnabled, GlobalSecondaryIndexUpdates,"
+        " SSESpecification, ReplicaUpdates, MultiAccountReplicaReady, ReplicaTransitRoleArn, MultiRegionConsistency,"
+        " DeletionProtectionEnabled, OnDemandThroughput, WarmThroughput or TableClass is required",
         fact="tables.98",
+    ),
+    Check(
+        "no updates of indexes",
+        {UPDATES: []},
+        f"{P}List of GlobalSecondaryIndexUpdates is empty",
+        needs=SOME_CHANGE,
+        fact="tables.200",
     ),
     Check(
         "empty update of an index",
@@ -342,6 +356,19 @@ UPDATE_REQUEST = [  # errors that do not depend on the table
         f"{P}One of GlobalSecondaryIndexUpdate.Update, GlobalSecondaryIndexUpdate.Create,"
         " GlobalSecondaryIndexUpdate.Delete must not be null",
         fact="tables.99",
+    ),
+    Check(
+        "two actions in one element",
+        {UPDATES: [{"Update": {**FOR_UNITS, "WarmThroughput": {}}, "Delete": {"IndexName": "gsi"}}]},
+        f"{P}Only one global secondary index action is allowed per GlobalSecondaryIndexUpdate object",
+        fact="tables.99",
+    ),
+    Check(
+        "empty warm throughput of an index",
+        {UPDATES: [{"Update": {"IndexName": "gsi", "WarmThroughput": {}}}] * 2},
+        f"{P}WarmThroughput must have at least one of ReadUnitsPerSecond or WriteUnitsPerSecond specified for"
+        " index: gsi",
+        fact="tables.201",
     ),
     Check(
         "two updates of an index",
@@ -352,34 +379,13 @@ UPDATE_REQUEST = [  # errors that do not depend on the table
         f"{P}Only one global secondary index update per index is allowed simultaneously. Index: gsi",
         fact="tables.100",
     ),
-    Check(
-        "undefined key of an index",
-        {UPDATES: [{"Create": gsi(KeySchema=[HASH])}], "AttributeDefinitions": [X]},
-        undefined("pk", "x"),
-        fact="tables.101",
-    ),
-    Check("table", {"TableName": "no.such"}, NOT_FOUND, code=RNF, fact="tables.85"),
+    Check("table", {"TableName": "no.such"}, NOT_FOUND, needs=SOME_CHANGE, code=RNF, fact="tables.85"),
 ]
 UPDATES_TO_COME = [
     Check(
-        "index's throughput of a missing index",
-        {UPDATES: [{"Update": {**FOR_UNITS, "ProvisionedThroughput": dict.fromkeys(UNITS, TOO_MANY)}}]},
-        BLOCKED,
-        fact="tables.161",
-    ),
-    Check(
-        "update of a missing index",
-        {
-            UPDATES: [{"Update": FOR_UNITS}, {"Create": gsi("one")}, {"Create": gsi("two")}],
-            "AttributeDefinitions": [X],
-        },
-        BLOCKED,
-        fact="tables.108",
-    ),
-    Check(
         "changes of two indexes",
         {
-            UPDATES: [{"Delete": {"IndexName": "gsi"}}, {"Create": gsi("new")}],
+            UPDATES: [{"Update": FOR_UNITS}, {"Delete": {"IndexName": "old"}}, {"Create": gsi("new")}],
             "AttributeDefinitions": [X],
         },
         "Subscriber limit exceeded: Only 1 online index can be created or deleted simultaneously per table",
@@ -387,21 +393,50 @@ UPDATES_TO_COME = [
         fact="tables.109",
     ),
     Check(
+        "index's throughput of a missing index",
+        {UPDATES: [{"Update": {**FOR_UNITS, "ProvisionedThroughput": dict.fromkeys(UNITS, TOO_MANY)}}]},
+        NO_INDEX,
+        code=RNF,
+        fact="tables.161",
+    ),
+    Check(
+        "update of a missing index", {UPDATES: [{"Update": FOR_UNITS}]}, NO_INDEX, code=RNF, fact="tables.108"
+    ),
+    Check(
         "deletion of a missing index",
         {UPDATES: [{"Delete": {"IndexName": "gsi"}}]},
-        "Requested resource not found: Index: gsi not found",
+        NO_INDEX,
         code=RNF,
         fact="tables.110",
     ),
     Check(
+        "no definitions for an index",
+        {UPDATES: [{"Create": gsi()}], "AttributeDefinitions": None},
+        f"{P}AttributeDefinitions is not specified for index: gsi",
+        fact="tables.101",
+    ),
+    Check(
+        "undefined key of an index",
+        {UPDATES: [{"Create": gsi(KeySchema=[HASH])}], "AttributeDefinitions": [X]},
+        undefined("pk", "x"),
+        fact="tables.101",
+    ),
+    Check(
         "stream",
-        {"StreamSpecification": {"StreamEnabled": False}},
+        {"StreamSpecification": {"StreamEnabled": False}, "OnDemandThroughput": None},
         f"Table has no stream to disable: TableName: {TABLE}",
         fact="tables.125",
     ),
 ]
+NO_THROUGHPUT = Check(
+    "no throughput",
+    {"BillingMode": "PROVISIONED", "ProvisionedThroughput": None},
+    f"{P}ProvisionedThroughput must be specified when BillingMode is PROVISIONED",
+    fact="tables.103",
+)
 UPDATE_PROVISIONED = [
     *UPDATE_REQUEST,
+    NO_THROUGHPUT,
     Check(
         "on-demand limits of a provisioned table",
         {"OnDemandThroughput": {"MaxWriteRequestUnits": 5, "MaxReadRequestUnits": 5}},
@@ -427,27 +462,16 @@ UPDATE_ON_DEMAND = [
         NEITHER,
         fact="tables.102",
     ),
-    Check(
-        "no throughput",
-        {"BillingMode": "PROVISIONED", "ProvisionedThroughput": None},
-        f"{P}ProvisionedThroughput must be specified when BillingMode is PROVISIONED",
-        fact="tables.103",
-    ),
+    NO_THROUGHPUT,
+    *UPDATES_TO_COME[:-1],
     Check(
         "on-demand limit",
         {"OnDemandThroughput": {"MaxReadRequestUnits": -2}, "BillingMode": None},
         f"{P}Requested MaxReadRequestUnits for OnDemandThroughput for table is outside of valid range",
         fact="tables.72",
     ),
-    Check(
-        "update of a missing index",
-        {UPDATES: [{"Update": {"IndexName": "gsi"}}]},
-        BLOCKED,
-        fact="tables.108",
-    ),
-    *UPDATES_TO_COME[2:],
 ]
-# An update can change only one of these; this is checked before the table. The text of the service is not known.
+# Most pairs of these cannot be changed together; it is not known whether that is checked before the table.
 KINDS = ({"ProvisionedThroughput", "BillingMode"}, {"StreamSpecification"}, {UPDATES})
 ORDERS = (
     Order("CreateTable", TABLE_TO_BE, CREATION),

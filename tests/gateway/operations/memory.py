@@ -71,10 +71,14 @@ class MemoryDatabase:
 
 class MemoryTables:
     settled = True
+    throttling = False
 
     def __init__(self, rows: dict[TableAddress, _Rows], streams: MemoryStreams) -> None:
         self._rows = rows
         self._streams = streams
+
+    def resolve(self, address: TableAddress) -> TableAddress:
+        return address
 
     async def get(self, address: TableAddress) -> Table:
         rows = self._rows.get(address)
@@ -115,7 +119,7 @@ class MemoryTables:
         self._streams.follow(table)
         return table
 
-    async def update(self, address: TableAddress, alter: UpdateSpec) -> Table:
+    async def update(self, address: TableAddress, alter: UpdateSpec, request: object = None) -> Table:
         table = await self.describe(address)
         spec, next_spec = alter(table.spec, NOW)
         self._rows[address].table = attrs.evolve(table, spec=next_spec or spec)
@@ -126,7 +130,7 @@ class MemoryTables:
     async def change_settings(self, address: TableAddress, change: ChangeSettings) -> Table:
         table = await self.describe(address)
         spec = change(table.spec, NOW)
-        self._rows[address].table = attrs.evolve(table, spec=spec, expiry=spec.time_to_live)
+        self._rows[address].table = attrs.evolve(table, spec=spec)
         return self._rows[address].table
 
     async def delete(self, address: TableAddress) -> Table:

@@ -102,7 +102,7 @@ async def test_a_table_is_created_described_and_deleted(client: Client) -> None:
     assert refusal.message == "Requested resource not found: Table: tab not found"
 
 
-@pytest.mark.parametrize("operation", ["DescribeTable", "DeleteTable"])
+@pytest.mark.parametrize("operation", ["DescribeTimeToLive", "DescribeKinesisStreamingDestination"])
 @pytest.mark.parametrize(
     ("name", "text"),
     [
@@ -119,7 +119,7 @@ async def test_a_table_is_created_described_and_deleted(client: Client) -> None:
         ),
     ],
 )
-async def test_operations_on_tables_have_their_own_errors_for_names(
+async def test_operations_on_settings_have_their_own_errors_for_names(
     client: Client, operation: str, name: str | None, text: str
 ) -> None:
     refusal = await client.refusal(operation, TableName=name)

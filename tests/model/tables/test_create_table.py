@@ -251,7 +251,8 @@ SHORT = "failed to satisfy constraint: Member must have length greater than or e
             {"WarmThroughput": {"ReadUnitsPerSecond": 11_999}},
             P
             + "Requested ReadUnitsPerSecond for WarmThroughput for table is lower than initial throughput for"
-            " OnDemand",
+            " OnDemand. See: https://docs.aws.amazon.com/amazondynamodb/latest/developerguide/"
+            "on-demand-capacity-mode.html#on-demand-capacity-mode-initial",
         ),
     ],
 )
@@ -286,7 +287,7 @@ FULL = {
     "DeletionProtectionEnabled": True,
     "OnDemandThroughput": {"MaxReadRequestUnits": 10},
     "WarmThroughput": {"ReadUnitsPerSecond": 20_000},
-    "ResourcePolicy": '{"Statement": {"Effect": "Allow", "Principal": "*", "Action": "*", "Resource": "*"}}',
+    "ResourcePolicy": '{"Statement": {"Effect": "Allow", "Principal": {"AWS": "111122223333"}, "Action": "*", "Resource": "*"}}',
 }
 
 
@@ -352,7 +353,7 @@ def test_all_settings_are_described() -> None:
     assert description["StreamSpecification"] == {"StreamEnabled": True, "StreamViewType": "NEW_IMAGE"}
     assert description["LatestStreamLabel"] == "2024-11-19T07:06:40.123"
     assert description["LatestStreamArn"].endswith(":table/tab/stream/2024-11-19T07:06:40.123")
-    assert description["SSEDescription"]["KMSMasterKeyArn"].endswith(":alias/mine")
+    assert description["SSEDescription"]["KMSMasterKeyArn"].split(":")[5].startswith("key/")
     [lsi], [gsi] = description["LocalSecondaryIndexes"], description["GlobalSecondaryIndexes"]
     assert lsi["KeySchema"] == [HASH, BY_X]
     assert gsi["Projection"] == {"ProjectionType": "INCLUDE", "NonKeyAttributes": ["a", "b"]}

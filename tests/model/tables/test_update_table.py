@@ -10,7 +10,8 @@ from trinamo.model.requests.errors import ApiError
 from trinamo.model.requests.scalar_shapes import String
 from trinamo.model.requests.shapes import Member, read_request
 from trinamo.model.tables.create_table import CREATE_TABLE, table_spec
-from trinamo.model.tables.specs import TableSpec, Throughput, stream_label, with_creation_time
+from trinamo.model.tables.specs import TableSpec, Tag, Throughput, stream_label, with_creation_time
+from trinamo.model.tables.tags import with_tags
 from trinamo.model.tables.throughput import DAY_S, HOUR_S
 from trinamo.model.tables.update_table import TableUpdate, check_update, update_table_shape, updated_table
 from trinamo.wire import from_wire, to_wire
@@ -74,12 +75,15 @@ def updates(*actions: dict[str, Any], **more: Any) -> dict[str, Any]:
         (
             True,
             {"BillingMode": "PROVISIONED", "ProvisionedThroughput": UNITS},
-            f"{P}Both ReadCapacityUnits and WriteCapacityUnits must be specified for index: gsi",
+            f"{P}ProvisionedThroughput must be specified for index: gsi",
         ),
         (
             True,
             updates({"Update": {"IndexName": "gsi", "ProvisionedThroughput": UNITS}}),
-            f"{P}ProvisionedThroughput should not be specified for index: gsi when BillingMode is PAY_PER_REQUEST",
+            (
+                f"{P}The only Updates for index: gsi when TableThroughputMode is PAY_PER_REQUEST can be to"
+                " OnDemandThroughput, WarmThroughput"
+            ),
         ),
         (
             False,
@@ -87,15 +91,15 @@ def updates(*actions: dict[str, Any], **more: Any) -> dict[str, Any]:
             (
                 "The provisioned throughput for the index gsi will not change."
                 " The requested value equals the current value."
-                " Current ReadCapacityUnits provisioned for the index gsi: 5. Requested ReadCapacityUnits: 5."
-                " Current WriteCapacityUnits provisioned for the index gsi: 5. Requested WriteCapacityUnits: 5."
+                " Current ReadCapacityUnits provisioned for index gsi: 5. Requested ReadCapacityUnits: 5."
+                " Current WriteCapacityUnits provisioned for index gsi: 5. Requested WriteCapacityUnits: 5."
                 " Refer to the Amazon DynamoDB Developer Guide for current limits and how to request higher limits."
             ),
         ),
         (
             True,
             updates({"Create": GSI}, AttributeDefinitions=X),
-            f"{P}Index already exists: gsi",
+            "Attempting to create an index which already exists",
         ),
         (
             True,
@@ -103,16 +107,19 @@ def updates(*actions: dict[str, Any], **more: Any) -> dict[str, Any]:
                 {"Create": {**GSI, "IndexName": "new", "ProvisionedThroughput": UNITS}},
                 AttributeDefinitions=X,
             ),
-            f"{P}ProvisionedThroughput should not be specified for index: new when BillingMode is PAY_PER_REQUEST",
+            (
+                f"{P}Neither ReadCapacityUnits nor WriteCapacityUnits can be specified for index: new"
+                " when BillingMode is PAY_PER_REQUEST"
+            ),
         ),
         (
             False,
             updates({"Create": {**GSI, "IndexName": "new"}}, AttributeDefinitions=X),
-            f"{P}ProvisionedThroughput is not specified for index: new",
+            f"{P}Both ReadCapacityUnits and WriteCapacityUnits must be specified for index: new",
         ),
         (
             True,
-            updates({"Create": {**GSI, "IndexName": "new"}}),
+            updates({"Create": {**GSI, "IndexName": "new"}}, AttributeDefinitions=[]),
             (
                 f"{P}Some index key attributes are not defined in AttributeDefinitions."
                 " Keys: [x], AttributeDefinitions: []"
@@ -156,8 +163,11 @@ def test_a_table_has_at_most_twenty_global_indexes() -> None:
         spec, global_indexes=tuple(attrs.evolve(spec.global_indexes[0], name=f"i{n}") for n in range(20))
     )
     new = {**GSI, "IndexName": "new", "ProvisionedThroughput": UNITS}
-    text = f"{P}GlobalSecondaryIndex count exceeds the per-table limit of 20"
-    assert reported(full, **updates({"Create": new}, AttributeDefinitions=X)) == ("ValidationException", text)
+    text = "Subscriber limit exceeded: Number of global secondary indexes exceeds per-table limit of 20"
+    assert reported(full, **updates({"Create": new}, AttributeDefinitions=X)) == (
+        "LimitExceededException",
+        text,
+    )
 
 
 def test_a_table_shows_its_old_settings_during_the_update() -> None:
@@ -177,10 +187,10 @@ def test_a_spec_with_a_change_history_survives_encoding() -> None:
         {"StreamSpecification": {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}},
     ):
         spec = after(spec, **members)
-    spec = attrs.evolve(spec, time_to_live="at")
-    assert None not in attrs.astuple(
-        attrs.evolve(spec.changes, time_to_live_at=NOW, deletion_protection_at=NOW)
-    )
+    changes = attrs.evolve(spec.changes, time_to_live_at=NOW, deletion_protection_at=NOW, policy_at=NOW)
+    spec = attrs.evolve(spec, time_to_live="at", changes=changes)
+    spec = with_tags(spec, spec.stream_label, [Tag("k", "v")], NOW)
+    assert None not in attrs.astuple(spec.changes, recurse=False)
     assert from_wire(cbor2.loads(cbor2.dumps(to_wire(spec)))) == spec
 
 
@@ -197,7 +207,10 @@ def test_a_fifth_decrease_waits_for_an_hour_without_any(since_last_s: float, all
         code, text = reported(spec, now, ProvisionedThroughput=less)
         assert code == "LimitExceededException"
         assert text is not None
-        assert "Next decrease can be made at 2024-11-19T01:00:03Z" in text
+        assert (
+            "Next decrease can be made at Tuesday, November 19, 2024 at 1:00:03 AM Coordinated Universal Time"
+            in text
+        )
 
 
 def test_throughput_decreases_at_most_27_times_a_day() -> None:

@@ -20,11 +20,13 @@ def _no_region(monkeypatch):
 
 
 async def test_all_properties_of_a_table_have_their_effect(tmp_path):
-    statement = {"Effect": "Allow", "Principal": "*", "Action": "dynamodb:GetItem", "Resource": "*"}
+    statement = {"Effect": "Deny", "Principal": "*", "Action": "dynamodb:GetItem", "Resource": "*"}
+    tags = [{"Key": "owner", "Value": "team@example.com"}]
     books = resource(
         "books",
         DeletionProtectionEnabled="true",
-        SSESpecification={"SSEEnabled": True},
+        SSESpecification={"SSEEnabled": True, "KMSMasterKeyId": "alias/books"},
+        Tags=tags,
         TableClass="STANDARD_INFREQUENT_ACCESS",
         OnDemandThroughput={"MaxReadRequestUnits": "50"},
         ProvisionedThroughput={"ReadCapacityUnits": 0, "WriteCapacityUnits": 0},
@@ -48,7 +50,10 @@ async def test_all_properties_of_a_table_have_their_effect(tmp_path):
         assert (await ask("DescribeContributorInsights"))["ContributorInsightsStatus"] == "ENABLED"
         assert (await ask("DescribeTimeToLive"))["TimeToLiveDescription"]["TimeToLiveStatus"] == "DISABLED"
         policy = await running.request("GetResourcePolicy", {"ResourceArn": table["TableArn"]})
-        assert json.loads(policy["Policy"]) == {"Statement": [statement]}
+        assert json.loads(policy["Policy"]) == {"Version": "2008-10-17", "Statement": [statement]}
+        assert await running.request("ListTagsOfResource", {"ResourceArn": table["TableArn"]}) == {
+            "Tags": tags
+        }
 
 
 REGIONAL = {"Resources": {"Books": resource({"Fn::Sub": "books-${AWS::Region}"})}}

@@ -30,12 +30,15 @@ class ClusterDatabase:
         shared: bool = False,
         shared_account: str = DEFAULT_ACCOUNT,
         isolated: bool = False,
+        throttling: bool = False,
         is_delayed: IsDelayed = never_delayed,
     ) -> None:
         records = TableRecords(clock, catalog, settled=settled, shared=shared, shared_account=shared_account)
         self.records = records
         self.items = ClusterItems(clock, catalog.view, router, settled=settled, is_delayed=is_delayed)
-        self.tables = ClusterTables(clock, catalog, records, router, self.items, isolated=isolated)
+        self.tables = ClusterTables(
+            clock, catalog, records, router, self.items, isolated=isolated, throttling=throttling
+        )
         self.transactions = ClusterTransactions(catalog.view, transactions)
         self.backups = ClusterBackups(clock, catalog, records, router)
         self.streams = ClusterStreams(clock, records, router)

@@ -25,10 +25,6 @@ from trinamo.gateway.database import ChangeSettings, IndexState, Items, Table
 from trinamo.model.requests.errors import (
     ApiError,
     deletion_protected,
-    index_in_allocation,
-    index_in_use,
-    indexes_exceeded,
-    indexes_in_use,
     operations_exceeded,
     resource_not_found,
     service_unavailable,
@@ -38,7 +34,17 @@ from trinamo.model.requests.errors import (
     tables_exceeded,
 )
 from trinamo.model.requests.limits import CONTROL_OPERATIONS_MAX, TABLES_MAX
+from trinamo.model.requests.shapes import Request
 from trinamo.model.tables.backups import RestoreSummary
+from trinamo.model.tables.changes_in_progress import (
+    Progress,
+    check_recent_changes,
+    joined_targets,
+    refusal_of_deletion,
+    refusal_of_update,
+)
+from trinamo.model.tables.quotas import check_quotas
+from trinamo.model.tables.settings import updated_indexes
 from trinamo.model.tables.specs import TableAddress, TableSpec, TableStatus
 from trinamo.model.tables.update_table import UpdateSpec
 from trinamo.partition.reads.feed_progress import INDEX_WAIT_MAX_S
@@ -64,8 +70,11 @@ class ClusterTables:
         items: Items,
         *,
         isolated: bool,
+        throttling: bool = False,
     ) -> None:
         self.settled = records.settled
+        self.throttling = throttling
+        self.resolve = records.resolve
         self._clock = clock
         self._catalog = catalog
         self._view = catalog.view
@@ -196,6 +205,8 @@ class ClusterTables:
 
         def admit(tables: Records) -> None:
             existing = tables.get(address)
+            if existing is not None and existing.status is TableStatus.CREATING and not self.settled:
+                raise table_in_use(address.name, "created")
             if existing is not None:
                 temporary = existing.status is TableStatus.DELETING
                 raise Conflict(table_exists(address.name), temporary=temporary)
@@ -203,20 +214,19 @@ class ClusterTables:
             if len(neighbours) >= TABLES_MAX:
                 raise tables_exceeded()
             self._check_operations(neighbours)
+            self._check_quotas(address, None, spec, tables)
 
         return await self._change(lambda now: self._catalog.create_table(address, spec, now, admit))
 
-    async def update(self, address: TableAddress, alter: UpdateSpec) -> Table:
+    async def update(self, address: TableAddress, alter: UpdateSpec, request: Request | None = None) -> Table:
         def begin(record: TableRecord, now: float) -> TableRecord:
             _check_not_filling(record)
-            creating = any(index.status is TableStatus.CREATING for index in record.indexes)
-            if record.status is not TableStatus.UPDATING or not creating:
-                _check_no_change_pending(record)
-            spec, next_spec = alter(record.spec, now)
-            if creating:
-                _check_other_indexes(record, next_spec or spec)
-            status = TableStatus.ACTIVE if next_spec is None else TableStatus.UPDATING
-            altered = attrs.evolve(record, spec=spec, next_spec=next_spec, status=status)
+            self._check_may_update(record, request)
+            spec, target = alter(record.spec, now)
+            if record.next_spec is not None:
+                target = joined_targets(record.spec, record.next_spec, target or spec)
+            status = TableStatus.ACTIVE if target is None else TableStatus.UPDATING
+            altered = attrs.evolve(record, spec=spec, next_spec=target, status=status)
             return update_streams(altered, now)
 
         table = await self._alter(address, begin)
@@ -241,11 +251,10 @@ class ClusterTables:
 
     async def delete(self, address: TableAddress) -> Table:
         def delete(record: TableRecord, now: float) -> TableRecord:
-            if record.status is TableStatus.DELETING:
-                return record
+            if record.status in _SERVED:
+                _refuse(refusal_of_deletion(_progress(record)))
             _check_no_change_pending(record)
-            if any(index.status is not TableStatus.ACTIVE for index in record.indexes):
-                raise Conflict(indexes_in_use(), temporary=True)
+            check_recent_changes(record.spec, now)
             if record.spec.deletion_protection:
                 raise deletion_protected()
             return update_streams(attrs.evolve(record, status=TableStatus.DELETING), now)
@@ -273,6 +282,7 @@ class ClusterTables:
                 altered = alter(record, now)
                 if altered.status is not record.status:
                     self._check_operations(same_namespace(resolved, tables))
+                self._check_quotas(resolved, record.target_spec, altered.target_spec, tables)
                 return altered
 
             return self._catalog.alter_table(alter_record)
@@ -281,6 +291,24 @@ class ClusterTables:
 
     async def _change(self, attempt: Callable[[float], Awaitable[TableRecord]]) -> Table:
         return table_of(*await self._records.commit(attempt))
+
+    def _check_may_update(self, record: TableRecord, request: Request | None) -> None:
+        """Check that the changes in progress allow an update. Raises `Conflict`.
+
+        In settled mode it waits for any other update, so that its answer does not depend on how fast that is.
+        """
+        if request is not None and record.status in _SERVED:
+            _refuse(refusal_of_update(_progress(record), request))
+            if not self.settled:
+                return
+        _check_no_change_pending(record)
+
+    def _check_quotas(
+        self, address: TableAddress, old: TableSpec | None, new: TableSpec, tables: Records
+    ) -> None:
+        if self.throttling:
+            others = (each.target_spec for each in same_namespace(address, tables) if each.address != address)
+            check_quotas(old, new, others, address.region)
 
     def _check_operations(self, tables: Sequence[TableRecord]) -> None:
         """Check the limit of concurrent changes. Raises `ApiError`, in realistic mode only."""
@@ -306,26 +334,14 @@ def _check_no_change_pending(record: TableRecord) -> None:
         raise Conflict(table_in_use(record.spec.name, participle), temporary=temporary)
 
 
-def _check_other_indexes(record: TableRecord, target: TableSpec) -> None:
-    """Check that a table with a global index in CREATING may change to `target`. Raises `Conflict`.
+def _refuse(error: ApiError | None) -> None:
+    if error is not None:
+        raise Conflict(error, temporary=True)
 
-    Only the deletion of that index is allowed, once its backfill has begun.
-    """
-    table = record.spec.name
-    index = next(index for index in record.indexes if index.status is TableStatus.CREATING)
-    changed = {each.name for each in record.spec.partitioned_indexes}
-    changed ^= {each.name for each in target.partitioned_indexes}
-    if changed == {index.name}:
-        if index.backfilling:
-            return
-        error = index_in_allocation(table, index.name)
-    elif changed:
-        error = indexes_exceeded()
-    elif record.status is TableStatus.UPDATING:
-        error = table_in_use(table, "updated")
-    else:
-        error = index_in_use(table, index.name)
-    raise Conflict(error, temporary=True)
+
+def _progress(record: TableRecord) -> Progress:
+    new = {index.name: index.backfilling for index in record.indexes if index.status is TableStatus.CREATING}
+    return Progress(record.spec, record.target_spec, new)
 
 
 def same_namespace(address: TableAddress, tables: Records) -> list[TableRecord]:
@@ -345,25 +361,28 @@ def _settings_in_force(record: TableRecord) -> bool:
 
 def table_of(record: TableRecord, as_of: float = 0.0) -> Table:
     """Return a table as operations see it."""
-    filling = record.filling
+    filling, status = record.filling, record.status
+    if status is TableStatus.UPDATING and not _progress(record).is_updating:
+        status = TableStatus.ACTIVE
     return Table(
         record.address,
         record.shown_spec,
         record.table_id,
-        record.status,
+        status,
         record.created_at,
         as_of=as_of,
         index_states={index.name: _index_state(record, index) for index in record.indexes},
-        expiry=record.expiry,
+        target=record.next_spec,
         restore=RestoreSummary(filling.source_arn, filling.moment) if filling and filling.source else None,
     )
 
 
 def _index_state(record: TableRecord, index: IndexRecord) -> IndexState:
-    """Return the state that users see: UPDATING also while only the capacity of the index changes."""
-    now, then = (
-        [each for each in spec.partitioned_indexes if each.name == index.name]
-        for spec in (record.spec, record.target_spec)
+    """Return the state that users see: UPDATING also while only settings of the index change."""
+    is_active = index.status is TableStatus.ACTIVE
+    updating = (
+        is_active
+        and record.next_spec is not None
+        and index.name in updated_indexes(record.spec, record.next_spec)
     )
-    updating = index.status is TableStatus.ACTIVE and now != then
     return IndexState(TableStatus.UPDATING if updating else index.status, index.backfilling)

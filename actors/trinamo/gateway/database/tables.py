@@ -5,6 +5,7 @@ from typing import NamedTuple, Protocol
 
 import attrs
 
+from trinamo.model.requests.shapes import Request
 from trinamo.model.tables.backups import RestoreSummary
 from trinamo.model.tables.indexes import Indexes, indexes_of
 from trinamo.model.tables.specs import TableAddress, TableSpec, TableStatus
@@ -45,8 +46,8 @@ class Table:
     """The time at which the table was read, 0 for operations on items."""
     index_states: Mapping[str, IndexState] = attrs.field(factory=dict)
     """Global indexes by name. An index that is missing here has the table's status."""
-    expiry: str | None = None
-    """The time-to-live attribute in force. That of `spec` may still be pending."""
+    target: TableSpec | None = None
+    """The spec after the update in progress. The table may be ACTIVE meanwhile."""
     restore: RestoreSummary | None = None
     """The restore that is filling the table."""
     indexes: Indexes | None = attrs.field(init=False, repr=False, eq=False)
@@ -63,6 +64,15 @@ class Tables(Protocol):
     @property
     def settled(self) -> bool:
         """Whether the cluster is in settled mode, where changes take effect before they are answered."""
+        ...
+
+    @property
+    def throttling(self) -> bool:
+        """Whether capacity is enforced."""
+        ...
+
+    def resolve(self, address: TableAddress) -> TableAddress:
+        """Return the address that a table has. With `--shared`, all accounts and Regions have the same tables."""
         ...
 
     async def get(self, address: TableAddress) -> Table:
@@ -92,11 +102,11 @@ class Tables(Protocol):
         """Begin to create a table, and return it as CREATING. Raises `table_exists`, `limit_exceeded`."""
         ...
 
-    async def update(self, address: TableAddress, alter: UpdateSpec) -> Table:
-        """Begin to change a table as `alter` says, and return it as UPDATING, or as ACTIVE if nothing is pending.
+    async def update(self, address: TableAddress, alter: UpdateSpec, request: Request | None = None) -> Table:
+        """Begin to change a table as `alter` says, and return it.
 
-        `alter` gets the current spec, and may be called several times. Raises `table_not_found`, `table_in_use`, and
-        the errors of `alter`.
+        `alter` gets the spec in force, and may be called several times. With the `request` of UpdateTable, it is accepted
+        beside the changes in progress that allow it. Raises `table_not_found`, `in_use`, and the errors of `alter`.
         """
         ...
 

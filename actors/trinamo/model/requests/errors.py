@@ -11,6 +11,7 @@ newer ones by operation in `newer`. `in_newer_wording` chooses one, unless the u
 """
 
 from collections.abc import Mapping, Sequence
+from datetime import UTC, datetime
 from typing import Any, Final
 
 import orjson
@@ -42,6 +43,7 @@ _SERVICE_CODES = frozenset(
         "UnrecognizedClientException",
         "AccessDeniedException",
         "ExpiredTokenException",
+        "InternalFailure",
     }
 )
 _CAPITAL_MESSAGE_CODES = frozenset(
@@ -191,9 +193,17 @@ def index_missing(name: str) -> ApiError:
     return validation(f"The table does not have the specified index: {name}")
 
 
+def updated_index_not_found(table: str, index: str) -> ApiError:
+    """UpdateTable of a global index that does not exist."""
+    text = f"Requested resource not found: Index {index} for table {table}"
+    return ApiError("ResourceNotFoundException", text)
+
+
 def tagged_resource_not_found(arn: str) -> ApiError:
-    """TagResource or UntagResource of a table that does not exist; `ResourcArn` is the service's spelling."""
-    return ApiError("ResourceNotFoundException", f"Requested resource not found: ResourcArn: {arn} not found")
+    """An operation on the tags of a table or stream that does not exist."""
+    return ApiError(
+        "ResourceNotFoundException", f"Requested resource not found: ResourceArn: {arn} not found"
+    )
 
 
 def access_denied(account: str, operation: str, resource: str, *, policy: str = "identity-based") -> ApiError:
@@ -217,20 +227,24 @@ def explicitly_denied(account: str, operation: str, resource: str) -> ApiError:
     return ApiError("AccessDeniedException", members={"Message": text})
 
 
+def foreign_resource() -> ApiError:
+    """A control operation on a resource of another account, without permission."""
+    return ApiError("AccessDeniedException", members={"Message": "Access is denied"})
+
+
 def table_exists(name: str) -> ApiError:
     """CreateTable of a table that exists, in any status."""
     return ApiError("ResourceInUseException", f"Table already exists: {name}")
 
 
+def in_use(reason: str) -> ApiError:
+    """A change of a table that a change in progress does not allow."""
+    return ApiError("ResourceInUseException", _IN_USE + reason)
+
+
 def table_in_use(name: str, being: str) -> ApiError:
-    """UpdateTable or DeleteTable of a table that is `being` created, updated or deleted."""
-    return ApiError("ResourceInUseException", f"{_IN_USE}Table is being {being}: {name}")
-
-
-def index_in_use(table: str, index: str) -> ApiError:
-    """UpdateTable of other settings of a table with a global index that is being created or deleted."""
-    text = f"Index is being updated.  Table: {table} Index: {index}"  # two blanks: observed
-    return ApiError("ResourceInUseException", _IN_USE + text)
+    """A change of a table that is `being` created, updated or deleted."""
+    return in_use(f"Table is being {being}: {name}")
 
 
 def deletion_protected() -> ApiError:
@@ -336,21 +350,6 @@ def transaction_too_large() -> ApiError:
     return validation("The aggregate size of the items in the transaction exceeds the limit of 4 MB")
 
 
-def indexes_in_use() -> ApiError:
-    """DeleteTable of a table with a global index that is being created or deleted."""
-    text = "Cannot delete table while indexes are being created, updated, or deleted."
-    return ApiError("ResourceInUseException", _IN_USE + text)
-
-
-def index_in_allocation(table: str, index: str) -> ApiError:
-    """UpdateTable that deletes a global index before its backfill has begun."""
-    text = (
-        "Index creation is in resource allocation phase."
-        " Retry deletion during backfilling phase or when the index is active."
-    )
-    return ApiError("ResourceInUseException", f"{_IN_USE}{text} Table: {table} Index: {index}")
-
-
 def indexes_exceeded() -> ApiError:
     """UpdateTable that creates or deletes a global index while another one is being created or deleted."""
     return limit_exceeded(
@@ -368,9 +367,19 @@ def limit_exceeded(text: str) -> ApiError:
     return ApiError("LimitExceededException", text)
 
 
-def too_many_requests() -> ApiError:
-    """Control operations on one table follow each other too fast."""
-    return ApiError("ThrottlingException", "Rate of requests exceeds the allowed throughput.")
+def changed_too_soon(setting: str, table: str, last: float, interval_s: int) -> ApiError:
+    """A setting is changed again within `interval_s` of the `last` time."""
+    return ApiError(
+        "ThrottlingException",
+        f"{setting} for table {table} modified within the previous {interval_s * 1000} milliseconds."
+        f" Please try again after {iso_time(last + interval_s)}",
+    )
+
+
+def iso_time(moment: float) -> str:
+    """Return a time as most errors show it."""
+    ms = round(moment * 1000)
+    return f"{datetime.fromtimestamp(ms // 1000, UTC):%Y-%m-%dT%H:%M:%S}.{ms % 1000:03}Z"
 
 
 def tables_exceeded() -> ApiError:
@@ -439,6 +448,11 @@ def internal_server_error() -> ApiError:
     """The request failed in Trinamo, or its outcome is unknown."""
     text = "The server encountered an internal error trying to fulfill the request."
     return ApiError("InternalServerError", text, status=500)
+
+
+def internal_failure() -> ApiError:
+    """The answer of the service to a few odd requests of UpdateTable. It has no text."""
+    return ApiError("InternalFailure", status=500)
 
 
 def stream_not_found(arn: str) -> ApiError:

@@ -6,11 +6,18 @@ table that the service accepts. The operation refuses features that this version
 
 from typing import Any, Final
 
-from trinamo.model.requests.errors import ApiError, invalid_parameters, not_in_this_version, validation
-from trinamo.model.requests.limits import TABLE_NAME_LENGTH_MIN
-from trinamo.model.requests.scalar_shapes import String, TableName
+from trinamo.model.requests.errors import (
+    VALIDATION_PREFIX,
+    ApiError,
+    invalid_parameters,
+    not_in_this_version,
+    validation,
+)
+from trinamo.model.requests.limits import TABLE_ARN_LENGTH_MAX, TABLE_NAME_LENGTH_MIN
+from trinamo.model.requests.scalar_shapes import String, TableName, is_table_arn
 from trinamo.model.requests.shapes import List, Member, Request, Structure
 from trinamo.model.requests.violations import violations_error
+from trinamo.model.tables.encryption import read_encryption
 from trinamo.model.tables.index_specs import check_projected_names, global_indexes, local_indexes
 from trinamo.model.tables.key_schemas import (
     check_all_used,
@@ -19,6 +26,7 @@ from trinamo.model.tables.key_schemas import (
     read_table_key,
 )
 from trinamo.model.tables.keys import KeyAttribute
+from trinamo.model.tables.policy_documents import canonical_document
 from trinamo.model.tables.request_shapes import (
     BILLING_MODE,
     DEFINITIONS,
@@ -35,10 +43,8 @@ from trinamo.model.tables.request_shapes import (
     TABLE_CLASS,
     WARM,
 )
-from trinamo.model.tables.resource_policies import check_document
 from trinamo.model.tables.specs import (
     BillingMode,
-    Encryption,
     ResourcePolicy,
     TableSpec,
     Throughput,
@@ -52,15 +58,22 @@ from trinamo.model.tables.throughput import (
     provisioned,
     refuse_on_demand,
 )
-from trinamo.model.tables.vector_indexes import VECTOR_INDEXES, searched_names, vector_indexes
+from trinamo.model.tables.vector_indexes import VECTOR_INDEXES, vector_indexes
 
 TABLE_NAME_MISSING: Final = "The parameter 'TableName' is required but was not present in the request"
 
 
-def _table_name_guard(value: Any) -> ApiError | None:
+def table_name_guard(value: Any) -> ApiError | None:
+    """Return the error of the TableName of CreateTable, DescribeTable, UpdateTable or DeleteTable."""
     if value is None:
         return validation(TABLE_NAME_MISSING)
-    violations = list(_TABLE_NAME.violations(value, "tableName"))
+    table, _, rest = value.rpartition("/index/" if "/index/" in value else "/stream/")
+    if rest and is_table_arn(table):
+        return validation(f"{VALIDATION_PREFIX}Invalid resource type in '{value}'")
+    code_units = "".join(
+        each if each <= "\uffff" else "??" for each in value[: TABLE_ARN_LENGTH_MAX + 1]
+    )  # UTF-16
+    violations = [each._replace(value=value) for each in _TABLE_NAME.violations(code_units, "tableName")]
     return violations_error(violations) if violations else None
 
 
@@ -86,7 +99,7 @@ GLOBAL_INDEXES: Final = Member(
 )
 CREATE_TABLE: Final = Structure(
     "CreateTableInput",
-    Member("TableName", _TABLE_NAME, required=True, guard=_table_name_guard),
+    Member("TableName", _TABLE_NAME, required=True, guard=table_name_guard),
     BILLING_MODE,
     PROVISIONED,
     Member("KeySchema", List(KEY_ELEMENT, 1, 2), required=True),
@@ -107,21 +120,21 @@ CREATE_TABLE: Final = Structure(
 )
 
 
-def table_spec(request: Request) -> TableSpec:
-    """Return the table that a request of valid shape defines. Raises `ApiError`."""
+def table_spec(request: Request, partition: str = "aws") -> TableSpec:
+    """Return the table that a request of valid shape defines. `partition` is that of its ARN. Raises `ApiError`."""
     mode = BillingMode(request.get("BillingMode", "PROVISIONED"))
     throughput = _throughput(request, mode)
     definitions = definitions_of(request["AttributeDefinitions"])
     keys = read_table_key(request["KeySchema"], definitions)
     twice = first_duplicate(each["AttributeName"] for each in request["AttributeDefinitions"])
     if twice is not None:
-        raise invalid_parameters(f"Duplicate attribute name in AttributeDefinitions: {twice}")
+        raise validation(f"Attribute Name is duplicated: {twice}")
     _refuse_empty_lists(request)
+    check_all_used(definitions, request)
     local = local_indexes(request.get("LocalSecondaryIndexes", []), keys, definitions)
     global_ = global_indexes(request.get("GlobalSecondaryIndexes", []), local, definitions, mode)
     check_projected_names([*local, *global_])
     vector = vector_indexes(request.get(VECTOR_INDEXES.name, []), [*local, *global_], definitions, mode)
-    check_all_used(definitions, keys, [*local, *global_], searched_names(vector))
     stream_view = _stream_view(request.get("StreamSpecification"))
     on_demand = on_demand_limits(request.get("OnDemandThroughput"), mode)
     warm = initial_warm(request.get("WarmThroughput"), mode, throughput)
@@ -134,13 +147,13 @@ def table_spec(request: Request) -> TableSpec:
         local_indexes=local,
         global_indexes=global_,
         stream_view=stream_view,
-        encryption=encryption(request.get("SSESpecification")),
+        encryption=read_encryption(request.get("SSESpecification")),
         table_class=request.get("TableClass"),
         deletion_protection=request.get("DeletionProtectionEnabled", False),
         on_demand=on_demand,
         warm=warm,
         tags=tags(request.get("Tags", [])),
-        resource_policy=_resource_policy(request.get("ResourcePolicy")),
+        resource_policy=_resource_policy(request.get("ResourcePolicy"), partition),
         vector_indexes=vector,
     )
 
@@ -169,7 +182,8 @@ def _stream_view(given: Request | None) -> str | None:
     if given is None:
         return None
     view: str | None = given.get("StreamViewType")
-    check_stream_view(given)
+    if given["StreamEnabled"] and view is None:
+        raise invalid_parameters("Table is being created with a stream enabled, UpdateViewType is required")
     if not given["StreamEnabled"] and view is not None:
         raise invalid_parameters(
             "Table is being created with a stream disabled, UpdateViewType should not be specified"
@@ -177,22 +191,6 @@ def _stream_view(given: Request | None) -> str | None:
     return view
 
 
-def check_stream_view(given: Request) -> None:
-    """Check that an enabled stream has a StreamViewType. Raises `ApiError`."""
-    if given["StreamEnabled"] and "StreamViewType" not in given:
-        raise invalid_parameters("StreamViewType must be specified when StreamEnabled is true")
-
-
-def encryption(given: Request | None) -> Encryption | None:
-    """Return the encryption settings of an SSESpecification."""
-    if given is None:
-        return None
-    return Encryption(given.get("Enabled", False), given.get("SSEType", "KMS"), given.get("KMSMasterKeyId"))
-
-
-def _resource_policy(given: str | None) -> ResourcePolicy | None:
+def _resource_policy(given: str | None, partition: str) -> ResourcePolicy | None:
     """Return the policy of a new table, whose first revision is set when the table is created."""
-    if given is None:
-        return None
-    check_document(given)
-    return ResourcePolicy(given, 0)
+    return None if given is None else ResourcePolicy(canonical_document(given, partition), 0)

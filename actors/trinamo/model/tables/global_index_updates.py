@@ -5,8 +5,8 @@ One element of the list updates, creates or deletes one index.
 Attribute definitions in the request are added to those of the table; a definition that exists keeps its type, and a new
 index cannot give it another one. After the update, the table keeps exactly the definitions that some key needs.
 
-While the update is in progress, DescribeTable shows a new index from the start and a deleted one until the end. It
-shows the old settings of an updated index, except for the limits of on-demand throughput, which change at once.
+While the update is in progress, DescribeTable shows a new index from the start and a deleted one until the end. An
+updated index keeps its old settings until the end.
 """
 
 from collections.abc import Iterator, Sequence
@@ -14,25 +14,34 @@ from typing import Final, NamedTuple
 
 import attrs
 
-from trinamo.model.requests.errors import index_not_found, indexes_exceeded, invalid_parameters, validation
+from trinamo.model.requests.errors import (
+    indexes_exceeded,
+    internal_failure,
+    invalid_parameters,
+    limit_exceeded,
+    updated_index_not_found,
+    validation,
+)
+from trinamo.model.requests.limits import GLOBAL_INDEXES_MAX
 from trinamo.model.requests.shapes import List, Member, Request, Structure
 from trinamo.model.tables.index_specs import (
-    check_index_count,
     check_projected_names,
     global_index,
     with_capacity,
 )
-from trinamo.model.tables.key_schemas import Definitions, definitions_of
+from trinamo.model.tables.key_schemas import definitions_of, first_duplicate
 from trinamo.model.tables.keys import KeyAttribute
 from trinamo.model.tables.request_shapes import GLOBAL_INDEX, INDEX_NAME, ON_DEMAND, PROVISIONED, WARM
 from trinamo.model.tables.specs import BillingMode, IndexSpec, TableSpec, Throughput, VectorIndexSpec
 from trinamo.model.tables.throughput import (
     check_bounds,
     provisioned,
-    remaining_limits,
+    stored_warm,
     updated_limits,
     updated_warm,
     warm_units,
+    with_throughput_change,
+    with_uncounted_decrease,
 )
 from trinamo.model.tables.vector_indexes import (
     VECTOR_INDEX,
@@ -82,73 +91,90 @@ class UpdatedIndexes(NamedTuple):
     target_attributes: tuple[KeyAttribute, ...]
 
 
-def updated_throughputs(updates: list[Request]) -> dict[str, Request]:
-    """Return the new ProvisionedThroughput of each index that gets one, by index name."""
-    return {
-        action["IndexName"]: action["ProvisionedThroughput"]
-        for _, action in _actions(updates, "Update")
-        if "ProvisionedThroughput" in action
-    }
+def global_index_actions(request: Request, kind: str) -> dict[str, Request]:
+    """Return the actions of one kind on global indexes, by index name."""
+    updates = request.get("GlobalSecondaryIndexUpdates", [])
+    return {action["IndexName"]: action for _, action in _actions(updates, kind)}
 
 
 # --- checks
 
 
 def check_index_updates(request: Request) -> None:
-    """Check updates as far as possible without the table. Raises `ApiError`.
-
-    The request itself must define the key attributes of a new index, even if the table already does.
-    """
+    """Check updates as far as the service does without the table. Raises `ApiError`."""
     updates = request.get("GlobalSecondaryIndexUpdates", [])
-    _check_one_action("GlobalSecondaryIndexUpdate", _ACTIONS, updates)
-    _check_one_action("VectorIndexUpdate", _VECTOR_ACTIONS, request.get("VectorIndexUpdates", []))
-    seen: set[str] = set()
-    for _, action in _actions(updates):
-        if action["IndexName"] in seen:
+    if request.get("GlobalSecondaryIndexUpdates") == []:
+        raise invalid_parameters("List of GlobalSecondaryIndexUpdates is empty")
+    _check_one_action("GlobalSecondaryIndexUpdate", "global secondary index", _ACTIONS, updates)
+    _check_one_action(
+        "VectorIndexUpdate", "vector index", _VECTOR_ACTIONS, request.get("VectorIndexUpdates", [])
+    )
+    for _, action in _actions(updates, "Update"):
+        if action.get("WarmThroughput") == {}:
             raise invalid_parameters(
-                "Only one global secondary index update per index is allowed simultaneously."
-                f" Index: {action['IndexName']}"
+                "WarmThroughput must have at least one of ReadUnitsPerSecond or WriteUnitsPerSecond specified"
+                f" for index: {action['IndexName']}"
             )
-        seen.add(action["IndexName"])
-    for _, action in _actions(updates, "Create"):
-        global_index(action, definitions_of(request.get("AttributeDefinitions", [])))
+    twice = first_duplicate(action["IndexName"] for _, action in _actions(updates))
+    if twice is not None:
+        raise invalid_parameters(
+            f"Only one global secondary index update per index is allowed simultaneously. Index: {twice}"
+        )
 
 
-def _check_one_action(element: str, actions: Sequence[str], updates: list[Request]) -> None:
-    listed = ", ".join(f"{element}.{action}" for action in actions)
+def _check_one_action(element: str, index: str, actions: Sequence[str], updates: list[Request]) -> None:
     for update in updates:
-        count = sum(action in update for action in actions)
-        if count == 0:
+        if not update:
+            listed = ", ".join(f"{element}.{action}" for action in actions)
             raise invalid_parameters(f"One of {listed} must not be null")
-        if count > 1:
-            raise invalid_parameters(f"Only one of {listed} can be specified")
+        if len(update) > 1:
+            raise invalid_parameters(f"Only one {index} action is allowed per {element} object")
 
 
 def check_index_updates_of_table(spec: TableSpec, request: Request, mode: BillingMode) -> None:
     """Check that a table allows the updates. Raises `ApiError`."""
-    updates = request.get("GlobalSecondaryIndexUpdates", [])
-    existing = {index.name for index in spec.global_indexes}
-    for _, action in _actions(updates, "Update"):
-        if action["IndexName"] not in existing:
-            raise validation(
-                "This operation cannot be performed with given input values. Please contact DynamoDB service team for"
-                " more info: Action Blocked: IndexUpdate"
-            )
-        check_bounds(action.get("ProvisionedThroughput"), action["IndexName"])
-    vector_updates = request.get("VectorIndexUpdates", [])
+    updates, vector_updates = (request.get(each.name, []) for each in (INDEX_UPDATES, VECTOR_INDEX_UPDATES))
     if len(list(_actions([*updates, *vector_updates], "Create", "Delete"))) > 1:
         raise indexes_exceeded()
-    for name, action in _actions(updates, "Create", "Delete"):
-        if name == "Create":
-            definitions = definitions_of(request.get("AttributeDefinitions", []))
-            _check_new_index(spec, action, existing, definitions, mode)
-        elif action["IndexName"] not in existing:
-            raise index_not_found(action["IndexName"])
-    for name, action in _actions(vector_updates):
-        if name == "Create" and any(action["IndexName"] == index.name for index in _every_index(spec)):
-            raise invalid_parameters(f"Index already exists: {action['IndexName']}")
-        if name == "Delete" and all(action["IndexName"] != index.name for index in spec.vector_indexes):
-            raise index_not_found(action["IndexName"])
+    for kind, action in _actions(updates):
+        if kind == "Create":
+            _check_new_index(spec, action, request.get("AttributeDefinitions"), mode)
+        else:
+            _check_exists(spec, kind, action)
+        if kind == "Update":
+            _check_update(action, mode)
+    for kind, action in _actions(vector_updates):
+        if kind == "Create":
+            _check_name_is_free(spec, action["IndexName"])
+        elif all(action["IndexName"] != index.name for index in spec.vector_indexes):
+            raise updated_index_not_found(spec.name, action["IndexName"])
+
+
+def _check_exists(spec: TableSpec, kind: str, action: Request) -> None:
+    name = action["IndexName"]
+    if any(index.name == name for index in spec.local_indexes):
+        raise validation(f"Cannot {kind.lower()} an index that is not a GlobalSecondaryIndex: {name}")
+    if all(index.name != name for index in spec.global_indexes):
+        is_odd = action.keys() == {"IndexName", "WarmThroughput"}  # observed
+        raise internal_failure() if is_odd else updated_index_not_found(spec.name, name)
+
+
+def _check_update(action: Request, mode: BillingMode) -> None:
+    name, units = action["IndexName"], action.get("ProvisionedThroughput")
+    check_bounds(units, name)
+    is_empty = not any(action.get(each.name) for each in (PROVISIONED, ON_DEMAND, WARM))
+    if mode is BillingMode.PAY_PER_REQUEST and (units is not None or is_empty):
+        raise invalid_parameters(
+            f"The only Updates for index: {name} when TableThroughputMode is PAY_PER_REQUEST can be to"
+            " OnDemandThroughput, WarmThroughput"
+        )
+    if is_empty:
+        raise invalid_parameters(f"ProvisionedThroughput must be specified for index: {name}")
+
+
+def _check_name_is_free(spec: TableSpec, name: str) -> None:
+    if any(index.name == name for index in _every_index(spec)):
+        raise validation("Attempting to create an index which already exists")
 
 
 def _every_index(spec: TableSpec) -> list[IndexSpec | VectorIndexSpec]:
@@ -156,13 +182,30 @@ def _every_index(spec: TableSpec) -> list[IndexSpec | VectorIndexSpec]:
 
 
 def _check_new_index(
-    spec: TableSpec, action: Request, existing: set[str], definitions: Definitions, mode: BillingMode
+    spec: TableSpec, action: Request, given: list[Request] | None, mode: BillingMode
 ) -> None:
-    if any(action["IndexName"] == index.name for index in _every_index(spec)):
-        raise invalid_parameters(f"Index already exists: {action['IndexName']}")
-    check_index_count(len(existing) + 1)
-    check_bounds(action.get("ProvisionedThroughput"), action["IndexName"])
-    index = with_capacity(global_index(action, definitions), action, mode)
+    """The request itself must define the key attributes of a new index, even if the table already does."""
+    name, units = action["IndexName"], action.get("ProvisionedThroughput")
+    if given is None:
+        raise invalid_parameters(f"AttributeDefinitions is not specified for index: {name}")
+    definitions = definitions_of(given)
+    index = global_index(action, definitions)
+    _check_name_is_free(spec, name)
+    if len(spec.global_indexes) >= GLOBAL_INDEXES_MAX:
+        raise limit_exceeded(
+            "Subscriber limit exceeded: Number of global secondary indexes exceeds per-table limit of"
+            f" {GLOBAL_INDEXES_MAX}"
+        )
+    check_bounds(units, name)
+    if mode is BillingMode.PROVISIONED and units is None:
+        raise invalid_parameters(
+            f"Both ReadCapacityUnits and WriteCapacityUnits must be specified for index: {name}"
+        )
+    if mode is BillingMode.PAY_PER_REQUEST and units is not None:
+        raise invalid_parameters(
+            f"Neither ReadCapacityUnits nor WriteCapacityUnits can be specified for index: {name}"
+            " when BillingMode is PAY_PER_REQUEST"
+        )
     for vector_index in spec.vector_indexes:
         check_not_defined(vector_index.attribute, definitions)
     _check_not_redefined(spec, index)
@@ -204,17 +247,26 @@ def _actions(updates: list[Request], *kinds: str) -> Iterator[tuple[str, Request
 # --- results
 
 
-def updated_indexes(spec: TableSpec, request: Request, mode: BillingMode) -> UpdatedIndexes:
-    """Return the indexes of a table after the checked updates of a request. Raises `ApiError` for an invalid vector index."""
+def updated_indexes(
+    spec: TableSpec, request: Request, mode: BillingMode, now: float, *, limited: bool
+) -> UpdatedIndexes:
+    """Return the indexes of a table after the checked updates of a request. Raises `ApiError` for invalid settings.
+
+    If they are `limited`, the throughput of each can be decreased only so often.
+    """
     defined = {attribute.name: attribute.type for attribute in spec.attributes}
     for name, code in definitions_of(request.get("AttributeDefinitions", [])).items():
         defined.setdefault(name, code)
-    switched = mode is not spec.billing_mode
-    shown = list(spec.global_indexes)
-    target = [_with_billing_mode(index, mode) if switched else index for index in shown]
+    actions = global_index_actions(request, "Update")
+    target = [
+        _updated(index, actions.get(index.name, {}), spec.billing_mode, mode, now, limited=limited)
+        for index in spec.global_indexes
+    ]
+    shown = [
+        attrs.evolve(old, changes=with_uncounted_decrease(old.changes, new.changes))
+        for old, new in zip(spec.global_indexes, target, strict=True)
+    ]
     for update in request.get("GlobalSecondaryIndexUpdates", []):
-        if "Update" in update:
-            _update(shown, target, update["Update"], spec.billing_mode, mode)
         if "Create" in update:
             index = with_capacity(global_index(update["Create"], defined), update["Create"], mode)
             shown.append(index)
@@ -238,28 +290,28 @@ def updated_indexes(spec: TableSpec, request: Request, mode: BillingMode) -> Upd
     )
 
 
-def _with_billing_mode(index: IndexSpec, mode: BillingMode) -> IndexSpec:
-    """Return an index whose table switches to another billing mode."""
-    throughput = None if mode is BillingMode.PAY_PER_REQUEST else index.throughput
-    return attrs.evolve(index, throughput=throughput, on_demand=None)
-
-
-def _update(
-    shown: list[IndexSpec], target: list[IndexSpec], action: Request, old_mode: BillingMode, mode: BillingMode
-) -> None:
-    at = next(at for at, index in enumerate(target) if index.name == action["IndexName"])
-    index, units, limits = target[at], action.get("ProvisionedThroughput"), action.get("OnDemandThroughput")
-    warm = warm_units(old_mode, index.throughput or Throughput(0, 0), index.warm)
-    if limits:
-        on_demand = updated_limits(limits, index.on_demand, mode)
-        shown[at] = attrs.evolve(shown[at], on_demand=on_demand)
-        index = attrs.evolve(index, on_demand=remaining_limits(on_demand))
-    if action.get("WarmThroughput"):
-        resource = f"index {index.name}"
-        index = attrs.evolve(index, warm=updated_warm(action["WarmThroughput"], warm, resource))
-    if units is not None:
-        index = attrs.evolve(index, throughput=provisioned(units))
-    target[at] = index
+def _updated(
+    index: IndexSpec, action: Request, old_mode: BillingMode, mode: BillingMode, now: float, *, limited: bool
+) -> IndexSpec:
+    """Return an index after its Update, which may be empty, and after a switch of its table's billing mode."""
+    if not action and mode is old_mode:
+        return index
+    old, units = index.throughput or Throughput(0, 0), action.get("ProvisionedThroughput")
+    new = old if units is None else provisioned(units)
+    is_on_demand = mode is BillingMode.PAY_PER_REQUEST
+    changes = index.changes
+    if old_mode is BillingMode.PROVISIONED:  # observed: a switch to on-demand counts as a decrease
+        new = Throughput(0, 0) if is_on_demand else new
+        changes = with_throughput_change(changes, old, new, now, limited=limited and not is_on_demand)
+    warm = updated_warm(action.get("WarmThroughput"), warm_units(old_mode, old, index.warm), index.name)
+    limits = index.on_demand if mode is old_mode else None
+    return attrs.evolve(
+        index,
+        throughput=None if is_on_demand else new,
+        on_demand=updated_limits(action.get("OnDemandThroughput"), limits, index.name),
+        warm=stored_warm(warm, mode, new, index.warm),
+        changes=changes,
+    )
 
 
 def _needed(

@@ -64,7 +64,10 @@ def global_indexes(
         index = global_index(each, definitions)
         _refuse_duplicate_name(index.name, [*local, *indexes])
         indexes.append(index)
-    check_index_count(len(indexes))
+    if len(indexes) > GLOBAL_INDEXES_MAX:
+        raise invalid_parameters(
+            f"GlobalSecondaryIndex count exceeds the per-table limit of {GLOBAL_INDEXES_MAX}"
+        )
     return tuple(with_capacity(index, each, mode) for index, each in zip(indexes, given, strict=True))
 
 
@@ -79,21 +82,12 @@ def with_capacity(index: IndexSpec, given: Request, mode: BillingMode) -> IndexS
     units = given.get("ProvisionedThroughput")
     throughput = None if units is None else provisioned(units)
     check_index_throughput(index.name, throughput, mode)
-    resource = f"index {index.name}"
     return attrs.evolve(
         index,
         throughput=throughput,
-        on_demand=on_demand_limits(given.get("OnDemandThroughput"), mode, resource),
-        warm=initial_warm(given.get("WarmThroughput"), mode, throughput or Throughput(0, 0), resource),
+        on_demand=on_demand_limits(given.get("OnDemandThroughput"), mode, index.name),
+        warm=initial_warm(given.get("WarmThroughput"), mode, throughput or Throughput(0, 0), index.name),
     )
-
-
-def check_index_count(count: int) -> None:
-    """Check the number of global indexes of a table. Raises `ApiError`."""
-    if count > GLOBAL_INDEXES_MAX:
-        raise invalid_parameters(
-            f"GlobalSecondaryIndex count exceeds the per-table limit of {GLOBAL_INDEXES_MAX}"
-        )
 
 
 def check_projected_names(indexes: Iterable[IndexSpec]) -> None:
@@ -120,5 +114,5 @@ def projection(given: Request) -> Projection:
         raise invalid_parameters("ProjectionType is INCLUDE, but NonKeyAttributes is not specified")
     twice = first_duplicate(names or ())
     if twice is not None:
-        raise invalid_parameters(f"Duplicate attribute name in NonKeyAttributes: {twice}")
+        raise invalid_parameters(f"Duplicate element in NonKeyAttributes: {twice}")
     return Projection(kind, tuple(names or ()))

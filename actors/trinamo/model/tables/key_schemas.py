@@ -4,13 +4,12 @@ The service first checks that AttributeDefinitions defines each attribute, then 
 the first check differ between the schema of a table and that of an index.
 """
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 
 from trinamo.model.requests.errors import invalid_parameters, validation
 from trinamo.model.requests.limits import INDEX_KEY_ATTRIBUTES_MAX
 from trinamo.model.requests.shapes import Request
 from trinamo.model.tables.keys import KeyAttribute, KeySchema
-from trinamo.model.tables.specs import IndexSpec
 
 Definitions = dict[str, str]
 """Types of attributes by name."""
@@ -60,30 +59,34 @@ def read_global_index_key(
     names = _names(elements)
     _check_defined(names, definitions)
     kinds = [element["KeyType"] for element in elements]
-    if kinds[0] != "HASH" or len(elements) == 1 or names[0] == names[1]:
+    if kinds[0] != "HASH" or (len(names) == 2 and names[0] == names[1]):
         _check_structure(elements)
     hashes = kinds.count("HASH")
     if "HASH" in kinds[hashes:]:
-        raise validation("Invalid KeySchema: The HASH key elements must come before the RANGE key elements")
+        raise invalid_parameters("All HASH key attributes must precede RANGE key attributes in the KeySchema")
     if len(set(names)) < len(names):
-        raise validation("Invalid KeySchema: An attribute stands in the KeySchema more than once")
-    if max(hashes, len(kinds) - hashes) > INDEX_KEY_ATTRIBUTES_MAX:
-        raise validation(
-            f"Invalid KeySchema: No more than {INDEX_KEY_ATTRIBUTES_MAX} elements of one key type are allowed"
-        )
+        raise validation("The KeySchema contains multiple key attributes with the same name")
+    for kind in ("HASH", "RANGE"):
+        if kinds.count(kind) > INDEX_KEY_ATTRIBUTES_MAX:
+            raise invalid_parameters(
+                f"The KeySchema exceeds the maximum allowed number of {kind} key attributes"
+            )
     attributes = _key_attributes(elements, definitions)
     return attributes[:hashes], attributes[hashes:]
 
 
-def check_all_used(
-    definitions: Definitions, keys: KeySchema, indexes: Sequence[IndexSpec], searched: Iterable[str] = ()
-) -> None:
-    """Check that every defined attribute is in a key, or in `searched`, those of vector indexes. Raises `ApiError`."""
-    used = {attribute.name: None for attribute in keys.attributes}
-    for index in indexes:
-        used |= {attribute.name: None for attribute in (*index.partition, *index.sort)}
-    used |= dict.fromkeys(searched)
-    if len(used) == len(definitions):
+def check_all_used(definitions: Definitions, request: Request) -> None:
+    """Check that a new table uses every defined attribute in a key, or in a vector index. Raises `ApiError`.
+
+    If a key attribute is not defined, that error is left to the check of its index.
+    """
+    indexes = [*request.get("LocalSecondaryIndexes", ()), *request.get("GlobalSecondaryIndexes", ())]
+    vector = request.get("VectorIndexes", ())
+    schemas = [each["KeySchema"] for each in (request, *indexes)]
+    schemas += [index.get("SearchSchema", []) for index in vector]
+    used = dict.fromkeys(name for schema in schemas for name in _names(schema))
+    vectors = {index["VectorAttribute"]["AttributeName"] for index in vector}
+    if used.keys() - definitions.keys() or not definitions.keys() - used.keys() - vectors:
         return
     if indexes:
         raise invalid_parameters(

@@ -6,6 +6,7 @@ them.
 
 from typing import Final
 
+from trinamo.model.requests.errors import ApiError, validation
 from trinamo.model.requests.limits import (
     INDEX_KEY_ATTRIBUTES_MAX,
     KEY_NAME_SIZE_MAX,
@@ -74,7 +75,7 @@ STREAM: Final = Member(
         "StreamSpecification",
         Member("StreamEnabled", Boolean(), required=True),
         Member(
-            "StreamViewType", String(one_of=("NEW_IMAGE", "OLD_IMAGE", "NEW_AND_OLD_IMAGES", "KEYS_ONLY"))
+            "StreamViewType", String(one_of=("OLD_IMAGE", "KEYS_ONLY", "NEW_AND_OLD_IMAGES", "NEW_IMAGE"))
         ),
     ),
 )
@@ -84,10 +85,22 @@ ENCRYPTION: Final = Member(
         "SSESpecification",
         Member("Enabled", Boolean()),
         Member("SSEType", String(one_of=("AES256", "KMS"))),
-        Member("KMSMasterKeyId", String()),
+        Member("KMSMasterKeyId", String(1)),
     ),
 )
-TABLE_CLASS: Final = Member("TableClass", String(one_of=("STANDARD", "STANDARD_INFREQUENT_ACCESS")))
+_CLASSES: Final = ("STANDARD", "STANDARD_INFREQUENT_ACCESS")
+
+
+def _class_guard(value: str | None) -> ApiError | None:
+    if value is None or value in _CLASSES:
+        return None
+    return validation(
+        "Invalid table-class parameter provided."
+        f" Please try again with a valid table-class value: [{', '.join(_CLASSES)}]."
+    )
+
+
+TABLE_CLASS: Final = Member("TableClass", String(one_of=_CLASSES), guard=_class_guard)
 DELETION_PROTECTION: Final = Member("DeletionProtectionEnabled", Boolean())
 REPLICATION_MODE: Final = Member(
     "GlobalTableSettingsReplicationMode", String(one_of=("ENABLED", "DISABLED", "ENABLED_WITH_OVERRIDES"))

@@ -16,12 +16,15 @@ from typing import Any, Final, NamedTuple
 import attrs
 import orjson
 
-from trinamo.model.requests.errors import ApiError, validation
-from trinamo.model.requests.limits import RESOURCE_POLICY_SIZE_MAX
+from trinamo.model.requests.errors import ApiError, changed_too_soon, in_use
+from trinamo.model.tables.policy_documents import is_same_document
 from trinamo.model.tables.specs import ResourcePolicy, TableSpec
 
 NO_POLICY: Final = "NO_POLICY"
 """The ExpectedRevisionId of a request that expects no policy."""
+
+CHANGE_S: Final = 2  # observed: a change is in progress for so long
+CHANGE_INTERVAL_S: Final = 15  # observed: between two changes
 
 _PARSED_MAX: Final = 256  # cached policies
 
@@ -52,17 +55,29 @@ def policy_of(spec: TableSpec, stream: str | None = None) -> ResourcePolicy | No
 
 
 def with_policy(
-    spec: TableSpec, stream: str | None, document: str | None, arn: str, expected: str | None, now: float
+    spec: TableSpec,
+    stream: str | None,
+    document: str | None,
+    arn: str,
+    expected: str | None,
+    now: float,
+    *,
+    limited: bool = False,
 ) -> TableSpec:
     """Return the spec with another policy of the table, or of its stream with this label; None removes the policy.
 
-    The resource has the ARN `arn`. An equal document changes nothing. Raises `ApiError` if the current revision is not
-    `expected`.
+    The resource has the ARN `arn`. `document` is canonical; an equal one changes nothing. Raises `ApiError` if the current
+    revision is not `expected`, and if changes are `limited`, also for one too soon after the table's last.
     """
     current = policy_of(spec, stream)
     _check_revision(spec.name, current, expected, arn)
-    if current is not None and current.document == document:
+    if current is None and document is None:
         return spec
+    if current and document and is_same_document(current.document, document, arn.split(":")[1]):
+        return spec
+    if limited and stream is None:
+        _check_not_too_soon(spec, now)
+        spec = attrs.evolve(spec, changes=attrs.evolve(spec.changes, policy_at=now))
     policy = None
     if document is not None:
         revision = max(round(now * 1000), 0 if current is None else current.revision + 1)
@@ -70,6 +85,20 @@ def with_policy(
     if stream is None:
         return attrs.evolve(spec, resource_policy=policy)
     return attrs.evolve(spec, stream_policy=policy)
+
+
+def is_changing(spec: TableSpec, now: float) -> bool:
+    """Whether the last change of a table's policy is still in progress."""
+    last = spec.changes.policy_at
+    return last is not None and abs(now - last) < CHANGE_S  # `last` may be of a clock that is ahead
+
+
+def _check_not_too_soon(spec: TableSpec, now: float) -> None:
+    last = spec.changes.policy_at
+    if is_changing(spec, now):
+        raise in_use(f"Table {spec.name} is pending previous resource-based policy update.")
+    if last is not None and abs(now - last) < CHANGE_INTERVAL_S:
+        raise changed_too_soon("Resource-based policy", spec.name, last, CHANGE_INTERVAL_S)
 
 
 def policy_not_found(arn: str, reason: str | None = None) -> ApiError:
@@ -101,20 +130,6 @@ def _check_revision(table: str, current: ResourcePolicy | None, expected: str | 
 # --- the documents
 
 
-def check_document(document: str) -> None:
-    """Check that a text is a policy. Raises `ApiError`."""
-    if len(document.encode()) > RESOURCE_POLICY_SIZE_MAX:
-        raise validation(f"A resource policy has at most {RESOURCE_POLICY_SIZE_MAX} bytes")
-    try:
-        tree = orjson.loads(document)
-    except orjson.JSONDecodeError as error:
-        raise validation(f"Invalid policy document: {error}") from None
-    if not isinstance(tree, dict) or not all(_is_statement(each) for each in _listed(tree.get("Statement"))):
-        raise validation(
-            "Invalid policy document: it needs statements with Effect, Principal, Action and Resource"
-        )
-
-
 def effect_of(policy: ResourcePolicy, account: str, operation: str, arn: str) -> Effect | None:
     """Return what a policy says about an operation that an account performs on a resource, None for nothing."""
     effects = [
@@ -144,23 +159,6 @@ def _statements(document: str) -> Sequence[_Statement]:
         )
         for each in plain
     ]
-
-
-def _is_statement(tree: Any) -> bool:
-    return (
-        isinstance(tree, dict)
-        and tree.get("Effect") in [effect.value for effect in Effect]
-        and any(isinstance(tree.get(name), str | dict) for name in ("Principal", "NotPrincipal"))
-        and all(
-            any(_is_text(tree.get(prefix + name)) for prefix in ("", "Not"))
-            for name in ("Action", "Resource")
-        )
-    )
-
-
-def _is_text(value: Any) -> bool:
-    """Whether a value is a string, or a list of strings that is not empty."""
-    return value not in (None, []) and all(isinstance(each, str) for each in _listed(value))
 
 
 def _listed(value: Any) -> list[Any]:

@@ -12,7 +12,8 @@ from trinamo.model.requests.limits import TABLE_NAME_LENGTH_MAX, TABLE_NAME_LENG
 from trinamo.model.requests.scalar_shapes import NAME_PATTERN, String
 from trinamo.model.requests.shapes import Member, Request
 from trinamo.model.tables.backup_description import recorded_settings
-from trinamo.model.tables.create_table import GLOBAL_INDEXES, LOCAL_INDEXES, encryption, table_spec
+from trinamo.model.tables.create_table import GLOBAL_INDEXES, LOCAL_INDEXES, table_spec
+from trinamo.model.tables.encryption import read_encryption
 from trinamo.model.tables.request_shapes import BILLING_MODE, ENCRYPTION, ON_DEMAND, PROVISIONED
 from trinamo.model.tables.specs import BillingMode, TableAddress, TableSpec
 from trinamo.model.tables.vector_indexes import VECTOR_INDEXES
@@ -40,15 +41,11 @@ OVERRIDES: Final = (
 def check_encryption_override(request: Request, *, from_other_region: bool) -> None:
     """Check the SSESpecificationOverride of a restore. Raises `ApiError`."""
     given = request.get(_ENCRYPTION)
-    if given is None:
-        if from_other_region:
-            raise validation(
-                "Invalid Request: sseSpecificationOverride must be provided for cross-region restores"
-            )
-    elif not given.get("Enabled") and given.keys() - {"Enabled"}:
-        raise invalid_parameters("SSEType and KMSMasterKeyId can only be specified if Enabled is true")
-    elif given.get("SSEType") == "AES256":
-        raise invalid_parameters("SSEType AES256 is not supported")
+    if given is None and from_other_region:
+        raise validation(
+            "Invalid Request: sseSpecificationOverride must be provided for cross-region restores"
+        )
+    read_encryption(given)
 
 
 def restored_spec(source: TableSpec, request: Request) -> TableSpec:
@@ -78,7 +75,7 @@ def restored_spec(source: TableSpec, request: Request) -> TableSpec:
         for each in source.attributes
         if each.name in used
     ]
-    kept = encryption(request[_ENCRYPTION]) if _ENCRYPTION in request else source.encryption
+    kept = read_encryption(request[_ENCRYPTION]) if _ENCRYPTION in request else source.encryption
     return attrs.evolve(table_spec(table), encryption=kept)
 
 

@@ -56,6 +56,53 @@ class Projection(Message):
 
 
 @frozen
+class Tag(Message):
+    """A key and a value that a user attached to a table or stream."""
+
+    WIRE = "model.tag"
+    key: str
+    value: str
+
+
+@frozen
+class StreamTags(Message):
+    """The tags of the stream with the label `stream`."""
+
+    WIRE = "model.stream_tags"
+    stream: str
+    tags: tuple[Tag, ...]
+
+
+@frozen
+class TagChange(Message):
+    """A change of the tags of a table, or of its stream with the label `stream`, and the tags before it."""
+
+    WIRE = "model.tag_change"
+    at: float
+    stream: str | None
+    former: tuple[Tag, ...]
+
+
+@frozen
+class ChangeHistory(Message):
+    """The times of earlier changes, which limits and descriptions need. Tuples are in ascending order."""
+
+    WIRE = "model.changes"
+    increased_at: float | None = None  # last increase of the provisioned throughput
+    decreases: tuple[float, ...] = ()  # its decreases on the UTC day of the last one that is complete
+    switches_to_on_demand: tuple[float, ...] = ()  # in the 24 hours up to the last one
+    table_class_changes: tuple[float, ...] = ()  # in the 30 days up to the last one
+    time_to_live_at: float | None = None
+    decreased_at: float | None = (
+        None  # last decrease of the provisioned throughput, which may not be complete
+    )
+    deletion_protection_at: float | None = None
+    encryption_changes: tuple[float, ...] = ()  # in the 24 hours from the first
+    tags: TagChange | None = None  # the last one, in realistic mode
+    policy_at: float | None = None  # last change of the table's policy, in realistic mode
+
+
+@frozen
 class IndexSpec(Message):
     """A secondary index. Partition key and sort key of a global one may have up to four attributes each."""
 
@@ -67,6 +114,7 @@ class IndexSpec(Message):
     throughput: Throughput | None = None
     on_demand: Throughput | None = None
     warm: Throughput | None = None
+    changes: ChangeHistory = ChangeHistory()  # of its provisioned throughput
 
 
 @frozen
@@ -91,31 +139,6 @@ class Encryption(Message):
     enabled: bool
     type: str = "KMS"
     key: str | None = None
-
-
-@frozen
-class Tag(Message):
-    """A key and a value that a user attached to a table."""
-
-    WIRE = "model.tag"
-    key: str
-    value: str
-
-
-@frozen
-class ChangeHistory(Message):
-    """The times of earlier changes, which limits and descriptions need. Tuples are in ascending order."""
-
-    WIRE = "model.changes"
-    increased_at: float | None = None  # last increase of the provisioned throughput
-    decreases: tuple[float, ...] = ()  # its decreases on the UTC day of the last one that is complete
-    switches_to_on_demand: tuple[float, ...] = ()  # in the 24 hours up to the last one
-    table_class_changes: tuple[float, ...] = ()  # in the 30 days up to the last one
-    time_to_live_at: float | None = None
-    decreased_at: float | None = (
-        None  # last decrease of the provisioned throughput, which may not be complete
-    )
-    deletion_protection_at: float | None = None
 
 
 class DestinationStatus(enum.StrEnum):
@@ -222,6 +245,7 @@ class TableSpec(Message):
     insights: tuple[ContributorInsights, ...] = ()
     auto_scaling: tuple[AutoScaling, ...] = ()
     vector_indexes: tuple[VectorIndexSpec, ...] = ()
+    stream_tags: StreamTags | None = None  # of the latest stream that got any
 
     @property
     def partitioned_indexes(self) -> tuple[IndexSpec | VectorIndexSpec, ...]:

@@ -4,14 +4,14 @@ Members that do not apply are absent: a table that was never on-demand has no bi
 stream has no stream label.
 """
 
-from typing import Any, Final
+from typing import Any
 
-from trinamo.model.requests.arns import make_arn
+from trinamo.model.tables.encryption import key_arn
 from trinamo.model.tables.keys import KeyAttribute
+from trinamo.model.tables.settings import Setting, changing_settings, is_warming
 from trinamo.model.tables.specs import (
     BillingMode,
     ChangeHistory,
-    Encryption,
     IndexSpec,
     TableAddress,
     TableSpec,
@@ -20,8 +20,6 @@ from trinamo.model.tables.specs import (
     VectorIndexSpec,
 )
 from trinamo.model.tables.throughput import decreases_on_day, warm_units
-
-_OWNED_KEYS: Final = "AES256"  # keys that DynamoDB owns; a description does not mention them
 
 
 def table_description(
@@ -34,39 +32,45 @@ def table_description(
     as_of: float,
     item_count: int = 0,
     size_bytes: int = 0,
+    target: TableSpec | None = None,
 ) -> dict[str, Any]:
-    """Return the TableDescription of a table. `table_id` is a UUID; times are in seconds since 1970."""
-    arn = address.arn
+    """Return the TableDescription of a table. `table_id` is a UUID; times are in seconds since 1970.
+
+    `target` is that of an update in progress. Of it, a new billing mode with its numbers is shown already, and so are
+    on-demand limits.
+    """
+    arn, target = address.arn, target or spec
+    billed = spec if spec.billing_mode is target.billing_mode else target
     description: dict[str, Any] = {
         "AttributeDefinitions": [
             {"AttributeName": attribute.name, "AttributeType": attribute.type}
-            for attribute in spec.attributes
+            for attribute in sorted(spec.attributes, key=lambda attribute: attribute.name)
         ],
         "TableName": spec.name,
         "KeySchema": key_schema((spec.keys.partition,), spec.keys.attributes[1:]),
         "TableStatus": status.value,
         "CreationDateTime": created_at,
-        "ProvisionedThroughput": _provisioned(spec, as_of),
+        "ProvisionedThroughput": _provisioned(billed.throughput, spec.changes, as_of),
         "TableSizeBytes": size_bytes,
         "ItemCount": item_count,
         "TableArn": arn,
         "TableId": table_id,
         "DeletionProtectionEnabled": spec.deletion_protection,
-        "WarmThroughput": _warm(spec.billing_mode, spec.throughput, spec.warm),
-        **_billing(spec),
+        "WarmThroughput": _warm(spec, spec, is_rising=is_warming(spec, target)),
+        **_billing(billed.billing_mode, spec.on_demand_since),
         **_stream(spec, arn),
     }
-    if spec.on_demand is not None:
-        description["OnDemandThroughput"] = _on_demand(spec.on_demand)
+    if billed.on_demand is not None:
+        description["OnDemandThroughput"] = _on_demand(billed.on_demand)
     if spec.table_class is not None:
         description["TableClassSummary"] = _table_class(spec.table_class, spec.changes)
-    if spec.encryption is not None and spec.encryption.enabled and spec.encryption.type != _OWNED_KEYS:
-        description["SSEDescription"] = _encryption(spec.encryption, address)
+    if encryption := _encryption(spec, target, address):
+        description["SSEDescription"] = encryption
     if spec.local_indexes:
         description["LocalSecondaryIndexes"] = [_index(index, arn) for index in spec.local_indexes]
     if spec.global_indexes:
         description["GlobalSecondaryIndexes"] = [
-            _global_index(spec, index, arn, status) for index in spec.global_indexes
+            _global_index(spec, target, index, arn, status, as_of) for index in spec.global_indexes
         ]
     if spec.vector_indexes:
         description["VectorIndexes"] = [_vector_index(index, arn, status) for index in spec.vector_indexes]
@@ -80,10 +84,13 @@ def key_schema(partition: tuple[KeyAttribute, ...], sort: tuple[KeyAttribute, ..
     ]
 
 
-def _provisioned(spec: TableSpec, as_of: float) -> dict[str, Any]:
-    changes = spec.changes
-    described = _units(spec.throughput)
-    described["NumberOfDecreasesToday"] = len(decreases_on_day(changes, as_of))
+def _provisioned(throughput: Throughput | None, changes: ChangeHistory, as_of: float) -> dict[str, Any]:
+    throughput = throughput or Throughput()
+    described: dict[str, Any] = {
+        "NumberOfDecreasesToday": len(decreases_on_day(changes, as_of)),
+        "ReadCapacityUnits": throughput.read or 0,
+        "WriteCapacityUnits": throughput.write or 0,
+    }
     if changes.increased_at is not None:
         described["LastIncreaseDateTime"] = changes.increased_at
     if changes.decreased_at is not None:
@@ -91,26 +98,19 @@ def _provisioned(spec: TableSpec, as_of: float) -> dict[str, Any]:
     return described
 
 
-def _units(throughput: Throughput) -> dict[str, Any]:
-    return {
-        "NumberOfDecreasesToday": 0,
-        "ReadCapacityUnits": throughput.read or 0,
-        "WriteCapacityUnits": throughput.write or 0,
-    }
+def _warm(spec: TableSpec, owner: TableSpec | IndexSpec, *, is_rising: bool) -> dict[str, Any]:
+    warm = warm_units(spec.billing_mode, owner.throughput or Throughput(), owner.warm)
+    status = "UPDATING" if is_rising else "ACTIVE"
+    return {"ReadUnitsPerSecond": warm.read, "WriteUnitsPerSecond": warm.write, "Status": status}
 
 
-def _warm(mode: BillingMode, provisioned: Throughput, requested: Throughput | None) -> dict[str, Any]:
-    warm = warm_units(mode, provisioned, requested)
-    return {"ReadUnitsPerSecond": warm.read, "WriteUnitsPerSecond": warm.write, "Status": "ACTIVE"}
-
-
-def _billing(spec: TableSpec) -> dict[str, Any]:
+def _billing(mode: BillingMode, on_demand_since: float | None) -> dict[str, Any]:
     """Return the BillingModeSummary of a table that is or was on-demand."""
-    if spec.billing_mode is BillingMode.PROVISIONED and spec.on_demand_since is None:
+    if mode is BillingMode.PROVISIONED and on_demand_since is None:
         return {}
-    summary: dict[str, Any] = {"BillingMode": spec.billing_mode.value}
-    if spec.on_demand_since is not None:
-        summary["LastUpdateToPayPerRequestDateTime"] = spec.on_demand_since
+    summary: dict[str, Any] = {"BillingMode": mode.value}
+    if on_demand_since is not None:
+        summary["LastUpdateToPayPerRequestDateTime"] = on_demand_since
     return {"BillingModeSummary": summary}
 
 
@@ -137,12 +137,13 @@ def _on_demand(limits: Throughput) -> dict[str, Any]:
     return {name: units for name, units in members.items() if units is not None}
 
 
-def _encryption(encryption: Encryption, address: TableAddress) -> dict[str, Any]:
-    key = encryption.key or "alias/aws/dynamodb"
-    if not key.startswith("arn:"):
-        path = key if key.startswith("alias/") else f"key/{key}"
-        key = make_arn("kms", address.region, address.account, path)
-    return {"Status": "ENABLED", "SSEType": encryption.type, "KMSMasterKeyArn": key}
+def _encryption(spec: TableSpec, target: TableSpec, address: TableAddress) -> dict[str, Any]:
+    """Return the SSEDescription. The default key has none, except for its status during a change."""
+    key = key_arn(spec.encryption, address)
+    described = {} if key is None else {"Status": "ENABLED", "SSEType": "KMS", "KMSMasterKeyArn": key}
+    if target is not spec and Setting.ENCRYPTION in changing_settings(spec, target):
+        described["Status"] = "UPDATING"
+    return described
 
 
 def _index(index: IndexSpec, arn: str) -> dict[str, Any]:
@@ -152,7 +153,7 @@ def _index(index: IndexSpec, arn: str) -> dict[str, Any]:
 def _any_index(index: IndexSpec | VectorIndexSpec, arn: str) -> dict[str, Any]:
     projection: dict[str, Any] = {"ProjectionType": index.projection.type}
     if index.projection.names:
-        projection["NonKeyAttributes"] = list(index.projection.names)
+        projection["NonKeyAttributes"] = sorted(index.projection.names)
     return {
         "IndexName": index.name,
         "Projection": projection,
@@ -186,14 +187,17 @@ def _vector_index(index: VectorIndexSpec, arn: str, status: TableStatus) -> dict
     return description
 
 
-def _global_index(spec: TableSpec, index: IndexSpec, arn: str, status: TableStatus) -> dict[str, Any]:
-    throughput = index.throughput or Throughput(0, 0)
+def _global_index(
+    spec: TableSpec, target: TableSpec, index: IndexSpec, arn: str, status: TableStatus, as_of: float
+) -> dict[str, Any]:
+    new = next((each for each in target.global_indexes if each.name == index.name), index)
+    billed = index if spec.billing_mode is target.billing_mode else new
     description = {
         **_index(index, arn),
         "IndexStatus": _index_status(status),
-        "ProvisionedThroughput": _units(throughput),
-        "WarmThroughput": _warm(spec.billing_mode, throughput, index.warm),
+        "ProvisionedThroughput": _provisioned(billed.throughput, index.changes, as_of),
+        "WarmThroughput": _warm(spec, index, is_rising=is_warming(spec, target, index.name)),
     }
-    if index.on_demand is not None:
-        description["OnDemandThroughput"] = _on_demand(index.on_demand)
+    if new.on_demand is not None:
+        description["OnDemandThroughput"] = _on_demand(new.on_demand)
     return description

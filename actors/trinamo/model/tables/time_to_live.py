@@ -17,13 +17,13 @@ from trinamo.model.values.items import Item
 
 AGE_MAX_US: Final = 5 * 365 * 86_400 * 1_000_000
 """DynamoDB: items that expired more than five years ago are not deleted."""
-CHANGE_INTERVAL_S: Final = 3600  # DynamoDB: a change may take an hour, during which another is refused
+CHANGE_INTERVAL_S: Final = 1830  # observed: another change is refused for 30 to 31 minutes
 SPECIFICATION: Final = Member(
     "TimeToLiveSpecification",
     Structure(
         "TimeToLiveSpecification",
-        Member("Enabled", Boolean(), required=True),
         Member("AttributeName", KEY_NAME, required=True),
+        Member("Enabled", Boolean(), required=True),
     ),
     required=True,
 )
@@ -55,16 +55,11 @@ def with_time_to_live(
     )
 
 
-def description(requested: str | None, in_force: str | None) -> dict[str, str]:
-    """Return the TimeToLiveDescription, given the attribute that was requested and the one in force."""
-    if requested is not None:
-        return {
-            "TimeToLiveStatus": "ENABLED" if requested == in_force else "ENABLING",
-            "AttributeName": requested,
-        }
-    if in_force is not None:
-        return {"TimeToLiveStatus": "DISABLING", "AttributeName": in_force}
-    return {"TimeToLiveStatus": "DISABLED"}
+def description(attribute: str | None) -> dict[str, str]:
+    """Return the TimeToLiveDescription. As observed, it has the final status right after a change."""
+    if attribute is None:
+        return {"TimeToLiveStatus": "DISABLED"}
+    return {"TimeToLiveStatus": "ENABLED", "AttributeName": attribute}
 
 
 def expires_at(item: Item, attribute: str) -> int | None:

@@ -3,34 +3,34 @@
 `check_update` checks the request alone, `updated_table` the request against the table. They accept every update that
 the service accepts. The operation refuses features that this version does not have.
 
-Until the new settings are in force, the table is UPDATING and shows the old ones. Some changes show at once: deletion
-protection, the times of throughput changes, the limits of on-demand throughput, and new indexes. A new stream does so too
-(`trinamo.cluster.records`).
+An update has a spec that is in force meanwhile, and a target. Some changes are in the first already: deletion protection,
+the table's on-demand limits, the times of throughput changes, and new indexes. `settings` says which of the others users see
+as UPDATING, and `changes_in_progress` what is refused meanwhile.
 """
 
-from collections.abc import Callable
-from typing import Any, Final, NamedTuple, TypeVar
+from collections.abc import Callable, Iterator
+from typing import Final, NamedTuple, TypeVar
 
 import attrs
 
 from trinamo.model.requests.errors import (
-    internal_server_error,
+    changed_too_soon,
+    internal_failure,
     invalid_parameters,
     limit_exceeded,
-    too_many_requests,
     validation,
 )
 from trinamo.model.requests.limits import TABLE_CLASS_CHANGES_MAX
 from trinamo.model.requests.scalar_shapes import Boolean, String
 from trinamo.model.requests.shapes import Member, Request, Structure
-from trinamo.model.tables.create_table import check_stream_view, encryption
+from trinamo.model.tables.encryption import with_encryption
 from trinamo.model.tables.global_index_updates import (
     INDEX_UPDATES,
     VECTOR_INDEX_UPDATES,
     check_index_updates,
     check_index_updates_of_table,
+    global_index_actions,
     updated_indexes,
-    updated_throughputs,
 )
 from trinamo.model.tables.replica_updates import REPLICA_UPDATES, WITNESS_UPDATES
 from trinamo.model.tables.request_shapes import (
@@ -45,12 +45,13 @@ from trinamo.model.tables.request_shapes import (
     TABLE_CLASS,
     WARM,
 )
+from trinamo.model.tables.settings import INDEXES, Setting, requested_settings
 from trinamo.model.tables.specs import (
     AutoScaling,
     BillingMode,
-    ChangeHistory,
     ContributorInsights,
     IndexSpec,
+    TableAddress,
     TableSpec,
     Throughput,
     stream_label,
@@ -58,15 +59,17 @@ from trinamo.model.tables.specs import (
 from trinamo.model.tables.throughput import (
     DAY_S,
     check_bounds,
+    check_may_have_limits,
     check_throughput_change,
     provisioned,
     refuse_on_demand,
-    remaining_limits,
+    stored_warm,
     updated_limits,
     updated_warm,
     warm_units,
     with_switch_to_on_demand,
     with_throughput_change,
+    with_uncounted_decrease,
 )
 from trinamo.model.tables.vector_indexes import check_billing_mode
 
@@ -75,6 +78,7 @@ TABLE_CLASS_INTERVAL_S: Final = 30 * DAY_S  # DynamoDB: at most two changes of t
 PROTECTION_INTERVAL_S: Final = 15  # observed: deletion protection can be changed once in 15 seconds
 
 _DEFAULT_CLASS: Final = "STANDARD"
+_CONSISTENCY: Final = Member("MultiRegionConsistency", String(one_of=("EVENTUAL", "STRONG")))
 _CHANGES: Final = (
     PROVISIONED,
     INDEX_UPDATES,
@@ -84,7 +88,7 @@ _CHANGES: Final = (
     ENCRYPTION,
     REPLICA_UPDATES,
     DELETION_PROTECTION,
-    Member("MultiRegionConsistency", String(one_of=("EVENTUAL", "STRONG"))),
+    _CONSISTENCY,
     WITNESS_UPDATES,
     ON_DEMAND,
     WARM,
@@ -100,10 +104,7 @@ def update_table_shape(table_name: Member) -> Structure:
 
 
 class TableUpdate(NamedTuple):
-    """The result of UpdateTable: the spec in force while the table is UPDATING, and the target spec.
-
-    `target` is None if the change is already complete. Then the table stays ACTIVE.
-    """
+    """The result of UpdateTable: the spec in force meanwhile, and the target, None if the change is already complete."""
 
     spec: TableSpec
     target: TableSpec | None
@@ -113,93 +114,135 @@ UpdateSpec = Callable[[TableSpec, float], TableUpdate]
 """Takes a table and the current time; raises the `ApiError` of an update that the table does not allow."""
 
 
+class TimeLimits(NamedTuple):
+    """The limits over time that apply, besides those of the table's own throughput, billing mode and class."""
+
+    of_settings: bool = False
+    """Deletion protection, encryption, and sending the present class."""
+    of_indexes: bool = False
+    """Decreases of the throughput of each global index."""
+
+
+_NO_MORE_LIMITS: Final = TimeLimits()
+
+
 # --- checks of the request alone
 
 
 def check_update(request: Request) -> None:
     """Check a request of valid shape, as far as possible without its table. Raises `ApiError`."""
     given = request.get("ProvisionedThroughput")
-    if request.get("BillingMode") == BillingMode.PAY_PER_REQUEST:
-        refuse_on_demand(given)
+    if request.get("BillingMode") == BillingMode.PAY_PER_REQUEST and given is not None:
+        raise invalid_parameters(
+            "ProvisionedThroughput cannot be specified when BillingMode is PAY_PER_REQUEST"
+        )
     check_bounds(given)
-    if not any(request.get(member.name) not in (None, []) for member in _CHANGES):
+    if not any(request.get(each.name) not in (None, []) for each in _CHANGES if each is not _CONSISTENCY):
+        consistency = "" if _CONSISTENCY.name in request else f" {_CONSISTENCY.name},"
         raise validation(
-            "At least one of ProvisionedThroughput, BillingMode, UpdateStreamEnabled, GlobalSecondaryIndexUpdates or"
-            " SSESpecification or ReplicaUpdates is required"
+            "At least one of ProvisionedThroughput, BillingMode, UpdateStreamEnabled, GlobalSecondaryIndexUpdates,"
+            f" SSESpecification, ReplicaUpdates, MultiAccountReplicaReady, ReplicaTransitRoleArn,{consistency}"
+            " DeletionProtectionEnabled, OnDemandThroughput, WarmThroughput or TableClass is required"
         )
     check_index_updates(request)
-    stream = request.get("StreamSpecification")
-    if stream is not None:
-        check_stream_view(stream)
-    _refuse_mixing(request)
+    reason = next(_conflicts(requested_settings(request), request.get("BillingMode")), None)
+    if reason is not None:
+        raise invalid_parameters(reason)
 
 
-def _refuse_mixing(request: Request) -> None:
-    """Check that a request has only one kind of change. Raises `ApiError`."""
-    updates = request.get("GlobalSecondaryIndexUpdates", []) + request.get("VectorIndexUpdates", [])
-    kinds = (
-        "ProvisionedThroughput" in request or "BillingMode" in request,
-        "StreamSpecification" in request,
-        any("Create" in update or "Delete" in update for update in updates),
-        bool(request.get("ReplicaUpdates")),
-    )
-    if sum(kinds) > 1:
-        raise invalid_parameters(
-            "Only one of throughput or billing mode, stream, global secondary indexes and replicas can be updated at"
-            " a time"
-        )
+def _conflicts(wanted: set[Setting], mode: str | None) -> Iterator[str]:
+    """Yield the reasons why one request cannot make all these changes, in the service's order."""
+    if len(wanted) < 2:
+        return
+    alone = "must be the only operation in the request"
+    for setting, name in (
+        (Setting.ENCRYPTION, "Server-Side Encryption"),
+        (Setting.CLASS, "TableClass"),
+        (Setting.PROTECTION, "DeletionProtection"),
+    ):
+        if setting in wanted:
+            yield f"{name} modification {alone}"
+    if Setting.LIMITS in wanted and wanted & {Setting.STREAM, Setting.WARM}:
+        yield "OnDemandThroughput can only be combined with BillingMode in an UpdateTable request"
+    if wanted >= {Setting.WARM, Setting.NEW_INDEX}:
+        yield "Create global secondary index cannot be specified when updating WarmThroughput"
+    if Setting.WARM in wanted:
+        yield f"WarmThroughput {alone}"
+    if Setting.STREAM in wanted and (Setting.THROUGHPUT in wanted or mode == BillingMode.PROVISIONED):
+        yield "You cannot modify stream status while updating table IOPS"
+    if wanted & INDEXES and Setting.THROUGHPUT in wanted:
+        yield "You cannot create or delete index while updating table IOPS"
+    if wanted & INDEXES and Setting.STREAM in wanted:
+        yield "You cannot create or delete index while changing stream status"
+    if Setting.REPLICAS in wanted:
+        yield f"Replica modification {alone}"
 
 
 # --- the updated table
 
 
 def updated_table(
-    spec: TableSpec, request: Request, now: float, protection_interval_s: float = 0
+    spec: TableSpec,
+    request: Request,
+    now: float,
+    limits: TimeLimits = _NO_MORE_LIMITS,
+    address: TableAddress | None = None,
 ) -> TableUpdate:
     """Return the table after a checked update. Raises `ApiError` if the table does not allow it.
 
-    Deletion protection cannot be changed again for `protection_interval_s`.
+    A change of encryption needs the table's `address`.
     """
+    wanted = requested_settings(request)
+    if not wanted and request.keys() & {ON_DEMAND.name, WARM.name}:
+        raise internal_failure()  # observed
+    if Setting.PROTECTION in wanted:
+        protected = request[DELETION_PROTECTION.name]
+        return TableUpdate(_with_protection(spec, now, protected=protected, limited=limits.of_settings), None)
+    if Setting.ENCRYPTION in wanted:
+        assert address is not None
+        given = request[ENCRYPTION.name]
+        shown, new = spec, with_encryption(spec, given, address, now, limited=limits.of_settings)
+    elif Setting.CLASS in wanted:
+        shown, new = spec, _with_class(spec, request[TABLE_CLASS.name], now, limited=limits.of_settings)
+    else:
+        shown, new = _with_capacity_and_indexes(spec, request, now, limits)
+        new = _with_stream(new, request.get(STREAM.name), now)
+    is_complete = new == shown and Setting.NEW_INDEX not in wanted
+    return TableUpdate(shown, None if is_complete else new)
+
+
+def _with_capacity_and_indexes(
+    spec: TableSpec, request: Request, now: float, limits: TimeLimits
+) -> tuple[TableSpec, TableSpec]:
+    """Return the spec during the update, and after it."""
     mode = BillingMode(request.get("BillingMode", spec.billing_mode))
-    throughput = _throughput(spec, request, mode)
-    on_demand = _on_demand(spec, request, mode)
-    _check_throughput_changes(spec, request, mode)
+    switches = mode is not spec.billing_mode
+    _check_capacity(spec, request, mode)
     check_index_updates_of_table(spec, request, mode)
-    stream_view, label = _stream(spec, request, now)
-    warm = updated_warm(
-        request.get("WarmThroughput"), warm_units(spec.billing_mode, spec.throughput, spec.warm)
-    )
-    current = _with_deletion_protection(spec, request, now, protection_interval_s)
-    changes = current.changes
-    if spec.billing_mode is mode is BillingMode.PROVISIONED:
+    indexes = updated_indexes(spec, request, mode, now, limited=limits.of_indexes)
+    on_demand = updated_limits(request.get(ON_DEMAND.name), None if switches else spec.on_demand)
+    warm = updated_warm(request.get(WARM.name), warm_units(spec.billing_mode, spec.throughput, spec.warm))
+    throughput = provisioned(request[PROVISIONED.name]) if PROVISIONED.name in request else spec.throughput
+    changes, on_demand_since = spec.changes, spec.on_demand_since
+    if not switches:
         changes = with_throughput_change(changes, spec.throughput, throughput, now)
-    indexes = updated_indexes(spec, request, mode)
-    # The answer has the time of a decrease, but does not count it yet: observed.
-    shown_changes = attrs.evolve(changes, decreases=current.changes.decreases)
+    elif mode is BillingMode.PAY_PER_REQUEST:
+        throughput, changes, on_demand_since = Throughput(0, 0), with_switch_to_on_demand(changes, now), now
     shown = attrs.evolve(
-        current,
-        changes=shown_changes,
+        spec,
+        on_demand=spec.on_demand if switches else on_demand,
+        changes=with_uncounted_decrease(spec.changes, changes),
         global_indexes=indexes.shown,
         vector_indexes=indexes.shown_vector,
         attributes=indexes.shown_attributes,
     )
-    if "OnDemandThroughput" in request:
-        shown = attrs.evolve(shown, on_demand=on_demand)
-    on_demand_since = spec.on_demand_since
-    if mode is BillingMode.PAY_PER_REQUEST and spec.billing_mode is BillingMode.PROVISIONED:
-        changes, on_demand_since = with_switch_to_on_demand(changes, now), now
-    table_class, changes = _table_class(spec, request.get("TableClass"), changes, now)
-    new = attrs.evolve(
-        current,
+    return shown, attrs.evolve(
+        spec,
         billing_mode=mode,
         throughput=throughput,
-        on_demand=remaining_limits(on_demand),
+        on_demand=on_demand,
         on_demand_since=on_demand_since,
-        warm=spec.warm if warm == warm_units(mode, throughput, spec.warm) else warm,
-        stream_view=stream_view,
-        stream_label=label,
-        encryption=encryption(request.get("SSESpecification")) or spec.encryption,
-        table_class=table_class,
+        warm=stored_warm(warm, mode, throughput, spec.warm),
         changes=changes,
         global_indexes=indexes.target,
         vector_indexes=indexes.target_vector,
@@ -207,9 +250,6 @@ def updated_table(
         auto_scaling=_of_indexes(spec.auto_scaling, indexes.target),
         attributes=indexes.target_attributes,
     )
-    if new == shown == current:
-        return TableUpdate(current, None)
-    return TableUpdate(shown, new)
 
 
 _Setting = TypeVar("_Setting", ContributorInsights, AutoScaling)
@@ -221,89 +261,70 @@ def _of_indexes(settings: tuple[_Setting, ...], indexes: tuple[IndexSpec, ...]) 
     return tuple(each for each in settings if each.index in names)
 
 
-def _with_deletion_protection(spec: TableSpec, request: Request, now: float, interval_s: float) -> TableSpec:
-    protected = request.get("DeletionProtectionEnabled", spec.deletion_protection)
+def _check_capacity(spec: TableSpec, request: Request, mode: BillingMode) -> None:
+    """Check that the capacity of the table and its indexes fits the billing mode, and changes. Raises `ApiError`."""
+    given, updates = request.get(PROVISIONED.name), global_index_actions(request, "Update")
+    if mode is BillingMode.PAY_PER_REQUEST:
+        refuse_on_demand(given)
+        return
+    if spec.vector_indexes:
+        check_billing_mode(mode)
+    if "BillingMode" in request and given is None:
+        raise invalid_parameters("ProvisionedThroughput must be specified when BillingMode is PROVISIONED")
+    units = {
+        name: provisioned(each[PROVISIONED.name])
+        for name, each in updates.items()
+        if PROVISIONED.name in each
+    }
+    for index in spec.global_indexes:
+        if spec.billing_mode is not mode and index.name not in units:
+            raise invalid_parameters(f"ProvisionedThroughput must be specified for index: {index.name}")
+    check_may_have_limits(request.get(ON_DEMAND.name), mode)
+    for name, action in updates.items():
+        check_may_have_limits(action.get(ON_DEMAND.name), mode, name)
+    if given is not None:
+        check_throughput_change(spec.throughput, provisioned(given))
+    for index in spec.global_indexes:
+        if index.name in units and index.throughput is not None:
+            check_throughput_change(index.throughput, units[index.name], index.name)
+
+
+def _with_protection(spec: TableSpec, now: float, *, protected: bool, limited: bool) -> TableSpec:
+    last = spec.changes.deletion_protection_at
+    if limited and last is not None and abs(now - last) < PROTECTION_INTERVAL_S:  # clocks may differ
+        raise changed_too_soon("Deletion protection setting", spec.name, last, PROTECTION_INTERVAL_S)
     if protected == spec.deletion_protection:
         return spec
-    last = spec.changes.deletion_protection_at
-    if interval_s and last is not None and now - last < interval_s:  # `last` may be of a clock that is ahead
-        raise too_many_requests()
     changes = attrs.evolve(spec.changes, deletion_protection_at=now)
     return attrs.evolve(spec, deletion_protection=protected, changes=changes)
 
 
-def _throughput(spec: TableSpec, request: Request, mode: BillingMode) -> Throughput:
-    given = request.get("ProvisionedThroughput")
-    units = updated_throughputs(request.get("GlobalSecondaryIndexUpdates", []))
-    if mode is BillingMode.PAY_PER_REQUEST:
-        refuse_on_demand(given)
-        for index in units:
-            raise invalid_parameters(
-                f"ProvisionedThroughput should not be specified for index: {index}"
-                " when BillingMode is PAY_PER_REQUEST"
-            )
-        return Throughput(0, 0)
-    if spec.vector_indexes:
-        check_billing_mode(mode)
-    if spec.billing_mode is BillingMode.PAY_PER_REQUEST:
-        if given is None:
-            raise invalid_parameters(
-                "ProvisionedThroughput must be specified when BillingMode is PROVISIONED"
-            )
-        for each in spec.global_indexes:
-            if each.name not in units:
-                raise invalid_parameters(
-                    f"Both ReadCapacityUnits and WriteCapacityUnits must be specified for index: {each.name}"
-                )
-    return spec.throughput if given is None else provisioned(given)
-
-
-def _on_demand(spec: TableSpec, request: Request, mode: BillingMode) -> Throughput | None:
-    """Return the limits as the answer shows them: -1 for a limit that is removed. A switch of billing mode clears them."""
-    given = request.get("OnDemandThroughput")
-    old = spec.on_demand if mode is spec.billing_mode else None
+def _with_stream(spec: TableSpec, given: Request | None, now: float) -> TableSpec:
     if given is None:
-        return old
-    if not given:
-        raise internal_server_error()  # observed
-    return updated_limits(given, old, mode)
-
-
-def _check_throughput_changes(spec: TableSpec, request: Request, mode: BillingMode) -> None:
-    if not spec.billing_mode is mode is BillingMode.PROVISIONED:
-        return
-    given = request.get("ProvisionedThroughput")
-    if given is not None:
-        check_throughput_change(spec.throughput, provisioned(given), "table")
-    units = updated_throughputs(request.get("GlobalSecondaryIndexUpdates", []))
-    for index in spec.global_indexes:
-        if index.name in units and index.throughput is not None:
-            check_throughput_change(index.throughput, provisioned(units[index.name]), f"index {index.name}")
-
-
-def _stream(spec: TableSpec, request: Request, now: float) -> tuple[str | None, str | None]:
-    """Return the view and the label of the stream after the update."""
-    given: dict[str, Any] | None = request.get("StreamSpecification")
-    if given is None:
-        return spec.stream_view, spec.stream_label
+        return spec
+    view = given.get("StreamViewType")
     if given["StreamEnabled"]:
+        if view is None:
+            raise invalid_parameters("If stream is being enabled then UpdateViewType is required")
         if spec.stream_view is not None:
             raise validation(f"Table already has an enabled stream: TableName: {spec.name}")
-        return given["StreamViewType"], stream_label(now, spec.stream_label)
+        return attrs.evolve(spec, stream_view=view, stream_label=stream_label(now, spec.stream_label))
+    if view is not None:
+        raise invalid_parameters("If stream is being disabled, then UpdateViewType must not be specified")
     if spec.stream_view is None:
         raise validation(f"Table has no stream to disable: TableName: {spec.name}")
-    return None, spec.stream_label
+    return attrs.evolve(spec, stream_view=None)
 
 
-def _table_class(
-    spec: TableSpec, requested: str | None, changes: ChangeHistory, now: float
-) -> tuple[str | None, ChangeHistory]:
-    if requested is None or requested == (spec.table_class or _DEFAULT_CLASS):
-        return spec.table_class, changes
-    recent = tuple(moment for moment in changes.table_class_changes if moment > now - TABLE_CLASS_INTERVAL_S)
-    if len(recent) >= TABLE_CLASS_CHANGES_MAX:
+def _with_class(spec: TableSpec, requested: str, now: float, *, limited: bool) -> TableSpec:
+    is_present = requested == (spec.table_class or _DEFAULT_CLASS)
+    recent = tuple(each for each in spec.changes.table_class_changes if each > now - TABLE_CLASS_INTERVAL_S)
+    if len(recent) >= TABLE_CLASS_CHANGES_MAX and (limited or not is_present):
         raise limit_exceeded(
-            "Subscriber limit exceeded: The table class can be changed no more than"
-            f" {TABLE_CLASS_CHANGES_MAX} times in 30 days"
+            f"Subscriber limit exceeded: Updates to TableClass are limited to {TABLE_CLASS_CHANGES_MAX} times in"
+            " 30 day(s)."
         )
-    return requested, attrs.evolve(changes, table_class_changes=(*recent, now))
+    if is_present:
+        return spec
+    changes = attrs.evolve(spec.changes, table_class_changes=(*recent, now))
+    return attrs.evolve(spec, table_class=requested, changes=changes)

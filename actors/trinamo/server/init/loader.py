@@ -18,6 +18,7 @@ from trinamo.gateway.http.protocol import ApiRequest
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.requests.limits import BATCH_WRITES_MAX
 from trinamo.model.requests.operations import service_of
+from trinamo.server.init.declarations.settings import LATEST_STREAM
 from trinamo.server.init.initial_data import InitialTable
 from trinamo.world import Clock
 
@@ -63,7 +64,11 @@ class InitialLoader:
             return False
         await self._fill(table)
         for operation, request in table.updates:
-            await self._ask(operation, deepcopy(request))
+            parameters = deepcopy(request)
+            if parameters.get("ResourceArn") == LATEST_STREAM:
+                described = await self._ask("DescribeTable", {"TableName": table.name})
+                parameters["ResourceArn"] = described["Table"].get(LATEST_STREAM)
+            await self._ask(operation, parameters)
         return True
 
     async def _create(self, table: InitialTable) -> bool:
@@ -113,7 +118,7 @@ class InitialLoader:
         answer = await self.perform(request)
         if isinstance(answer, ApiError):
             raise answer
-        tree: dict[str, Any] = orjson.loads(answer)
+        tree: dict[str, Any] = orjson.loads(answer) if answer else {}  # TagResource answers with no body
         return tree
 
 

@@ -25,7 +25,9 @@ UNLIMITED_PAGE_MAX: Final = 700  # so many summaries with the longest names fit 
 
 _ARN_SHAPE: Final = String(37, 1024)
 _ARN: Final = re.compile(r"arn:([^:]*):([^:]*):([^:]*):([0-9]{12}):table/([^/]+)/backup/([^/]+)")
-_REGION: Final = re.compile(r"(af|ap|ca|eu|il|me|mx|sa|us)-(central|(north|south)?(east|west)?)-[1-9]")
+_REGION: Final = re.compile(
+    r"(af|ap|ca|cn|eu|il|me|mx|sa|us|us-gov)-(central|(north|south)?(east|west)?)-[1-9]"
+)
 
 BACKUP_ARN: Final = Member("BackupArn", _ARN_SHAPE, required=True)
 CREATE_SHAPE: Final = Structure(

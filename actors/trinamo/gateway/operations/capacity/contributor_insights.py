@@ -31,7 +31,7 @@ UPDATE_SHAPE: Final = Structure(
     EXISTING_TABLE_NAME,
     INDEX_NAME,
     Member("ContributorInsightsAction", String(one_of=("ENABLE", "DISABLE")), required=True),
-    Member("ContributorInsightsMode", String(one_of=_MODES)),
+    Member("ContributorInsightsMode", String(one_of=_MODES[::-1])),
 )
 DESCRIBE_SHAPE: Final = Structure("DescribeContributorInsightsInput", EXISTING_TABLE_NAME, INDEX_NAME)
 LIST_SHAPE: Final = Structure(

@@ -7,17 +7,19 @@ import orjson
 from trinamo.gateway.caller import Caller
 from trinamo.gateway.database import Database
 from trinamo.gateway.operations.common.operation import Operation
-from trinamo.gateway.operations.common.table_names import EXISTING_TABLE_NAME
+from trinamo.gateway.operations.common.table_names import (
+    EXISTING_TABLE_NAME,
+    control_address,
+)
 from trinamo.model.requests.errors import table_not_found
 from trinamo.model.requests.shapes import Request, Structure
 from trinamo.model.tables.kinesis_destinations import description
-from trinamo.model.tables.specs import table_address
 
 SHAPE: Final = Structure("DescribeKinesisStreamingDestinationInput", EXISTING_TABLE_NAME)
 
 
 async def _perform(database: Database, caller: Caller, request: Request) -> bytes:
-    address = table_address(request["TableName"], *caller)
+    address = await control_address(database, caller, request["TableName"])
     table = await database.tables.find(address)
     if table is None:
         raise table_not_found(address.name)

@@ -7,10 +7,13 @@ import orjson
 from trinamo.gateway.caller import Caller
 from trinamo.gateway.database import Database
 from trinamo.gateway.operations.common.operation import Operation
-from trinamo.gateway.operations.common.table_names import EXISTING_TABLE_NAME
+from trinamo.gateway.operations.common.table_names import (
+    EXISTING_TABLE_NAME,
+    control_address,
+)
 from trinamo.model.requests.shapes import Request, Structure
 from trinamo.model.tables.kinesis_destinations import ENABLE_CONFIGURATION, STREAM_ARN, with_disabled
-from trinamo.model.tables.specs import TableSpec, table_address
+from trinamo.model.tables.specs import TableSpec
 
 SHAPE: Final = Structure(
     "DisableKinesisStreamingDestinationInput", EXISTING_TABLE_NAME, STREAM_ARN, ENABLE_CONFIGURATION
@@ -23,7 +26,7 @@ async def _perform(database: Database, caller: Caller, request: Request) -> byte
     def change(spec: TableSpec, _: float) -> TableSpec:
         return with_disabled(spec, stream_arn)
 
-    address = table_address(request["TableName"], *caller)
+    address = await control_address(database, caller, request["TableName"])
     await database.tables.change_settings(address, change)
     return orjson.dumps(
         {"TableName": address.name, "StreamArn": stream_arn, "DestinationStatus": "DISABLING"}

@@ -1,33 +1,33 @@
-"""ListTagsOfResource: the tags of a table, a page at a time."""
+"""ListTagsOfResource: the tags of a table or stream. One answer has them all, so NextToken is ignored."""
 
-from typing import Any, Final
+from typing import Final
 
 import orjson
 
 from trinamo.gateway.caller import Caller
 from trinamo.gateway.database import Database
 from trinamo.gateway.operations.common.operation import Operation
-from trinamo.gateway.operations.common.page_tokens import key_of, page_token
-from trinamo.gateway.operations.settings.tags import RESOURCE_ARN, resource_address
-from trinamo.model.requests.errors import access_denied
+from trinamo.gateway.operations.settings.tags import (
+    RESOURCE_ARN,
+    find_tagged,
+    tagged_resource,
+)
+from trinamo.model.requests.errors import tagged_resource_not_found
 from trinamo.model.requests.scalar_shapes import String
 from trinamo.model.requests.shapes import Member, Request, Structure
-from trinamo.model.tables.tags import page_of_tags
+from trinamo.model.tables.specs import TableStatus
+from trinamo.model.tables.tags import listed_tags
 
 SHAPE: Final = Structure("ListTagsOfResourceInput", RESOURCE_ARN, Member("NextToken", String()))
 
 
 async def _perform(database: Database, caller: Caller, request: Request) -> bytes:
-    address = resource_address(request, caller)
-    after = key_of(request.get("NextToken"))
-    table = await database.tables.find(address)
-    if table is None:  # DynamoDB does not say that the table is missing
-        raise access_denied(caller.account, LIST_TAGS_OF_RESOURCE.name, request["ResourceArn"])
-    page, more = page_of_tags(table.spec, after)
-    answer: dict[str, Any] = {"Tags": [{"Key": tag.key, "Value": tag.value} for tag in page]}
-    if more:
-        answer["NextToken"] = page_token(page[-1].key)
-    return orjson.dumps(answer)
+    resource = tagged_resource(database, caller, request)
+    table = await find_tagged(database, caller, resource)
+    if table.status is TableStatus.DELETING:
+        raise tagged_resource_not_found(resource.arn)
+    listed = sorted(listed_tags(table.spec, resource.stream, table.as_of), key=lambda tag: tag.key)
+    return orjson.dumps({"Tags": [{"Key": tag.key, "Value": tag.value} for tag in listed]})
 
 
 LIST_TAGS_OF_RESOURCE: Final = Operation("ListTagsOfResource", SHAPE, _perform)

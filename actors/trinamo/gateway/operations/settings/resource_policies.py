@@ -7,10 +7,13 @@ import orjson
 from trinamo.gateway.caller import Caller
 from trinamo.gateway.database import Database
 from trinamo.gateway.operations.common.operation import Operation
+from trinamo.gateway.operations.common.table_names import foreign_part
+from trinamo.model.requests.arns import aws_partition
 from trinamo.model.requests.errors import stream_not_found, table_not_found, validation
 from trinamo.model.requests.scalar_shapes import Boolean, String, is_table_arn
 from trinamo.model.requests.shapes import Member, Request, Structure
-from trinamo.model.tables.resource_policies import check_document, policy_not_found, policy_of, with_policy
+from trinamo.model.tables.policy_documents import canonical_document, shown_document
+from trinamo.model.tables.resource_policies import policy_not_found, policy_of, with_policy
 from trinamo.model.tables.specs import ResourcePolicy, TableAddress, TableSpec, table_address
 from trinamo.model.tables.streams import read_stream_arn
 
@@ -38,14 +41,14 @@ class _Resource(NamedTuple):
 
 
 async def _put(database: Database, caller: Caller, request: Request) -> bytes:
-    resource = _resource(request, caller)
-    check_document(request["Policy"])
-    _, new = await _change(database, resource, request, request["Policy"])
+    resource = _resource(database, caller, request)
+    document = canonical_document(request["Policy"], aws_partition(resource.table.region))
+    _, new = await _change(database, resource, request, document)
     return _revision(new)
 
 
 async def _get(database: Database, caller: Caller, request: Request) -> bytes:
-    resource = _resource(request, caller)
+    resource = _resource(database, caller, request)
     table = await database.tables.find(resource.table)
     if table is None:
         raise table_not_found(resource.table.name)
@@ -53,23 +56,22 @@ async def _get(database: Database, caller: Caller, request: Request) -> bytes:
     policy = policy_of(table.spec, resource.stream)
     if policy is None:
         raise policy_not_found(resource.arn)
-    return orjson.dumps({"Policy": policy.document, "RevisionId": str(policy.revision)})
+    document = shown_document(policy.document, aws_partition(resource.table.region))
+    return orjson.dumps({"Policy": document, "RevisionId": str(policy.revision)})
 
 
 async def _delete(database: Database, caller: Caller, request: Request) -> bytes:
-    old, _ = await _change(database, _resource(request, caller), request, None)
+    old, _ = await _change(database, _resource(database, caller, request), request, None)
     return _revision(old)
 
 
-def _resource(request: Request, caller: Caller) -> _Resource:
-    """Return the resource that a request names. Raises `ApiError` if it is neither a table nor a stream."""
+def _resource(database: Database, caller: Caller, request: Request) -> _Resource:
+    """Return the resource that a request names. Raises `ApiError` unless it is a table or stream of the request's Region."""
     arn: str = request["ResourceArn"]
     stream = read_stream_arn(arn)
-    if stream is not None:
-        return _Resource(stream.address, stream.label, arn)
-    if not is_table_arn(arn):
+    if (stream is None and not is_table_arn(arn)) or foreign_part(database, caller, arn):
         raise validation(f"Invalid ResourceArn: {arn}")
-    return _Resource(table_address(arn, *caller), None, arn)
+    return _Resource(table_address(arn, *caller), None, arn) if stream is None else _Resource(*stream, arn)
 
 
 def _check_stream(spec: TableSpec, resource: _Resource) -> None:
@@ -83,12 +85,13 @@ async def _change(
 ) -> tuple[ResourcePolicy | None, ResourcePolicy | None]:
     """Replace the policy of a resource, or remove it. Returns the old and the new one."""
     expected, old = request.get("ExpectedRevisionId"), None
+    limited = not database.tables.settled
 
     def change(spec: TableSpec, now: float) -> TableSpec:
         nonlocal old
         _check_stream(spec, resource)
         old = policy_of(spec, resource.stream)
-        return with_policy(spec, resource.stream, document, resource.arn, expected, now)
+        return with_policy(spec, resource.stream, document, resource.arn, expected, now, limited=limited)
 
     table = await database.tables.change_settings(resource.table, change)
     return old, policy_of(table.spec, resource.stream)

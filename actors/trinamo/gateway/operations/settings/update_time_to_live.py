@@ -7,9 +7,13 @@ import orjson
 from trinamo.gateway.caller import Caller
 from trinamo.gateway.database import Database
 from trinamo.gateway.operations.common.operation import Operation
-from trinamo.gateway.operations.common.table_names import EXISTING_TABLE_NAME
+from trinamo.gateway.operations.common.table_names import (
+    EXISTING_TABLE_NAME,
+    control_address,
+)
+from trinamo.model.requests.errors import ApiError, in_use, table_in_use
 from trinamo.model.requests.shapes import Request, Structure
-from trinamo.model.tables.specs import TableSpec, table_address
+from trinamo.model.tables.specs import TableSpec
 from trinamo.model.tables.time_to_live import CHANGE_INTERVAL_S, SPECIFICATION, with_time_to_live
 
 SHAPE: Final = Structure("UpdateTimeToLiveInput", EXISTING_TABLE_NAME, SPECIFICATION)
@@ -24,7 +28,15 @@ async def _perform(database: Database, caller: Caller, request: Request) -> byte
             spec, given["AttributeName"], enabled=given["Enabled"], now=now, interval_s=interval_s
         )
 
-    await database.tables.change_settings(table_address(request["TableName"], *caller), change)
+    address = await control_address(database, caller, request["TableName"])
+    try:
+        await database.tables.change_settings(address, change)
+    except ApiError as error:
+        if error.message == table_in_use(address.name, "created").message:
+            raise in_use(
+                f"Table {address.name} is being created"
+            ) from None  # observed: another order of words
+        raise
     return orjson.dumps({SPECIFICATION.name: given})
 
 

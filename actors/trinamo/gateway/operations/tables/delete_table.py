@@ -7,12 +7,11 @@ import orjson
 from trinamo.gateway.caller import Caller
 from trinamo.gateway.database import Database
 from trinamo.gateway.operations.common.operation import Operation
-from trinamo.gateway.operations.common.table_names import EXISTING_TABLE_NAME
+from trinamo.gateway.operations.common.table_names import DEFINED_TABLE_NAME, control_address
 from trinamo.gateway.operations.tables.describe_table import describe
 from trinamo.model.requests.shapes import Request, Structure
-from trinamo.model.tables.specs import table_address
 
-SHAPE: Final = Structure("DeleteTableInput", EXISTING_TABLE_NAME)
+SHAPE: Final = Structure("DeleteTableInput", DEFINED_TABLE_NAME)
 
 _SHOWN: Final = (  # observed
     "TableName",
@@ -24,11 +23,13 @@ _SHOWN: Final = (  # observed
     "TableSizeBytes",
     "ItemCount",
     "DeletionProtectionEnabled",
+    "SSEDescription",
 )
 
 
 async def _perform(database: Database, caller: Caller, request: Request) -> bytes:
-    table = await database.tables.delete(table_address(request["TableName"], *caller))
+    address = await control_address(database, caller, request["TableName"])
+    table = await database.tables.delete(address)
     description = describe(table)
     return orjson.dumps(
         {"TableDescription": {name: description[name] for name in _SHOWN if name in description}}

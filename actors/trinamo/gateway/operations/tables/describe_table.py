@@ -7,12 +7,12 @@ import orjson
 from trinamo.gateway.caller import Caller
 from trinamo.gateway.database import Database, Table
 from trinamo.gateway.operations.common.operation import Operation
-from trinamo.gateway.operations.common.table_names import EXISTING_TABLE_NAME
+from trinamo.gateway.operations.common.table_names import DEFINED_TABLE_NAME, control_address
 from trinamo.model.requests.shapes import Request, Structure
-from trinamo.model.tables.specs import TableStatus, table_address
+from trinamo.model.tables.specs import TableStatus
 from trinamo.model.tables.table_description import table_description
 
-SHAPE: Final = Structure("DescribeTableInput", EXISTING_TABLE_NAME)
+SHAPE: Final = Structure("DescribeTableInput", DEFINED_TABLE_NAME)
 
 
 def describe(table: Table) -> dict[str, Any]:
@@ -26,6 +26,7 @@ def describe(table: Table) -> dict[str, Any]:
         as_of=table.as_of,
         item_count=table.item_count,
         size_bytes=table.size_bytes,
+        target=table.target,
     )
     if table.restore is not None:
         description["RestoreSummary"] = table.restore.describe()
@@ -44,7 +45,8 @@ def describe(table: Table) -> dict[str, Any]:
 
 
 async def _perform(database: Database, caller: Caller, request: Request) -> bytes:
-    table = await database.tables.describe(table_address(request["TableName"], *caller))
+    address = await control_address(database, caller, request["TableName"])
+    table = await database.tables.describe(address)
     return orjson.dumps({"Table": describe(table)})
 
 

@@ -106,7 +106,9 @@ def request_like(described: Mapping[str, Any]) -> Request:
     encryption = described.get("SSEDescription") or {}
     if encryption.get("Status") == "ENABLED":
         key = encryption.get("KMSMasterKeyArn")
-        request["SSESpecification"] = {"Enabled": True} | ({"KMSMasterKeyId": key} if key else {})
+        request["SSESpecification"] = {"Enabled": True} | (
+            {"SSEType": "KMS", "KMSMasterKeyId": key} if key else {}
+        )
     return request
 
 

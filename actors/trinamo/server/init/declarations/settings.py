@@ -15,6 +15,8 @@ from trinamo.server.init.declarations.source import Source
 TIME_TO_LIVE: Final = "TimeToLiveSpecification"
 RECOVERY: Final = "PointInTimeRecoverySpecification"
 INSIGHTS: Final = "ContributorInsightsSpecification"
+LATEST_STREAM: Final = "LatestStreamArn"
+"""In an operation that follows CreateTable, the ResourceArn that stands for the table's stream."""
 
 TRIGGER_SETTINGS: Final = (
     "BatchSize",
@@ -30,6 +32,7 @@ TRIGGER_SETTINGS: Final = (
     "TumblingWindowInSeconds",
 )
 
+_OF_STREAM: Final = {"Tags": ("TagResource", "Tags"), "ResourcePolicy": ("PutResourcePolicy", "Policy")}
 _DISPENSABLE: Final = (
     "DeletionProtectionEnabled",
     "OnDemandThroughput",
@@ -67,6 +70,11 @@ def split_request(request: Request) -> tuple[Request, list[tuple[str, Request]]]
         setting = creation.pop(member, None)
         if setting is not None and not _is_off(member, setting):
             updates.append((operation, {**table, member: setting}))
+    if isinstance(stream := creation.get("StreamSpecification"), dict):
+        creation["StreamSpecification"] = stream = dict(stream)
+        for member, (operation, parameter) in _OF_STREAM.items():
+            if member in stream:
+                updates.append((operation, {"ResourceArn": LATEST_STREAM, parameter: stream.pop(member)}))
     watched = [(table, creation.pop(INSIGHTS, None))]
     indexes = creation.get("GlobalSecondaryIndexes")
     if isinstance(indexes, list) and all(isinstance(index, dict) for index in indexes):

@@ -5,6 +5,8 @@ from typing import Any, Final
 import orjson
 
 from trinamo.gateway.http.protocol import DEFAULT_REGION
+from trinamo.model.requests.errors import ApiError
+from trinamo.model.tables.policy_documents import canonical_document
 from trinamo.server.init.declarations.cloudformation.template import GLOBAL_TABLE, SIMPLE_TABLE, Node
 from trinamo.server.init.declarations.reading import Request
 from trinamo.server.init.declarations.settings import (
@@ -55,6 +57,7 @@ def table_request(name: str, kind: str, properties: Node) -> Request:
             request[member] = value
     if (view := properties["StreamSpecification"]["StreamViewType"].evaluate()) is not None:
         request["StreamSpecification"] = {"StreamEnabled": True, "StreamViewType": view}
+        _add_stream_settings(request, properties["StreamSpecification"])
     if isinstance(keys := request.get("KeySchema"), dict) and "HashKeyElement" in keys:
         _convert_old_key(request, keys)
     _add_optional(request, properties, (*_NEEDED, *_READ_SEPARATELY))
@@ -69,6 +72,19 @@ def table_request(name: str, kind: str, properties: Node) -> Request:
     if request.get("BillingMode") == "PAY_PER_REQUEST":
         _drop_zero_capacity(request)
     return without_refused(properties.template.reading, properties.source, request)
+
+
+def _add_stream_settings(request: Request, written: Node) -> None:
+    """Add the tags and the policy of the stream, which CloudFormation sets by its ARN."""
+    reading, stream = written.template.reading, request["StreamSpecification"]
+    with reading.optional(f"Tags of the stream of table {request['TableName']}"):
+        stream["Tags"] = _tags(written["Tags"]) or None
+    with reading.optional(f"ResourcePolicy of the stream of table {request['TableName']}"):
+        if (policy := _policy(written["ResourcePolicy"])) is not None:
+            try:
+                stream["ResourcePolicy"] = canonical_document(policy)
+            except ApiError as error:
+                raise ValueError(f"{written.source}: {error}") from None
 
 
 def _convert_old_key(request: Request, keys: Request) -> None:
@@ -114,7 +130,8 @@ def _encryption(written: Node) -> Request | None:
         return None
     encryption = {"Enabled": True, "SSEType": written["SSEType"].evaluate()}
     with written.template.reading.optional("the key of the encryption"):
-        encryption["KMSMasterKeyId"] = written["KMSMasterKeyId"].evaluate() or None
+        if key := written["KMSMasterKeyId"].evaluate():
+            encryption |= {"SSEType": encryption["SSEType"] or "KMS", "KMSMasterKeyId": key}
     return encryption
 
 

@@ -96,7 +96,7 @@ def table_request(reading: Reading, source: Source, table: Arguments, default_ta
     if request.get("SSESpecification"):
         with reading.optional("the key of the encryption"):
             key = _get(_first(table, "server_side_encryption"), "kms_key_arn")
-            request["SSESpecification"]["KMSMasterKeyId"] = key or None
+            request["SSESpecification"] |= {"SSEType": "KMS", "KMSMasterKeyId": key} if key else {}
     with reading.optional(f"the limit of the throughput {of_table}"):
         request |= _limits(table, request["BillingMode"])
     holders = dict.fromkeys(default_tags, default_tags)  # of each tag, which is evaluated by itself
