@@ -275,6 +275,8 @@ class Cluster:
         With an account or Region, only remove its tables. With a snapshot, keep all snapshots, and restore that one at
         the end. Raises `BadControlRequest`.
         """
+        if snapshot is not None:
+            await self.snapshots.require(snapshot)  # before anything is removed
         everything = account is None and region is None
         if everything:
             self.faults.clear()

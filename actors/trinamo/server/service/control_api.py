@@ -85,7 +85,6 @@ class ClusterControl:
     async def reset(self, body: dict[str, Any]) -> dict[str, Any]:
         """`{}`, or the `account` and `region` whose tables are to be removed, or the `snapshot` to begin with."""
         if list(body) == ["snapshot"] and isinstance(body["snapshot"], str):
-            await self._cluster.snapshots.require(body["snapshot"])  # before anything is removed
             await self._cluster.reset(snapshot=body["snapshot"])
         else:
             await self._cluster.reset(*_namespace("reset", body))
