@@ -12,6 +12,7 @@ import attrs
 from trinamo.actor import ActorSystem
 from trinamo.base import OperatingError, PartitionId
 from trinamo.cluster.announcements import announce_version
+from trinamo.cluster.global_tables import spread_settings, with_peers
 from trinamo.cluster.records import (
     COUNTERS_KEY,
     SYSTEM_EPOCH,
@@ -173,7 +174,8 @@ class Catalog:
                 return None
             offset = change.clock_offset_us
             version = counters.version + 1
-            change = change._replace(tables=[_to_commit(each, version) for each in change.tables])
+            written = with_peers(self.view.tables, change.tables, change.removed)
+            change = change._replace(tables=[_to_commit(each, version) for each in written])
             topology = counters.topology
             if change.topology is not None:
                 topology = attrs.evolve(change.topology, version=version)
@@ -304,13 +306,20 @@ class Catalog:
         return await self.change(decide) is not None
 
     async def alter_table(self, alter: Callable[[Tables], TableRecord]) -> TableRecord:
-        """Commit the changed table that `alter` returns, and return it. `alter` may raise an error."""
+        """Commit the changed table that `alter` returns, and return it. `alter` may raise an error.
+
+        The other replicas of a global table get the settings that they share with it.
+        """
         altered: TableRecord | None = None
 
         def decide(counters: Counters, tables: Tables) -> Change | None:
             nonlocal altered
-            altered, used = self.placement.place_indexes(alter(tables), counters.partition)
-            return None if altered == tables[altered.address] else Change([altered], [], used)
+            new, placed, used = alter(tables), list[TableRecord](), 0
+            for record in spread_settings(tables[new.address], new, tables):
+                record, more = self.placement.place_indexes(record, counters.partition + used)
+                placed, used = [*placed, record], used + more
+            altered = placed[0]
+            return None if altered == tables[altered.address] else Change(placed, [], used)
 
         await self.change(decide)
         assert altered is not None, "`decide` was called"

@@ -25,6 +25,7 @@ from trinamo.model.tables.backups import Backup
 from trinamo.model.tables.kinesis_destinations import is_in_transition
 from trinamo.model.tables.specs import TableAddress, TableSpec, TableStatus
 from trinamo.model.tables.streams import RETENTION_S
+from trinamo.partition.state.settings import Peer, Replication
 from trinamo.ring import REPLICATION_FACTOR
 from trinamo.wire import Message, from_wire, to_wire
 from trinamo.world import Address, parse_address
@@ -257,6 +258,42 @@ class Filling(Message):
 
 
 @frozen
+class GlobalMember(Message):
+    """A table as a member of the global table with the id `group` (`trinamo.cluster.global_tables`).
+
+    `source` is the member from which it got its items. It is `protected` against disassociation, or `leaving` by one. After
+    that its group is "".
+    """
+
+    WIRE = "catalog.global_member"
+    group: str
+    replication: Replication
+    source: str = ""
+    protected: bool = True
+    leaving: bool = False
+
+    @property
+    def name(self) -> str:
+        """Its Region and its number: `eu-west-1/7`."""
+        return self.replication.member
+
+    @property
+    def number(self) -> int:
+        """The version of the catalog when it joined."""
+        return int(self.name.partition("/")[2])
+
+
+@frozen
+class SharedReplica(Message):
+    """A replica of a table that all Regions share (`--shared`). `spec` is only for the description of its overrides."""
+
+    WIRE = "catalog.shared_replica"
+    region: str
+    spec: TableSpec
+    protected: bool = True
+
+
+@frozen
 class TableRecord(Message):
     """A table. `partitions` cover all keys, in order.
 
@@ -287,6 +324,8 @@ class TableRecord(Message):
     backup: Backup | None = None
     jobs: tuple[str, ...] = ()
     """The ARNs of its running exports, import and bulk put (`trinamo.cluster.jobs`)."""
+    member: GlobalMember | None = None
+    shared_replicas: tuple[SharedReplica, ...] = ()
 
     # -- owner ------------------------------------------------------------------------------------------------
 
@@ -327,6 +366,13 @@ class TableRecord(Message):
     def user_address(self) -> TableAddress:
         """The address of the table for users, which a deleted or unfinished table also has."""
         return self.address._replace(account=self.owner)
+
+    @property
+    def peers(self) -> tuple[Peer, ...]:
+        """The other members of its global table, with which it exchanges writes."""
+        if self.member is None or self.status is TableStatus.DELETING or not self.is_visible:
+            return ()
+        return self.member.replication.peers
 
     # -- partitions and indexes -------------------------------------------------------------------------------
 

@@ -208,4 +208,6 @@ def retire(table: TableRecord) -> TableRecord:
         next_spec=None,
         indexes=(),
         splits=(),
+        member=None,
+        shared_replicas=(),
     )

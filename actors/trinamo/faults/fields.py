@@ -1,14 +1,15 @@
 """The fields of a fault and their valid values. They have the same names over HTTP, in the CLI and in Python.
 
-selection           table index operation key node from to groups
+selection           table index operation key node region from to groups
 frequency           probability seed count
 effect              ms lag_ms seconds items bytes error reason
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final
 
 from trinamo.model.requests.operations import SERVICES
+from trinamo.model.tables.regions import REGIONS
 
 SECONDS_MAX: Final = 86_400  # a fault that lasts longer needs no end
 COUNT_MAX: Final = 1_000_000_000
@@ -94,6 +95,7 @@ CHECKS: Final[dict[str, Callable[[Any], str | None]]] = {
     "operation": _operation,
     "key": _key,
     "node": _string,
+    "region": _string,
     "from": _string,
     "to": _string,
     "groups": _groups,
@@ -113,9 +115,24 @@ CHECKS: Final[dict[str, Callable[[Any], str | None]]] = {
 def check_field(verb: str, name: str, value: Any, errors: Sequence[str] = ()) -> None:
     """Check the value of a field. Raises `InvalidFault`. `errors` are the valid values of `error` for this verb."""
     expected = CHECKS[name](value)
+    if expected is not None and verb == "partition_regions":
+        expected = expected.replace("nodes", "Regions")
     if expected is None and name == "error" and value not in errors:
         expected = f"one of {', '.join(errors)}"
     if expected is None and name == "reason" and value not in REASONS and value not in _FULL_REASONS:
         expected = f"one of {', '.join(REASONS)}"
     if expected is not None:
         raise InvalidFault(f"{name} of {verb} is {expected}, not {value!r}")
+
+
+def check_regions(verb: str, fields: Mapping[str, Any]) -> None:
+    """Check that the fields of a fault of Regions name each at most once, and none that is unknown. Raises `InvalidFault`."""
+    named = [fields[name] for name in ("region", "from", "to") if name in fields]
+    named += [region for group in fields.get("groups", ()) for region in group]
+    for region in named:
+        if region not in REGIONS:
+            raise InvalidFault(f"{verb} takes Regions of AWS, such as eu-west-1, not {region!r}")
+        if named.count(region) > 1:
+            raise InvalidFault(f"{verb} names {region} twice")
+    if not all(fields.get("groups", ())):
+        raise InvalidFault(f"a group of {verb} is empty")

@@ -1,7 +1,8 @@
 """The verbs of faults: the fields of each, its help, and its method. The control API and the commands follow from these.
 
-There are four kinds. *Request* faults affect the requests that they select, *index* faults the maintenance of global indexes,
-*network* faults the frames between nodes. They are active until they are removed, or for `seconds`. An *act* happens once.
+There are five kinds. *Request* faults affect the requests that they select, *index* faults the maintenance of global indexes,
+*network* faults the frames between nodes, *Region* faults whole Regions and the writes between them. They
+ are active until they are removed, or for `seconds`. An *act* happens once.
 """
 
 import enum
@@ -11,7 +12,7 @@ from typing import Any, Final, Generic, TypedDict, TypeVar, Unpack
 
 import attrs
 
-from trinamo.faults.fields import SERVER_ERRORS, THROTTLING_ERRORS, InvalidFault, check_field
+from trinamo.faults.fields import SERVER_ERRORS, THROTTLING_ERRORS, InvalidFault, check_field, check_regions
 
 F = TypeVar("F")
 
@@ -22,6 +23,7 @@ class Kind(enum.Enum):
     REQUEST = "request"
     INDEX = "index"
     NETWORK = "network"
+    REGION = "region"
     ACT = "act"
 
 
@@ -159,6 +161,30 @@ _EVERY: Final = (
         examples=("pause --node n3 --seconds 2",),
     ),
     Verb(
+        "replication_lag",
+        Kind.REGION,
+        ("table", "from", "to", "seconds", "lag_ms"),
+        needs=("lag_ms",),
+        summary="Make the writes of global tables reach other Regions late.",
+        examples=("replication-lag --table orders --from us-east-1 --to eu-west-1 --lag-ms 2000",),
+    ),
+    Verb(
+        "partition_regions",
+        Kind.REGION,
+        ("groups", "seconds"),
+        needs=("groups",),
+        summary="Stop replication between groups of Regions: --groups us-east-1/eu-west-1,eu-west-2",
+        examples=("partition-regions --groups us-east-1/eu-west-1 --seconds 10",),
+    ),
+    Verb(
+        "region_outage",
+        Kind.REGION,
+        ("region", "seconds"),
+        needs=("region",),
+        summary="Answer all requests to a Region with a 503, and stop its replication.",
+        examples=("region-outage --region eu-west-1 --seconds 10",),
+    ),
+    Verb(
         "crash",
         Kind.ACT,
         ("node",),
@@ -217,6 +243,8 @@ def read_verb(body: Mapping[str, Any]) -> tuple[Verb, dict[str, Any]]:
         raise InvalidFault(f"{name} needs {' or '.join(verb.one_of)}")
     if "seed" in fields and "probability" not in fields:
         raise InvalidFault(f"seed of {name} is for a probability")
+    if verb.kind is Kind.REGION:
+        check_regions(name, fields)
     return verb, fields
 
 
@@ -310,6 +338,29 @@ class VerbMethods(ABC, Generic[F]):
     def delay(self, *, ms: float, **select: Unpack[RequestFilter]) -> F:
         """Delay requests by `ms`."""
         return self.add("delay", ms=ms, **select)
+
+    # -- faults of Regions ------------------------------------------------------------------------------------
+
+    def replication_lag(
+        self,
+        *,
+        lag_ms: float,
+        table: str | None = None,
+        from_: str | None = None,
+        to: str | None = None,
+        seconds: float | None = None,
+    ) -> F:
+        """Delay the writes of global tables from one Region to another by `lag_ms`. Reads do not wait for them."""
+        return self.add("replication_lag", lag_ms=lag_ms, table=table, from_=from_, to=to, seconds=seconds)
+
+    def partition_regions(self, *groups: list[str] | str, seconds: float | None = None) -> F:
+        """Stop replication between groups of Regions. Each still answers requests."""
+        listed = [[group] if isinstance(group, str) else list(group) for group in groups]
+        return self.add("partition_regions", groups=listed, seconds=seconds)
+
+    def region_outage(self, region: str, *, seconds: float | None = None) -> F:
+        """Answer all requests to a Region with a 503, and stop replication to it and from it."""
+        return self.add("region_outage", region=region, seconds=seconds)
 
     # -- faults between nodes ---------------------------------------------------------------------------------
 

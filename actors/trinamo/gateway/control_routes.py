@@ -16,6 +16,7 @@
 | GET    /_trinamo/advice       | the findings of the adviser (`trinamo.server.service.advising`) |
 | POST   /_trinamo/advice       | it begins to watch: `{}` |
 | DELETE /_trinamo/advice       | it stops |
+| GET    /_trinamo/regions      | `show_regions(query)`: `?table=orders&lost=100` |
 | GET    /_trinamo/requests     | `RequestLog.show()`; `?after=7`: only those after number 7 |
 | GET    /_trinamo/requests/7   | `RequestLog.show_one(7)` |
 | POST   /_trinamo/reset        | `Control.reset(body)`; an empty body is `{}` |

@@ -29,6 +29,7 @@ from trinamo.gateway.database import (
     Jobs,
     Put,
     RangeRead,
+    Regions,
     Scaling,
     Slice,
     StoredItem,
@@ -107,6 +108,7 @@ async def perform_with_faults(
         database.backups,
         database.jobs,
         database.scaling,
+        database.regions,
     )
     answer = await perform(request, faulty)
     if effects.error is not None:
@@ -236,6 +238,7 @@ class _FaultyDatabase:
     backups: Backups
     jobs: Jobs
     scaling: Scaling
+    regions: Regions
 
 
 class FaultyTransactions:

@@ -4,6 +4,7 @@ from collections.abc import Iterable
 from typing import Final
 
 from trinamo.faults import Fault, Kind, Part
+from trinamo.faults.regions import RegionFaults
 from trinamo.faults.target import selects_part
 from trinamo.model.tables.specs import TableAddress
 
@@ -13,6 +14,7 @@ class LagFaults:
 
     def __init__(self, faults: Iterable[Fault]) -> None:
         self._faults = faults
+        self.regions = RegionFaults(faults)
 
     def __repr__(self) -> str:
         return f"<LagFaults {self._faults!r}>"

@@ -36,6 +36,7 @@ from trinamo.partition import Host, Replica
 from trinamo.partition.replica.bounds import Bounds
 from trinamo.s3.store import NoStore, ObjectStore
 from trinamo.supervisor.feed.indexer import Indexer
+from trinamo.supervisor.feed.replicator import Replicator
 from trinamo.supervisor.loop.control_context import ControlContext
 from trinamo.supervisor.loop.kinesis_sink import NoSink, Sink
 from trinamo.supervisor.placement.replica_assignment import assign_system_replica, known_topology
@@ -141,6 +142,7 @@ class Node:
             sink=config.sink(world.clock),
             store=config.object_store,
             index_lag_s=lag_faults.index_lag_s,
+            region_faults=lag_faults.regions,
         )
         self.supervisor = Supervisor(context)
         self.database = ClusterDatabase(
@@ -154,6 +156,7 @@ class Node:
             isolated=config.isolated,
             throttling=config.throttling,
             is_delayed=lag_faults.delays_index,
+            region_faults=lag_faults.regions,
         )
         self.fast_path = FastPath(
             self.database.tables, self.view, self.router, self.system.outbox, clock, self.meter
@@ -209,6 +212,7 @@ class Node:
         """Use new lag faults."""
         self.host.keep_history(lag_faults.history_s)
         self.supervisor.child(Indexer).notify()
+        self.supervisor.child(Replicator).notify()
 
     async def wait_unused(self) -> None:
         """Return when this node has no replicas and performs no operations, or has ended. A removed node soon does."""

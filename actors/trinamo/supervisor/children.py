@@ -10,6 +10,7 @@ from trinamo.supervisor.placement.preferred_leaders import PreferredLeaders
 from trinamo.supervisor.placement.rebalancer import Rebalancer
 from trinamo.supervisor.placement.replica_assignment import ReplicaAssignment
 from trinamo.supervisor.placement.replica_moves import ReplicaMoves
+from trinamo.supervisor.regions.stable_time import StampCleanup
 from trinamo.supervisor.splits.split_by_heat import SplitByHeat
 from trinamo.supervisor.splits.split_by_size import SplitBySize
 from trinamo.supervisor.splits.split_planner import SplitPlanner
@@ -41,6 +42,7 @@ CONTROL_LOOPS: Final[tuple[type[ControlLoop], ...]] = (
     TtlWorkers,
     Retention,
     HistoryRetention,
+    StampCleanup,
     TransactionRecovery,
     *(kind for kind in CONSUMER_KINDS if issubclass(kind, ControlLoop)),
 )

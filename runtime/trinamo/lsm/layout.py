@@ -59,6 +59,7 @@ class Kind(IntEnum):
     LSI_5 = 6
     COLLECTION = 7  # the sizes of item collections
     LOCK = 8  # the items that prepared transactions have reserved
+    STAMP = 9  # when and where the items of a global table were last written or deleted
     FEED = 128
     CURSOR = 131
     SETTINGS = 132
@@ -67,11 +68,13 @@ class Kind(IntEnum):
     RANGE = 135  # the end of the key range, if it was moved
     VERSION = 136  # the history: replaced items, by key and time
     AGE = 137  # the same by time
+    REPLICATION = 138  # what a partition of a global table has sent, received and lost
     MEMBERSHIP = 254
     APPLIED = 255
 
 
 ITEM, LOCK, FEED, RANGE, APPLIED = Kind.ITEM, Kind.LOCK, Kind.FEED, Kind.RANGE, Kind.APPLIED
+STAMP, SETTINGS = Kind.STAMP, Kind.SETTINGS
 """For code that every request passes: in Python 3.11, to look up a member of an enum takes as long as four calls."""
 
 _KINDS = tuple(Kind)  # faster than the class itself, and a node that starts reads them for each replica

@@ -196,6 +196,10 @@ class TrioCluster:
         """Return the transactions in doubt, as `GET /_trinamo/transactions` does."""
         return await transactions_in_doubt(self._cluster)
 
+    async def regions(self, table: str | None = None) -> dict[str, Any]:
+        """Return the global tables with their lags and lost writes, as `GET /_trinamo/regions` does."""
+        return await self._cluster.show_regions({} if table is None else {"table": table})
+
 
 add_deprecated_names(TrioCluster)
 

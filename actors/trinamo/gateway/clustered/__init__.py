@@ -4,11 +4,14 @@ Of its sibling packages it may import `database`.
 """
 
 from trinamo.cluster import Catalog, Router, TransactionCoordinator
+from trinamo.faults.regions import NO_REGION_FAULTS, RegionFaults
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.clustered.backups import ClusterBackups
 from trinamo.gateway.clustered.items import ClusterItems, IsDelayed, never_delayed
 from trinamo.gateway.clustered.jobs import ClusterJobs
 from trinamo.gateway.clustered.records import TableRecords
+from trinamo.gateway.clustered.regions import ClusterRegions
+from trinamo.gateway.clustered.replicas import Replicas
 from trinamo.gateway.clustered.scaling import ClusterScaling
 from trinamo.gateway.clustered.streams import ClusterStreams
 from trinamo.gateway.clustered.tables import ClusterTables
@@ -32,17 +35,20 @@ class ClusterDatabase:
         isolated: bool = False,
         throttling: bool = False,
         is_delayed: IsDelayed = never_delayed,
+        region_faults: RegionFaults = NO_REGION_FAULTS,
     ) -> None:
         records = TableRecords(clock, catalog, settled=settled, shared=shared, shared_account=shared_account)
         self.records = records
+        self.replicas = replicas = Replicas(records, router, region_faults)
         self.items = ClusterItems(clock, catalog.view, router, settled=settled, is_delayed=is_delayed)
         self.tables = ClusterTables(
-            clock, catalog, records, router, self.items, isolated=isolated, throttling=throttling
+            clock, catalog, records, router, self.items, replicas, isolated=isolated, throttling=throttling
         )
         self.transactions = ClusterTransactions(catalog.view, transactions)
-        self.backups = ClusterBackups(clock, catalog, records, router)
-        self.streams = ClusterStreams(clock, records, router)
-        self.jobs = ClusterJobs(clock, catalog, records, router)
+        self.backups = ClusterBackups(clock, catalog, records, router, replicas)
+        self.streams = ClusterStreams(clock, records, router, replicas)
+        self.jobs = ClusterJobs(clock, catalog, records, router, replicas)
+        self.regions = ClusterRegions(catalog, records, replicas, shared=shared)
         self.scaling = ClusterScaling(clock, catalog, records)
 
     def __repr__(self) -> str:

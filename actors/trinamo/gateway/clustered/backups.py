@@ -18,6 +18,7 @@ from trinamo.cluster.past import read_horizon, window_of
 from trinamo.cluster.records import Counters
 from trinamo.gateway.clustered.errors import translate_errors
 from trinamo.gateway.clustered.records import DESCRIBE_WAIT_MAX_S, Conflict, TableRecords
+from trinamo.gateway.clustered.replicas import Replicas
 from trinamo.gateway.clustered.tables import same_namespace, table_of
 from trinamo.gateway.database import Table
 from trinamo.gateway.database.backups import ChangeRecovery, ContinuousBackups, KnownBackup, RestoredSpec
@@ -44,12 +45,15 @@ Decide = Callable[[Counters, Tables, float], Change]
 class ClusterBackups:
     """Implements `trinamo.gateway.database.Backups` with the catalog."""
 
-    def __init__(self, clock: Clock, catalog: Catalog, records: TableRecords, router: Router) -> None:
+    def __init__(
+        self, clock: Clock, catalog: Catalog, records: TableRecords, router: Router, replicas: Replicas
+    ) -> None:
         self._clock = clock
         self._catalog = catalog
         self._view = catalog.view
         self._records = records
         self._router = router
+        self._replicas = replicas
 
     def __repr__(self) -> str:
         return f"<ClusterBackups {self._view!r}>"
@@ -71,6 +75,7 @@ class ClusterBackups:
             after = (round(each.created_at + 0.001, 3) for each in others if each.spec.name == table.name)
             return begin_backup(self._catalog.placement, counters, source, name, max([now, *after]))
 
+        await self._replicas.receive(self._records.known(table))
         record = await self._commit(decide)
         await self._wait_for_moment(record)
         return _known(record)

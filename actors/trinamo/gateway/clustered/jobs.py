@@ -12,6 +12,7 @@ from trinamo.cluster.past import read_horizon, window_of
 from trinamo.cluster.records import Counters, Filling, Hold
 from trinamo.gateway.clustered.errors import translate_errors
 from trinamo.gateway.clustered.records import DESCRIBE_WAIT_MAX_S, Conflict, TableRecords
+from trinamo.gateway.clustered.replicas import Replicas
 from trinamo.gateway.clustered.tables import same_namespace, table_of
 from trinamo.gateway.database.jobs import PlanExport
 from trinamo.model.requests.errors import (
@@ -36,12 +37,15 @@ Begin = Callable[[Counters, str, float], tuple[Job, Change]]
 class ClusterJobs:
     """Implements `trinamo.gateway.database.Jobs`."""
 
-    def __init__(self, clock: Clock, catalog: Catalog, records: TableRecords, router: Router) -> None:
+    def __init__(
+        self, clock: Clock, catalog: Catalog, records: TableRecords, router: Router, replicas: Replicas
+    ) -> None:
         self._clock = clock
         self._catalog = catalog
         self._view = catalog.view
         self._records = records
         self._router = router
+        self._replicas = replicas
         self._ledger = JobLedger(router)
 
     def __repr__(self) -> str:
@@ -65,6 +69,7 @@ class ClusterJobs:
     async def begin_export(self, table: TableAddress, new: NewJob, plan: PlanExport) -> Job:
         await self._records.refresh()
         known, horizon = self._records.known(table), 0.0
+        await self._replicas.receive(known)
         if known is not None and known.status is not TableStatus.DELETING:
             horizon = await translate_errors(read_horizon(self._router, known))
 

@@ -120,8 +120,12 @@ class TableRecords:
         if self.settled:
             # A node that lacks a new table reads the catalog by itself, so a crashed node need not delay its creation.
             is_new = record.status is TableStatus.CREATING
-            await self._catalog.announce(self._clock.monotonic() + UNCONFIRMED_MAX_S, once=is_new)
+            await self.announce(once=is_new)
         return record, now
+
+    async def announce(self, *, once: bool = False) -> None:
+        """Return when the other nodes know that this node's version of the catalog exists, or after a second."""
+        await self._catalog.announce(self._clock.monotonic() + UNCONFIRMED_MAX_S, once=once)
 
     async def retry_conflicts(self, attempt: Callable[[float], Awaitable[T]]) -> tuple[T, float]:
         """Do the same as `commit`, without announcing the change."""

@@ -12,6 +12,7 @@ from typing import Final
 from trinamo.cluster import PartitionRecord, Router, TableRecord
 from trinamo.cluster.records import TableStream
 from trinamo.gateway.clustered.records import TableRecords
+from trinamo.gateway.clustered.replicas import Replicas
 from trinamo.gateway.clustered.routing import retry_after_split
 from trinamo.gateway.database import ShardSlice
 from trinamo.model.requests.errors import shard_not_found, stream_limit_exceeded, trimmed_data_access
@@ -28,7 +29,7 @@ from trinamo.model.tables.streams import (
 )
 from trinamo.partition.messages.requests import ReadShard, ReadShards, SeekTimestamp, ShardList
 from trinamo.partition.messages.shards import ShardRecord
-from trinamo.partition.state.feed import BACKFILLED, EXPIRED, decode_change
+from trinamo.partition.state.feed import EXPIRED, UNCHANGED, decode_change
 from trinamo.world import Clock
 
 READS_PER_SECOND_MAX: Final = 10  # DynamoDB: two readers of a shard, each five times a second
@@ -37,11 +38,12 @@ READS_PER_SECOND_MAX: Final = 10  # DynamoDB: two readers of a shard, each five 
 class ClusterStreams:
     """Implements `trinamo.gateway.database.Streams`."""
 
-    def __init__(self, clock: Clock, records: TableRecords, router: Router) -> None:
+    def __init__(self, clock: Clock, records: TableRecords, router: Router, replicas: Replicas) -> None:
         self._clock = clock
         self._records = records
         self._view = records.view
         self._router = router
+        self._replicas = replicas
         self._settled = records.settled
         self._streams: dict[StreamName, tuple[TableRecord, TableStream]] = {}
         self._version = -2  # the version of the view that `_streams` was made from
@@ -78,6 +80,7 @@ class ClusterStreams:
         if self._settled and record.status is not TableStatus.ACTIVE:
             await self._records.wait_until_stable(record.address)
             record, stream = await self._find(name) or (record, stream)
+        await self._replicas.receive(record)
         return _stream(record, stream)
 
     async def _find(self, name: StreamName) -> tuple[TableRecord, TableStream] | None:
@@ -171,7 +174,7 @@ class ClusterStreams:
                 change.reason == EXPIRED,
             )
             for position, change in changes
-            if change.reason != BACKFILLED
+            if change.reason not in UNCHANGED
         ]
         rest = None if found.ended else Position(found.rest[0] + offset, found.rest[1])
         return ShardSlice(shown, rest, caught_up=not found.rows)

@@ -21,6 +21,7 @@ from trinamo.gateway.clustered.records import (
     TableRecords,
     is_stable,
 )
+from trinamo.gateway.clustered.replicas import Replicas
 from trinamo.gateway.database import ChangeSettings, IndexState, Items, Table
 from trinamo.model.requests.errors import (
     ApiError,
@@ -68,6 +69,7 @@ class ClusterTables:
         records: TableRecords,
         router: Router,
         items: Items,
+        replicas: Replicas,
         *,
         isolated: bool,
         throttling: bool = False,
@@ -81,6 +83,7 @@ class ClusterTables:
         self._records = records
         self._router = router
         self._items = items
+        self._replicas = replicas
         self._served: dict[TableAddress, Table] = {}
         self._served_from = self._view.tables  # every change of the view replaces this dict
         self._isolated = isolated  # accounts do not learn which tables others have
@@ -93,11 +96,17 @@ class ClusterTables:
     async def get(self, address: TableAddress) -> Table:
         if self._must_refresh():
             await self._records.refresh()
-        return self._find_served(address) or await self._get_slowly(address)
+        table = self._find_served(address) or await self._get_slowly(address)
+        if table.has_peers:
+            await self._replicas.receive(table)
+        return table
 
     def get_nowait(self, address: TableAddress) -> Table | None:
-        """Return what `get` returns, or None if that would have to read the catalog."""
-        return None if self._must_refresh() else self._find_served(address)
+        """Return what `get` returns, or None if that would have to read the catalog, or wait for another Region."""
+        table = None if self._must_refresh() else self._find_served(address)
+        return (
+            None if table and table.has_peers and not self._replicas.has_received(table.table_id) else table
+        )
 
     def _must_refresh(self) -> bool:
         view = self._view
@@ -135,15 +144,18 @@ class ClusterTables:
 
     async def find(self, address: TableAddress) -> Table | None:
         record = await self._records.read(address, lambda each: each.status is TableStatus.ACTIVE)
-        return None if record is None or record.filling is not None else table_of(record, self._now())
+        if record is None or record.filling is not None or _is_new_replica(record):
+            return None
+        return self._shown(record, self._now(), address)
 
     async def describe(self, address: TableAddress) -> Table:
         record = await self._records.read(address, is_stable)
         if record is None:
             raise self._with_hint(table_not_found(address.name), address)
-        table = table_of(record, self._now())
+        table = self._shown(record, self._now(), address)
         if table.table_id not in self._view.routes or table.status not in _SERVED:
             return table
+        await self._replicas.receive(table)
         deadline = (
             self._clock.monotonic() + INDEX_WAIT_MAX_S
         )  # or each of 20 stuck indexes would take that long
@@ -172,6 +184,9 @@ class ClusterTables:
         if record is None:
             raise resource_not_found()
         return table_of(record)
+
+    def _shown(self, record: TableRecord, now: float, address: TableAddress) -> Table:
+        return self._replicas.with_replicas(table_of(record, now), record, address.region)
 
     def _with_hint(self, error: ApiError, address: TableAddress) -> ApiError:
         """Add to the error for a missing table where there is one of that name: in another Region, or of another account.
@@ -247,10 +262,12 @@ class ClusterTables:
         table = await self._alter(address, change_both)
         if self.settled:
             await self._records.wait_until(address, _settings_in_force)
+            await self._replicas.wait_for_settings(address)
         return table
 
     async def delete(self, address: TableAddress) -> Table:
         def delete(record: TableRecord, now: float) -> TableRecord:
+            self._replicas.check_may_leave(record, now)
             if record.status in _SERVED:
                 _refuse(refusal_of_deletion(_progress(record)))
             _check_no_change_pending(record)
@@ -259,6 +276,7 @@ class ClusterTables:
                 raise deletion_protected()
             return update_streams(attrs.evolve(record, status=TableStatus.DELETING), now)
 
+        await self._replicas.deliver(self._records.known(address))
         table = await self._alter(address, delete)
         if (
             self.settled
@@ -280,6 +298,7 @@ class ClusterTables:
                 if record is None or self._records.is_gone(record):
                     raise table_not_found(address.name)
                 altered = alter(record, now)
+                self._replicas.check_change(record, altered)
                 if altered.status is not record.status:
                     self._check_operations(same_namespace(resolved, tables))
                 self._check_quotas(resolved, record.target_spec, altered.target_spec, tables)
@@ -287,7 +306,7 @@ class ClusterTables:
 
             return self._catalog.alter_table(alter_record)
 
-        return await self._change(attempt)
+        return self._shown(*await self._records.commit(attempt), address)
 
     async def _change(self, attempt: Callable[[float], Awaitable[TableRecord]]) -> Table:
         return table_of(*await self._records.commit(attempt))
@@ -322,7 +341,7 @@ class ClusterTables:
 
 def _check_not_filling(record: TableRecord) -> None:
     """Check that the table is not being restored. For most operations it is missing then. Raises `Conflict`."""
-    if record.filling is not None and not record.is_importing:
+    if (record.filling is not None and not record.is_importing) or _is_new_replica(record):
         raise Conflict(table_not_found(record.spec.name), temporary=True)
 
 
@@ -350,6 +369,10 @@ def same_namespace(address: TableAddress, tables: Records) -> list[TableRecord]:
     return [record for record in tables.values() if (record.account, record.region) == owner]
 
 
+def _is_new_replica(record: TableRecord) -> bool:
+    return record.member is not None and record.status is TableStatus.CREATING
+
+
 def _is_created(record: TableRecord) -> bool:
     return record.status is not TableStatus.CREATING
 
@@ -374,6 +397,7 @@ def table_of(record: TableRecord, as_of: float = 0.0) -> Table:
         index_states={index.name: _index_state(record, index) for index in record.indexes},
         target=record.next_spec,
         restore=RestoreSummary(filling.source_arn, filling.moment) if filling and filling.source else None,
+        has_peers=bool(record.peers),
     )
 
 

@@ -32,6 +32,7 @@ from trinamo.gateway.database.items import (
     Written,
 )
 from trinamo.gateway.database.jobs import Jobs
+from trinamo.gateway.database.regions import Regions
 from trinamo.gateway.database.scaling import Scaling
 from trinamo.gateway.database.streams import ShardSlice, Streams
 from trinamo.gateway.database.tables import ChangeSettings, IndexCounts, IndexState, Table, Tables
@@ -76,6 +77,11 @@ class Database(Protocol):
         """The targets of auto scaling."""
         ...
 
+    @property
+    def regions(self) -> Regions:
+        """The replicas of global tables."""
+        ...
+
 
 __all__ = [
     "UNREAD",
@@ -92,6 +98,7 @@ __all__ = [
     "KeyRange",
     "Put",
     "RangeRead",
+    "Regions",
     "Row",
     "Scaling",
     "ShardSlice",

@@ -8,6 +8,7 @@ import attrs
 from trinamo.model.requests.shapes import Request
 from trinamo.model.tables.backups import RestoreSummary
 from trinamo.model.tables.indexes import Indexes, indexes_of
+from trinamo.model.tables.replica_description import GlobalTable
 from trinamo.model.tables.specs import TableAddress, TableSpec, TableStatus
 from trinamo.model.tables.update_table import UpdateSpec
 
@@ -50,6 +51,10 @@ class Table:
     """The spec after the update in progress. The table may be ACTIVE meanwhile."""
     restore: RestoreSummary | None = None
     """The restore that is filling the table."""
+    has_peers: bool = False
+    """Whether tables of other Regions send it their writes."""
+    replicas: GlobalTable | None = None
+    """The other replicas of a global table. Only operations on tables get them."""
     indexes: Indexes | None = attrs.field(init=False, repr=False, eq=False)
     """The indexes of `spec`, prepared for use."""
 

@@ -51,12 +51,14 @@ from trinamo.gateway.operations.queries.query import QUERY
 from trinamo.gateway.operations.queries.scan import SCAN
 from trinamo.gateway.operations.queries.search_vectors import SEARCH_VECTORS
 from trinamo.gateway.operations.regions.global_tables import (
+    CREATE_GLOBAL_TABLE,
     DESCRIBE_GLOBAL_TABLE,
     DESCRIBE_GLOBAL_TABLE_SETTINGS,
     LIST_GLOBAL_TABLES,
     UPDATE_GLOBAL_TABLE,
     UPDATE_GLOBAL_TABLE_SETTINGS,
 )
+from trinamo.gateway.operations.regions.update_table import UPDATE_TABLE
 from trinamo.gateway.operations.settings.describe_kinesis_streaming_destination import (
     DESCRIBE_KINESIS_STREAMING_DESTINATION,
 )
@@ -89,7 +91,6 @@ from trinamo.gateway.operations.tables.describe_endpoints import DESCRIBE_ENDPOI
 from trinamo.gateway.operations.tables.describe_limits import DESCRIBE_LIMITS
 from trinamo.gateway.operations.tables.describe_table import DESCRIBE_TABLE
 from trinamo.gateway.operations.tables.list_tables import LIST_TABLES
-from trinamo.gateway.operations.tables.update_table import UPDATE_TABLE
 from trinamo.gateway.operations.transactions.transact_get_items import TRANSACT_GET_ITEMS
 from trinamo.gateway.operations.transactions.transact_write_items import TRANSACT_WRITE_ITEMS
 
@@ -100,6 +101,7 @@ OPERATIONS: Final[dict[str, Operation]] = {
         BATCH_GET_ITEM,
         BATCH_WRITE_ITEM,
         CREATE_BACKUP,
+        CREATE_GLOBAL_TABLE,
         CREATE_TABLE,
         DELETE_BACKUP,
         DELETE_ITEM,

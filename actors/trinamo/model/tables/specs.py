@@ -246,6 +246,7 @@ class TableSpec(Message):
     auto_scaling: tuple[AutoScaling, ...] = ()
     vector_indexes: tuple[VectorIndexSpec, ...] = ()
     stream_tags: StreamTags | None = None  # of the latest stream that got any
+    settings_replication: str | None = None  # GlobalTableSettingsReplicationMode, if a user has set it
 
     @property
     def partitioned_indexes(self) -> tuple[IndexSpec | VectorIndexSpec, ...]:

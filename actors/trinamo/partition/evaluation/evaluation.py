@@ -17,7 +17,7 @@ from trinamo.lsm.layout import LOCK, Kind
 from trinamo.partition.evaluation.item_decoder import ItemDecoder
 from trinamo.partition.evaluation.pending import PendingView
 from trinamo.partition.state.command import Command
-from trinamo.partition.state.settings import Settings, decode_settings
+from trinamo.partition.state.settings import Replication, Settings, decode_settings
 from trinamo.partition.state.state_machine import StateMachine
 from trinamo.partition.state.stored import Value
 
@@ -43,6 +43,7 @@ class Evaluation:
         "now",
         "pending",
         "range_end",
+        "replication",
         "reply",
         "rows_max",
         "state",
@@ -79,9 +80,17 @@ class Evaluation:
         self.work = 0
         self.reply: Reply[Any] | None = None
         """The reply to the request that is being evaluated."""
-        self.range_end = pending.range_end()
-        """The end that the partition's key range will have, b"" if no proposed command changes it."""
         self._propose = propose
+        self.follow_proposals()
+
+    def follow_proposals(self) -> None:
+        """Read what proposed commands change for all requests: at the start, and after commands were discarded."""
+        self.range_end = self.pending.range_end()
+        """The end that the partition's key range will have, b"" if no proposed command changes it."""
+        proposed = self.pending.settings()
+        settings = self.state.settings if proposed is None else decode_settings(proposed)
+        self.replication: Replication | None = settings.replication
+        """Present if writes are stamped. A write that follows new settings in the log must have its stamp."""
 
     def get(self, kind: Kind, key: bytes) -> Value | None:
         """Return the value of a key as this request must see it: with all earlier requests applied."""

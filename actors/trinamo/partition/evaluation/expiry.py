@@ -25,7 +25,7 @@ from trinamo.lsm.layout import Kind
 from trinamo.model.tables.time_to_live import AGE_MAX_US, expires_at, has_expired
 from trinamo.model.values.items import decode_item
 from trinamo.partition.evaluation.evaluation import Evaluation
-from trinamo.partition.evaluation.writes import change_index_entries
+from trinamo.partition.evaluation.writes import change_index_entries, stamp_write
 from trinamo.partition.messages.requests import DeleteExpired, DeleteExpiredResult
 from trinamo.partition.state.item_commands import ExpireItem
 from trinamo.partition.state.state_machine import StateMachine
@@ -156,6 +156,8 @@ def delete_expired(request: DeleteExpired, evaluation: Evaluation) -> Message:
         if evaluation.is_locked(key) or not has_expired(decode_item(current.data), attribute, now):
             kept.append(key)
             continue
+        if evaluation.replication is not None:
+            stamp_write(key, evaluation)
         evaluation.add(ExpireItem(key, current.size))
         change_index_entries(key, current, None, evaluation)
     return DeleteExpiredResult(tuple(kept))

@@ -1,11 +1,12 @@
 """Commands that move cursors, trim the change feed and update global indexes, and the evaluation of their requests."""
 
+from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final
 
 from trinamo.base import frozen
-from trinamo.lsm.layout import Kind
+from trinamo.lsm.layout import STAMP, Kind
 from trinamo.partition.evaluation.evaluation import ENTRY_BYTES_MAX, Evaluation
-from trinamo.partition.evaluation.writes import change_item
+from trinamo.partition.evaluation.writes import change_item, change_stamped_item
 from trinamo.partition.messages.requests import (
     AdvanceCursors,
     ApplyIndexChanges,
@@ -26,7 +27,8 @@ from trinamo.partition.state.feed import (
 )
 from trinamo.partition.state.settings import NOT_NEEDED, Settings, first_needed_entry
 from trinamo.partition.state.settings_commands import DropShard, RollShard
-from trinamo.partition.state.stored import Value
+from trinamo.partition.state.state_machine import StateMachine
+from trinamo.partition.state.stored import Value, item_of
 from trinamo.wire import Message
 
 if TYPE_CHECKING:
@@ -86,14 +88,15 @@ class TrimBackfill(Command):
 
 @frozen
 class RecordItem(Command):
-    """Adds a backfill record of an item to the feed, if the item exists when this is applied."""
+    """Adds a backfill record of an item to the feed, if the item or its tombstone exists when this is applied."""
 
     key: bytes
 
     def apply(self, update: "StateUpdate") -> None:
         item = update.item(self.key)
-        if item is not None:
-            update.record(self.key, None, item, BACKFILLED)
+        stamp = None if update.state.settings.replication is None else update.get(STAMP, self.key)
+        if item is not None or stamp is not None:
+            update.record(self.key, None, item, BACKFILLED, stamp=item_of(stamp or b""))
             update.state.feed.last_backfill = update.index
 
 
@@ -180,9 +183,9 @@ def backfill(request: Backfill, evaluation: Evaluation) -> Message:
         return BackfillProgress(None)  # the items may belong to the new partition by now
     size, rest = 0, None
     end = evaluation.end if request.end is None else request.end
-    for count, (key, stored) in enumerate(
-        evaluation.state.scan_items(max(request.start, recorded_to), end), 1
-    ):
+    start, with_tombstones = max(request.start, recorded_to), request.split and evaluation.replication
+    scan = _scan_with_tombstones if with_tombstones else StateMachine.scan_items
+    for count, (key, stored) in enumerate(scan(evaluation.state, start, end), 1):
         evaluation.add(RecordItem(key))
         size += len(stored)
         if count == evaluation.rows_max or size >= ENTRY_BYTES_MAX:
@@ -191,6 +194,11 @@ def backfill(request: Backfill, evaluation: Evaluation) -> Message:
     if request.split:
         evaluation.add(SetBackfilled(request.split, rest or ALL_RECORDED))
     return BackfillProgress(rest)
+
+
+def _scan_with_tombstones(state: StateMachine, start: bytes, end: bytes) -> Iterator[tuple[bytes, bytes]]:
+    for key in state.stamped_keys(start, end, all_items=True):
+        yield key, state.keyspace.get(Kind.ITEM, key) or key
 
 
 def apply_index_changes(request: ApplyIndexChanges, evaluation: Evaluation) -> Message:
@@ -203,7 +211,12 @@ def apply_index_changes(request: ApplyIndexChanges, evaluation: Evaluation) -> M
     if position != request.after or request.up_to <= position or evaluation.lagging_index is not None:
         return IndexChangesApplied(position)
     if not (request.splitting and evaluation.get(Kind.SETTINGS, b"") is not None):
+        stamps = dict(request.stamps)
         for key, size, entry in request.changes:
-            change_item(key, None if entry is None else Value(size, entry), evaluation)
+            new = None if entry is None else Value(size, entry)
+            if key in stamps:
+                change_stamped_item(key, new, stamps[key], evaluation)
+            else:
+                change_item(key, new, evaluation)
     evaluation.add(AdvanceCursor(request.source, request.up_to))
     return IndexChangesApplied(request.up_to)

@@ -3,7 +3,7 @@
 from collections import deque
 from collections.abc import Callable, Iterable
 
-from trinamo.lsm.layout import LOCK, RANGE, Kind
+from trinamo.lsm.layout import LOCK, RANGE, SETTINGS, Kind
 from trinamo.partition.state.command import Command
 from trinamo.partition.state.stored import Value, item_of, size_of
 
@@ -50,6 +50,11 @@ class PendingView:
         """Return the end that the key range will have, b"" if no proposed command changes it."""
         found = self._proposed.get((RANGE, b""))
         return b"" if found is None or found[1] is None else found[1].data
+
+    def settings(self) -> bytes | None:
+        """Return the settings that the partition will have, None if no proposed command changes them."""
+        found = self._proposed.get((SETTINGS, b""))
+        return None if found is None or found[1] is None else found[1].data
 
     def has_lock_from(self, start: bytes) -> bool:
         """Whether a proposed command locks an item from the key `start` on."""

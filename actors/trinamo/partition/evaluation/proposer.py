@@ -128,7 +128,7 @@ class Proposer:
             entry = self._core.propose(encode_payload(timestamp, commands))
         except ProposalDropped as error:
             self.pending.discard()
-            evaluation.range_end = self.pending.range_end()
+            evaluation.follow_proposals()
             for reply, _ in answers:
                 self._refuse(reply, error)
             raise

@@ -16,11 +16,13 @@ from trinamo.partition.evaluation import (
     feed_commands,
     history,
     key_range,
+    replication,
     transactions,
     writes,
 )
 from trinamo.partition.evaluation.evaluation import Evaluation
 from trinamo.partition.messages.history import Fill, RaiseClock, TrimHistory
+from trinamo.partition.messages.replication import DropStamps, Replicate, SaveResync
 from trinamo.partition.messages.requests import (
     AdvanceCursors,
     ApplyIndexChanges,
@@ -41,6 +43,7 @@ from trinamo.partition.messages.transactions import (
 )
 from trinamo.partition.state import item_commands, lock_commands, settings_commands
 from trinamo.partition.state.command import Command
+from trinamo.partition.state.replication import RemoveStamps, SetReplicationRow, StampItem
 from trinamo.wire import Message
 
 COMMANDS: Final[dict[int, type[Command]]] = {
@@ -69,6 +72,9 @@ COMMANDS: Final[dict[int, type[Command]]] = {
     23: history.SetTime,
     24: history.RemoveVersions,
     25: history.EndFilling,
+    26: StampItem,
+    27: RemoveStamps,
+    28: SetReplicationRow,
 }
 
 EVALUATORS: Final[dict[type[PartitionRequest[Any]], Callable[[Any, Evaluation], Message]]] = {
@@ -92,6 +98,9 @@ EVALUATORS: Final[dict[type[PartitionRequest[Any]], Callable[[Any, Evaluation], 
     RaiseClock: history.raise_clock,
     TrimHistory: history.trim_history,
     Fill: history.fill,
+    Replicate: replication.replicate,
+    SaveResync: replication.save_resync,
+    DropStamps: replication.drop_stamps,
 }
 
 

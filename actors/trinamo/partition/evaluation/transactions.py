@@ -23,7 +23,7 @@ from trinamo.lsm.layout import Kind
 from trinamo.model.requests.limits import TRANSACTION_SIZE_MAX
 from trinamo.partition.evaluation.evaluation import Evaluation
 from trinamo.partition.evaluation.history import SetTime
-from trinamo.partition.evaluation.writes import INDEX_LAGS, Evaluated, change_item, evaluate, refused_by_lock
+from trinamo.partition.evaluation.writes import INDEX_LAGS, Evaluated, evaluate, refused_by_lock, write_item
 from trinamo.partition.messages.requests import Done, ItemWrite, WriteError, WriteKind, WriteResult
 from trinamo.partition.messages.transactions import (
     ExecuteTransaction,
@@ -95,7 +95,7 @@ def execute(request: ExecuteTransaction, evaluation: Evaluation) -> Message:
         return TransactionResults(False, results)
     for write, each in zip(request.writes, evaluated, strict=True):
         if write.kind is not WriteKind.CHECK:
-            change_item(write.key, each.new, evaluation)
+            write_item(write.key, each.new, evaluation)
     sizes = cbor2.dumps([(result.old_size, result.new_size) for result in results])
     evaluation.add(RecordExecuted(request.transaction, sizes))
     return TransactionResults(True, results)
@@ -158,7 +158,7 @@ def finish(request: FinishTransaction, evaluation: Evaluation) -> Message:
         if lock.transaction != request.transaction:
             continue
         if request.commit and lock.changes:
-            change_item(key, lock.new, evaluation)
+            write_item(key, lock.new, evaluation)
         evaluation.add(UnlockItem(key))
     if is_timed:
         evaluation.add(SetTime(0))

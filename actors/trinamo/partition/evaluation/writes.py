@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 import attrs
 
 from trinamo.expressions import compile_condition, compile_update
-from trinamo.lsm.layout import ITEM, Kind
+from trinamo.lsm.layout import ITEM, STAMP, Kind
 from trinamo.model.requests.errors import ApiError, transaction_conflict, updated_item_too_large
 from trinamo.model.requests.limits import ITEM_SIZE_MAX
 from trinamo.model.tables.indexes import check_updated_keys
@@ -32,6 +32,8 @@ from trinamo.partition.messages.requests import (
 from trinamo.partition.state.command import Command
 from trinamo.partition.state.item_commands import DeleteIndexEntry, DeleteItem, PutItem
 from trinamo.partition.state.local_indexes import LocalIndexes
+from trinamo.partition.state.replication import StampItem
+from trinamo.partition.state.stamps import next_stamp, time_of
 from trinamo.partition.state.stored import Value
 from trinamo.wire import Message
 
@@ -61,7 +63,7 @@ def write(request: Write, evaluation: Evaluation) -> Message:
         refused = WriteResult(True, 0, 0, None, WriteError(INDEX_LAGS, evaluation.lagging_index))
         return WriteResults((refused,) * len(request.writes))
     results: list[WriteResult] = []
-    indexes = evaluation.state.local_indexes
+    indexes, is_global = evaluation.state.local_indexes, evaluation.replication is not None
     for each in request.writes:
         if evaluation.is_locked(each.key):
             results.append(refused_by_lock())
@@ -70,12 +72,17 @@ def write(request: Write, evaluation: Evaluation) -> Message:
             old_size = evaluation.pending.size(ITEM, each.key)
             evaluation.work += old_size // 4
             results.append(WriteResult(True, old_size, each.size))
+            if is_global:
+                stamp_write(each.key, evaluation)
             evaluation.add(PutItem(each.key, each.size, each.item, old_size))
         else:
             # The effects of earlier writes prevent that the request is postponed.
             decode = evaluation.decoder.decode if len(request.writes) == 1 else decode_item
             result, commands = evaluate(each, evaluation.get, indexes, decode)
             results.append(result)
+            if is_global and result.condition_met and result.error is None:
+                stamp_write(each.key, evaluation)
+                commands = commands or (DeleteItem(each.key, 0),)  # another Region may have the item
             for command in commands:
                 evaluation.add(command)
         evaluation.propose_if_large()
@@ -108,6 +115,38 @@ def change_item(key: bytes, new: Value | None, evaluation: Evaluation) -> None:
     elif current is not None:
         evaluation.add(DeleteItem(key, old_size))
     change_index_entries(key, current, new, evaluation)
+
+
+def write_item(key: bytes, new: Value | None, evaluation: Evaluation) -> None:
+    """Do the same as `change_item` for a write of a user, which other Regions get too."""
+    if evaluation.replication is None:
+        change_item(key, new, evaluation)
+    else:
+        change_stamped_item(key, new, _new_stamp(key, evaluation), evaluation)
+
+
+def change_stamped_item(key: bytes, new: Value | None, stamp: bytes, evaluation: Evaluation) -> None:
+    """Add the commands that give an item its new value and stamp. Later timestamps of the partition are greater."""
+    evaluation.timestamp(time_of(stamp))
+    evaluation.add(StampItem(key, stamp))
+    if new is None and not evaluation.pending.size(ITEM, key):
+        evaluation.add(DeleteItem(key, 0))  # for the record of the tombstone
+    else:
+        change_item(key, new, evaluation)
+
+
+def stamp_write(key: bytes, evaluation: Evaluation) -> None:
+    """Stamp the write that the next command makes to an item of a global table."""
+    evaluation.add(StampItem(key, _new_stamp(key, evaluation)))
+
+
+def _new_stamp(key: bytes, evaluation: Evaluation) -> bytes:
+    """Return a stamp that is greater than the item's and than the stable time, whatever the clock of this node says."""
+    replication, held = evaluation.replication, evaluation.pending.get(STAMP, key)
+    assert replication is not None, "the table is global"
+    replaced = None if held is None else held.data
+    time_us = evaluation.timestamp(max(replication.stable_us, 0 if replaced is None else time_of(replaced)))
+    return next_stamp(time_us, replication.origin, replication.stable_us, replaced)
 
 
 def change_index_entries(

@@ -487,6 +487,8 @@ class ApplyIndexChanges(WholePartitionRequest[IndexChangesApplied]):
     up_to: int
     changes: tuple[tuple[bytes, int, bytes | None], ...]
     splitting: bool = False
+    stamps: tuple[tuple[bytes, bytes], ...] = ()
+    """The keys and stamps of those copies that have one."""
 
 
 @immutable
@@ -548,7 +550,10 @@ class IndexCaughtUp(Message):
 
 @immutable
 class WaitForIndex(WholePartitionRequest[IndexCaughtUp]):
-    """Wait until a global index has applied all changes that are committed now (docs/design/routing.md, rule 10)."""
+    """Wait until a global index has applied all changes that are committed now (docs/design/routing.md, rule 10).
+
+    `index` may also name another Region of a global table (`Replication.synced_name`).
+    """
 
     WIRE = "partition.wait_for_index"
     index: str

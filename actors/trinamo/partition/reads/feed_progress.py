@@ -8,6 +8,7 @@ moved from time to time, so that the feed can be trimmed.
 2. An index has caught up when it has applied the last entry with a record. Entries without records, such as moves of
    cursors, are never sent to it.
 3. The backlog of an index is bounded. Beyond the bound, writes to the table are refused.
+4. The other Regions of a global table count as indexes here. But they need only the writes of this Region, and refuse none.
 """
 
 from bisect import bisect_left
@@ -21,6 +22,7 @@ import trio
 from trinamo.actor import Reply
 from trinamo.base import OperatingError
 from trinamo.partition.messages.requests import IndexCaughtUp
+from trinamo.partition.state.settings import PEER
 from trinamo.partition.state.state_machine import StateMachine
 from trinamo.partition.state.state_update import Events
 
@@ -54,6 +56,7 @@ class FeedProgress:
         self.last = state.feed.last_entry()
         """The last entry that has a record."""
         self._last_at_start = self.last  # how many entries before it have records is not known
+        self._started_at = monotonic()
         self._state = state
         self._feed = state.feed
         self._monotonic = monotonic
@@ -157,6 +160,10 @@ class FeedProgress:
             caught_up = [each for each in self._waiting if each.index == index and each.position <= position]
             self._answer(caught_up, in_time=True)
 
+    def forget(self, index: str) -> None:
+        """Forget what `index_applied` has recorded."""
+        self._applied.pop(index, None)
+
     # -- progress ---------------------------------------------------------------------------------------------
 
     def position(self, index: str) -> int:
@@ -172,16 +179,29 @@ class FeedProgress:
         known = at < len(self._entries) and self._entries[at].entry == entry
         return self._entries[at].applied_at if known else 0.0
 
+    def unsent_since(self, peer: str) -> float | None:
+        """Return the time at which this replica applied the first entry that another Region lacks, None if it lacks none."""
+        position = self.position(peer)
+        if position >= self._feed.last_own:
+            return None
+        at = bisect_left(self._entries, (position + 1,))
+        is_known = position >= self._last_at_start and at < len(self._entries)
+        return self._entries[at].applied_at if is_known else self._started_at
+
     def has_caught_up(self, index: str) -> bool:
         """Whether an index has applied all records of the feed."""
-        return self.position(index) >= self.last
+        return self.position(index) >= self._needed(index)
+
+    def _needed(self, index: str) -> int:
+        """Return the last entry that a consumer needs. Another Region has no position before its resync, and must wait."""
+        return max(1, self._feed.last_own) if index.startswith(PEER) else self.last
 
     def wait(self, index: str, reply: Reply[Any], now: float) -> None:
         """Resolve `reply` when an index has applied all records that the feed has now."""
         if self.has_caught_up(index):
             reply.resolve(IndexCaughtUp(True))
         else:
-            self._waiting.append(_Waiting(index, self.last, reply, now + INDEX_WAIT_MAX_S))
+            self._waiting.append(_Waiting(index, self._needed(index), reply, now + INDEX_WAIT_MAX_S))
             self._collecting.unpark_all()
 
     def find_overloaded_index(self, indexes: Iterable[str], share: float = 1.0) -> str | None:
@@ -198,4 +218,4 @@ class FeedProgress:
     def find_lagging(self, required: Sequence[str]) -> str | None:
         """Return the consumer because of which writes are refused, if any. `required` are all required consumers."""
         self.trimmed(min(map(self.position, required)) + 1)
-        return self.find_overloaded_index(required)
+        return self.find_overloaded_index(self._state.settings.throttling)

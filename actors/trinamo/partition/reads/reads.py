@@ -16,6 +16,7 @@ from trinamo.partition.messages.history import (
     ReadHistoryState,
     ReadPast,
 )
+from trinamo.partition.messages.replication import ReadStamped
 from trinamo.partition.messages.requests import (
     CountItems,
     Cursors,
@@ -43,6 +44,7 @@ from trinamo.partition.messages.transactions import (
     ReadPrepared,
 )
 from trinamo.partition.reads.past import read_past
+from trinamo.partition.reads.replication import read_stamped
 from trinamo.partition.reads.stale_read_history import HistoricalReader, StaleReadHistory
 from trinamo.partition.reads.vector_ranks import load_numpy
 from trinamo.partition.reads.vector_search import BlockMemory, VectorSearch
@@ -75,6 +77,7 @@ ReadRequest = (
     | ReadPast
     | ReadHistoryState
     | ReadChangeTimes
+    | ReadStamped
 )
 Work = Callable[[], Awaitable[None]]
 
@@ -138,6 +141,8 @@ class Reads:
                 return ChangeTimes(
                     tuple(state.history.first_times(request.start_us, request.step_us, request.count))
                 )
+            case ReadStamped():
+                return read_stamped(state, request.start, self.rows_max())
             case ReadHistoryState():
                 totals = state.history.totals
                 return HistoryState(state.applied.clock, totals.horizon_us, totals.size)

@@ -38,6 +38,7 @@ from trinamo.partition.evaluation.expiry import ExpiryQueue
 from trinamo.partition.evaluation.proposer import Proposer
 from trinamo.partition.evaluation.registry import EVALUATORS
 from trinamo.partition.messages.peers import Durable, Installed, SnapshotAck, SnapshotChunk
+from trinamo.partition.messages.replication import ReadReplication
 from trinamo.partition.messages.requests import (
     Get,
     IndexCaughtUp,
@@ -50,6 +51,7 @@ from trinamo.partition.messages.transactions import GetVersions
 from trinamo.partition.reads.feed_progress import FeedProgress
 from trinamo.partition.reads.load import LoadSample
 from trinamo.partition.reads.reads import ReadRequest, Reads
+from trinamo.partition.reads.replication import read_replication
 from trinamo.partition.reads.vector_search import BlockMemory
 from trinamo.partition.replica.read_index import ReadIndexQueue
 from trinamo.partition.replica.replica_log import ReplicaLog
@@ -343,6 +345,8 @@ class Replica(Actor):
     def _answer_read(self, message: Message, reply: Reply[Any], now: float) -> None:
         if isinstance(message, WaitForIndex):
             self.feed_progress.wait(message.index, reply, now)
+        elif isinstance(message, ReadReplication):
+            reply.resolve(read_replication(message, self.state, self.feed_progress, now))
         else:
             assert type(message) in _READS, "admitted requests are evaluated or read"
             try:

@@ -5,13 +5,13 @@ exactly, are part of snapshots, and survive every failover. Partitions keep a fe
 consumer.
 
     FEED      log index 8 | number 4     CBOR [hybrid timestamp, key, old item or null, new item or null, reason,
-                                              DynamoDB size of the old item, that of the new one]
+                                              DynamoDB size of the old item, that of the new one, stamp if it has one]
     CURSOR    name of a consumer         position 8: the last entry that it has read
     CURSOR    "trimmed"                  log index 8: the first entry whose records are still in the feed
     CURSOR    "bytes"                    the size of the feed 8
 
-1. A write that does not change the item makes no record. Items are equal if their attribute values are; the order of
-   sets does not matter.
+1. A write that does not change the item makes no record, except in a global table. Items are equal if their attribute values
+   are; the order of sets does not matter.
 2. The records of an entry are numbered from 0, in the order of its commands. All records are in the order of the log.
 3. Positions are log indexes: a consumer at 7 has read the records of all entries up to 7. They never decrease.
 4. The feed is trimmed by commands of the log, so it is the same on all replicas. The log can be truncated independently of it.
@@ -40,8 +40,11 @@ USER: Final = 0
 EXPIRED: Final = 1
 BACKFILLED: Final = 2
 PURGED: Final = 3
-"""The reasons of changes: a user's write, the item's time to live, a backfill, and the removal of an item that another
-partition has taken over. A backfill changes nothing. A purge makes no record."""
+STAMPED: Final = 4
+"""The reasons of changes: a user's write, the item's time to live, a backfill, the removal of an item that another
+partition has taken over, and a write to a global table that leaves the item as it was. A purge makes no record."""
+UNCHANGED: Final = (BACKFILLED, STAMPED)
+"""Such records have only the new image. Streams and Kinesis destinations skip them."""
 
 _LARGE_SIZE: Final = 65_536  # bytes of an encoded item
 TRIM_AT_ONCE: Final = 1_000  # records that one command removes: more would delay other requests
@@ -62,10 +65,11 @@ class Change(NamedTuple):
     reason: int = USER
     old_size: int = 0
     new_size: int = 0
+    stamp: bytes = b""
 
 
 def encode_change(change: Change) -> bytes:
-    encoded: bytes = cbor2.dumps(change)
+    encoded: bytes = cbor2.dumps(change if change.stamp else change[:-1])
     return encoded
 
 
@@ -140,6 +144,8 @@ class ChangeFeed:
         """Bytes of all records, without their keys."""
         self.last_backfill = self.last_entry()
         """No later entry has a backfill record."""
+        self.last_own = self.last_backfill
+        """No later entry has a write that other Regions must get."""
 
     def __repr__(self) -> str:
         return f"<ChangeFeed {self.size} bytes from {self.first_kept}>"

@@ -17,7 +17,7 @@ from trinamo.model.tables.keys import KeySchema
 from trinamo.model.tables.specs import IndexSpec, VectorIndexSpec
 from trinamo.model.values.items import Item, decode_item, encode_item, has_many_values
 from trinamo.model.values.sizes import item_size
-from trinamo.partition.state.feed import BACKFILLED, Change
+from trinamo.partition.state.feed import BACKFILLED, UNCHANGED, Change
 
 DERIVED_AT_ONCE: Final = 128  # changes; each takes about 15 µs
 DERIVED_SIZE: Final = 131_072  # bytes of their items; with vectors of 256 numbers they take 4 ms
@@ -53,7 +53,7 @@ class GlobalIndex:
                 yield
                 size = 0
             size += len(change.old or b"") + len(change.new or b"")
-            if self.filling or change.reason != BACKFILLED:
+            if change.reason not in UNCHANGED or (self.filling and change.reason == BACKFILLED):
                 yield from self._derive(change, derived)
 
     def _derive(self, change: Change, derived: list[dict[bytes, EntryChange]]) -> Iterator[None]:

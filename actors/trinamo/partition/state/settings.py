@@ -1,4 +1,4 @@
-"""The settings of a partition: its change feed, time to live and history. They are replicated state, changed by log entries.
+"""The settings of a partition: its change feed, time to live, history and peers. They are replicated state, changed by log entries.
 
     SETTINGS  (no key)    CBOR of `Settings`
 
@@ -17,6 +17,7 @@ from trinamo.wire import Message, from_wire, to_wire
 
 NOT_NEEDED: Final = 1 << 63  # greater than every log index and every time
 HISTORY_MARGIN_S: Final = 600  # so that a restore to the earliest time can still hold its versions
+PEER: Final = "peer/"  # the names of the consumers that are other Regions begin so
 
 
 @attrs.frozen
@@ -31,6 +32,53 @@ class FeedConsumer(Message):
     name: str
     required: bool = False
     ended: bool = False
+
+
+@attrs.frozen
+class Peer(Message):
+    """Another member of a global table. `is_filled` is true while it is new, and gets all items from this one."""
+
+    WIRE = "partition.peer"
+    member: str
+    is_filled: bool = False
+
+
+@attrs.frozen
+class Replication(Message):
+    """The place of a table among the members of a global table (docs/design/regions.md).
+
+    A member is named by its Region and a number, `eu-west-1/7`, so one that is added again is another. `generation` grows
+    when a peer leaves. All members have all writes up to `stable_us`, and none makes another one with such a time.
+    """
+
+    WIRE = "partition.replication"
+    member: str
+    peers: tuple[Peer, ...] = ()
+    generation: int = 0
+    stable_us: int = 0
+
+    @cached_property  # read for every write of every replica
+    def origin(self) -> bytes:
+        """The member as stamps name it."""
+        return self.member.encode() + b"\x00"
+
+    def accepts(self, sender: str) -> bool:
+        """Whether a member may send writes. The table itself does when a snapshot is restored."""
+        return sender == self.member or any(peer.member == sender for peer in self.peers)
+
+    def synced_name(self, peer: str) -> str:
+        """Return the name under which a peer's progress counts only after the resync of this generation (`WaitForIndex`)."""
+        return f"{peer_consumer(peer)}@{self.generation}"
+
+
+def region_of(member: str) -> str:
+    """Return the Region of a member of a global table."""
+    return member.partition("/")[0]
+
+
+def peer_consumer(member: str) -> str:
+    """Return the name of another member as a consumer of the feed."""
+    return PEER + member
 
 
 @attrs.frozen
@@ -53,6 +101,8 @@ class Settings(Message):
     """How long replaced items are kept for point-in-time recovery."""
     held_after_us: int | None = None
     """The changes after this time are kept as well, for a copy or an export in progress."""
+    replication: Replication | None = None
+    """Present while writes are stamped, because the table is global."""
 
     @cached_property  # read for every write of every replica
     def history(self) -> bool:
@@ -75,6 +125,11 @@ class Settings(Message):
     def required(self) -> list[str]:
         """The names of the consumers that must get every change."""
         return [consumer.name for consumer in self.consumers if consumer.required]
+
+    @cached_property
+    def throttling(self) -> list[str]:
+        """Those of them that slow writes down when they lag. Another Region is detached instead."""
+        return [name for name in self.required if not name.startswith(PEER)]
 
     def has_consumer(self, name: str) -> bool:
         """Whether the feed has this consumer."""

@@ -14,11 +14,13 @@ To add a command: write its class and the evaluation of its request in a new mod
 """
 
 from collections.abc import Callable, Iterable, Iterator
+from heapq import merge
+from itertools import groupby
 
 import attrs
 
 from trinamo.lsm.keyspace import Keyspace
-from trinamo.lsm.layout import ITEM, LOCK, RANGE, Kind
+from trinamo.lsm.layout import ITEM, LOCK, RANGE, STAMP, Kind
 from trinamo.partition.state.feed import ChangeFeed
 from trinamo.partition.state.history import History
 from trinamo.partition.state.item_counts import empty_counts
@@ -90,6 +92,13 @@ class StateMachine:
         prefix = len(self.keyspace.prefix(ITEM))
         for key, stored in self.keyspace.scan(ITEM, max(start, record.start), end):
             yield key[prefix:], stored
+
+    def stamped_keys(self, start: bytes, end: bytes, *, all_items: bool) -> Iterator[bytes]:
+        """Iterate over the keys in the range [start, end) that have a stamp or, with `all_items`, an item."""
+        keyspace, prefix = self.keyspace, len(self.keyspace.prefix(ITEM))
+        kinds = (ITEM, STAMP) if all_items else (STAMP,)
+        scans = [(key[prefix:] for key, _ in keyspace.scan(kind, start, end)) for kind in kinds]
+        return (key for key, _ in groupby(merge(*scans)))
 
     def has_moved_items(self, start: bytes = b"") -> bool:
         """Whether there are items beyond the end of the key range, and from the key `start` on."""

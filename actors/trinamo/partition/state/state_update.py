@@ -8,10 +8,12 @@ import attrs
 from trinamo.base import Index, Term, immutable
 from trinamo.lsm import AppliedState
 from trinamo.lsm.keyspace import Keyspace
-from trinamo.lsm.layout import FEED, ITEM, Kind
+from trinamo.lsm.layout import FEED, ITEM, STAMP, Kind
 from trinamo.partition.state.feed import (
+    BACKFILLED,
     BYTES,
     PURGED,
+    STAMPED,
     TRIMMED,
     Change,
     ChangeFeed,
@@ -26,6 +28,7 @@ from trinamo.partition.state.item_counts import count_change
 from trinamo.partition.state.locks import Locks
 from trinamo.partition.state.settings import Settings
 from trinamo.partition.state.shards import Shards
+from trinamo.partition.state.stamps import is_from
 from trinamo.partition.state.stored import encode_header, encode_value, item_of
 
 
@@ -83,7 +86,7 @@ class StateUpdate:
 
     __slots__ = (
         "_batch", "_counts", "_deleted", "_feed_size", "_feed_size_version", "_history", "_items", "_number", "_recorded", "_records", "_removed",
-        "_reports_replaced", "_term", "_written", "commit_time_us", "events", "index", "state", "timestamp",
+        "_reports_replaced", "_stamp", "_term", "_written", "commit_time_us", "events", "index", "state", "timestamp",
     )  # fmt: skip
 
     def __init__(self, state: State) -> None:
@@ -109,6 +112,7 @@ class StateUpdate:
         self._records: dict[tuple[int, int], bytes] = {}  # the records in this batch
         self._removed: set[tuple[int, int]] = set()  # the records that this batch removes from the store
         self._reports_replaced = state.reports_replaced
+        self._stamp = b""  # for the next record
         self._written: dict[tuple[int, bytes], bytes | None] = {}
 
     def apply_entry(self, entry: CommittedEntry) -> None:
@@ -197,6 +201,15 @@ class StateUpdate:
         else:
             self._batch.put(ITEM, key, encode_header(self.timestamp, self.index, size) + item)
 
+    def stamp_item(self, key: bytes, stamp: bytes) -> None:
+        """Store the stamp of the item that is changed next."""
+        self.put(STAMP, key, stamp)
+        settings = self.state.settings
+        if settings.feed:
+            self._stamp = stamp
+            if settings.replication is not None and is_from(stamp, settings.replication.origin):
+                self.state.feed.last_own = self.index
+
     def count(self, kind: int, size: int, old_size: int) -> None:
         """Count a change of an index entry."""
         count_change(self._counts, kind, size, old_size)
@@ -239,11 +252,16 @@ class StateUpdate:
         reason: int,
         old_size: int = 0,
         new_size: int = 0,
+        stamp: bytes = b"",
     ) -> None:
-        """Add a record of a change to the feed, unless the item stays equal."""
+        """Add a record of a change to the feed, unless the item stays equal and has no stamp."""
+        if self._stamp:
+            stamp, self._stamp = self._stamp, b""
         if unchanged(old, new):
-            return
-        record = encode_change(Change(self.timestamp, key, old, new, reason, old_size, new_size))
+            if not stamp:
+                return
+            old, old_size, reason = None, 0, reason if reason == BACKFILLED else STAMPED
+        record = encode_change(Change(self.timestamp, key, old, new, reason, old_size, new_size, stamp))
         self._batch.put(FEED, record_key(self.index, self._number), record)
         self._records[self.index, self._number] = record
         self._number += 1

@@ -211,6 +211,10 @@ async def reset_catalog(cluster: LiveCluster, account: str | None = None, region
         if account is None and region is None:
             await catalog.reset()
         else:
+            for record in filter(
+                tables_of(account, region), list(catalog.view.tables.values()) if region else ()
+            ):
+                await node.database.replicas.deliver(record)
             await catalog.remove(tables_of(account, region))
             await replace_targets(catalog, account, region, ())
     except OperatingError as error:

@@ -117,7 +117,7 @@ class Cluster:
         self.start_fast = self.router.start_fast
         self.handle: Handle = self.layers.handle
         """Answers a request of a client, even if nodes crash meanwhile."""
-        self.routes: dict[tuple[str, str], Act] = {}
+        self.routes: dict[tuple[str, str], Act] = {("GET", "regions"): self.show_regions}
         """The control requests of features (`Routes`)."""
         self.advising = Advising(self)
         self._nursery: trio.Nursery | None = None
@@ -296,6 +296,12 @@ class Cluster:
     async def take_baseline(self) -> str:
         """Keep what fixtures have written, and return the `snapshot` for `reset`. Raises `BadControlRequest`."""
         return await self.snapshots.take()
+
+    async def show_regions(self, query: dict[str, Any]) -> dict[str, Any]:
+        """Return the global tables, as `GET /_trinamo/regions` does. Raises `BadControlRequest`."""
+        from trinamo.server.control.regions import show_regions
+
+        return await show_regions(self, query)
 
     async def ask(
         self,

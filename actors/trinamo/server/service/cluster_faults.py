@@ -20,6 +20,7 @@ from typing import Any, Protocol
 from trinamo.base import NodeId
 from trinamo.faults import Fault, InvalidFault, Kind
 from trinamo.faults.verbs import VerbMethods, read_verb
+from trinamo.node.node import NodeConfig
 from trinamo.server.control.leader_transfer import transfer_leaders
 from trinamo.server.control.live_cluster import LiveCluster, elsewhere
 from trinamo.server.service.fault_injector import FaultInjector
@@ -28,6 +29,8 @@ from trinamo.server.service.node_slot import NodeSlot
 
 class ClusterNodes(LiveCluster, Protocol):
     """The part of `Cluster` that faults use."""
+
+    node_config: NodeConfig
 
     def check_node(self, name: str) -> NodeId:
         """Return the id of a node. Raises `InvalidFault` for an unknown name."""
@@ -68,9 +71,14 @@ class ClusterFaults(VerbMethods[Fault]):
         """Add a fault by the name of its verb. Raises `InvalidFault`."""
         given = {name.rstrip("_"): value for name, value in fields.items() if value is not None}
         known, checked = read_verb({"verb": verb, **given})
-        nodes = [checked[name] for name in ("node", "from", "to") if name in checked]
-        for name in [*nodes, *(node for group in checked.get("groups", ()) for node in group)]:
-            self._cluster.check_node(name)
+        if known.kind is not Kind.REGION:
+            nodes = [checked[name] for name in ("node", "from", "to") if name in checked]
+            for name in [*nodes, *(node for group in checked.get("groups", ()) for node in group)]:
+                self._cluster.check_node(name)
+        elif self._cluster.node_config.shared and "region" not in checked:
+            raise InvalidFault(
+                f"{verb} has no effect while all Regions share their tables: see regions=True and --shared"
+            )
         return self._injector.add(known, checked)
 
     @property

@@ -12,6 +12,7 @@ import trio
 from trinamo.faults import Fault, Faults, Kind, Verb
 from trinamo.gateway.http.protocol import ApiRequest
 from trinamo.gateway.request_faults import perform_with_faults
+from trinamo.model.requests.errors import service_unavailable
 from trinamo.node.lag_faults import LagFaults
 from trinamo.node.network_faults import InjectedNetworkFaults
 from trinamo.node.node import Node
@@ -92,7 +93,11 @@ class FaultInjector:
     def _update(self) -> None:
         """Update the nodes after faults were added or removed."""
         self.network_faults.update()
-        self.affects_requests = self._faults.affect_requests or self.network_faults.active
+        regions = self.lag_faults.regions
+        regions.update()
+        self.affects_requests = (
+            self._faults.affect_requests or self.network_faults.active or bool(regions.down)
+        )
         for node in self._nodes():
             node.lags_changed(self.lag_faults)
         changed, self._changed = self._changed, trio.Event()
@@ -102,6 +107,9 @@ class FaultInjector:
         """Perform a request at the gateway of a node, with its faults. Raises `ApiError`, `ReplyDropped`."""
         if self.network_faults.active:
             await self.network_faults.wait_awake(node.id)
+        outage = self.lag_faults.regions.outage(request.region)
+        if outage is not None and outage.fires():
+            raise service_unavailable()
         if not self._faults.affect_requests:
             return await node.handle(request)
         return await perform_with_faults(self._faults, node.world.clock, node.database, request, node.handle)

@@ -14,6 +14,7 @@ from trinamo.cluster.records import TableRecord
 from trinamo.partition.state.settings import FeedConsumer
 from trinamo.supervisor.feed.indexer import Indexer
 from trinamo.supervisor.feed.kinesis_delivery import KinesisDelivery
+from trinamo.supervisor.feed.replicator import Replicator
 from trinamo.supervisor.feed.streams import StreamConsumers
 
 
@@ -25,4 +26,9 @@ class ConsumerKind(Protocol):
         """Return the consumers of this kind that a table has, by its target spec."""
 
 
-CONSUMER_KINDS: Final[tuple[type[ConsumerKind], ...]] = (Indexer, StreamConsumers, KinesisDelivery)
+CONSUMER_KINDS: Final[tuple[type[ConsumerKind], ...]] = (
+    Indexer,
+    StreamConsumers,
+    KinesisDelivery,
+    Replicator,
+)

@@ -22,7 +22,7 @@ from trinamo.base import PartitionId, StorageError, WrongEpoch
 from trinamo.cluster.records import IndexRecord, PartitionRecord, TableRecord
 from trinamo.cluster.tasks import for_each
 from trinamo.model.tables.specs import IndexSpec, TableStatus, VectorIndexSpec
-from trinamo.partition.messages.requests import AdvanceCursors, ApplyIndexChanges, ReadCursors
+from trinamo.partition.messages.requests import ApplyIndexChanges, ReadCursors
 from trinamo.partition.reads.feed_progress import FeedProgress
 from trinamo.partition.state.feed import Change
 from trinamo.partition.state.global_indexes import EntryChange, GlobalIndex
@@ -34,6 +34,7 @@ from trinamo.supervisor.feed.feed_workers import (
     read_entries,
     source_cursor,
 )
+from trinamo.supervisor.feed.trailing_cursor import TrailingCursor
 from trinamo.supervisor.loop.control_context import ControlContext, LedPartition
 from trinamo.supervisor.loop.partition_workers import WorkerKey
 from trinamo.world import move_on_at
@@ -41,8 +42,6 @@ from trinamo.world import move_on_at
 CHANGES_AT_ONCE: Final = 400
 """For one request to the index. It takes about eight passes of the event loop, and in each a node accepts up to 32 writes."""
 COLLECTING_S: Final = 0.01  # the indexes of DynamoDB lag by a fraction of a second
-CURSOR_UPDATE_ENTRIES: Final = 256
-CURSOR_LAG_MAX_S: Final = 0.5
 BUSY_S: Final = 0.05
 """The pause after a partition of the index has refused changes, because a split copies it too slowly."""
 
@@ -68,8 +67,7 @@ class IndexWorker(FeedWorker):
         super().__init__(context, key)
         self._source = source_cursor(key.partition)
         self._positions: dict[PartitionId, int] = {}  # the last entry applied, by partition of the index
-        self._cursor = 0  # the position of the index's cursor in this partition
-        self._cursor_due: float | None = None
+        self._cursor = TrailingCursor(context, key.name)
         self._collecting_until = 0.0
 
     async def deliver_changes(self, led: LedPartition, progress: FeedProgress) -> float | None:
@@ -89,9 +87,9 @@ class IndexWorker(FeedWorker):
             self._positions = await self._read_positions(index, self.key.partition)
         progress.index_applied(index.index_id, min(self._positions.values()))
         position = progress.position(index.index_id)
-        cursor_due_s = self._cursor_due_s(position, led.replica.state.feed.last_backfill)
+        cursor_due_s = self._cursor.due_s(position, led.replica.state.feed.last_backfill)
         if cursor_due_s == 0:
-            await self._advance_cursor(led, position)
+            await self._cursor.advance(led, position)
             return 0
         if position >= progress.last:
             return cursor_due_s
@@ -165,25 +163,5 @@ class IndexWorker(FeedWorker):
 
         await for_each(zip(index.partitions, derived, strict=True), send)
 
-    # -- the cursor -------------------------------------------------------------------------------------------
-
-    def _cursor_due_s(self, position: int, last_backfill: int) -> float | None:
-        """Return in how many seconds the cursor must be updated, None if it is at the position of the index."""
-        if position <= self._cursor:
-            return None
-        now = self.context.clock.monotonic()
-        if self._cursor_due is None:
-            self._cursor_due = now + CURSOR_LAG_MAX_S
-        far_behind = position - self._cursor >= CURSOR_UPDATE_ENTRIES or self._cursor < last_backfill
-        if far_behind or self.context.failpoints.buggify("index: cursor advanced early"):
-            return 0
-        return max(0, self._cursor_due - now)
-
-    async def _advance_cursor(self, led: LedPartition, position: int) -> None:
-        """Move the cursor, and trim the changes that no other consumer needs."""
-        cursors = {self.key.name: position}
-        await self.context.router.call(led.route, AdvanceCursors(led.route.epoch, cursors, position + 1))
-        self._cursor, self._cursor_due = position, None
-
     def release(self) -> None:
-        self._positions, self._cursor, self._cursor_due = {}, 0, None
+        self._positions, self._cursor = {}, TrailingCursor(self.context, self.key.name)

@@ -25,7 +25,7 @@ from trinamo.model.tables.specs import Destination, TableStatus
 from trinamo.partition.messages.requests import AdvanceCursors, ReadCursors
 from trinamo.partition.reads.feed_progress import FeedProgress
 from trinamo.partition.reads.reads import ROWS_PER_SLICE
-from trinamo.partition.state.feed import BACKFILLED, EXPIRED
+from trinamo.partition.state.feed import EXPIRED, UNCHANGED
 from trinamo.partition.state.settings import FeedConsumer
 from trinamo.supervisor.feed.feed_workers import FeedWorker, FeedWorkers, read_entries
 from trinamo.supervisor.loop.control_context import LedPartition
@@ -91,7 +91,7 @@ class KinesisWorker(FeedWorker):
             )
         records: list[KinesisRecord] = []
         for entry, number, change in changes.changes:
-            if change.reason != BACKFILLED:
+            if change.reason not in UNCHANGED:
                 place = f"{self.key.partition}/{entry}/{number}"
                 delivered = KinesisChange(
                     place,

@@ -14,7 +14,7 @@ from trinamo.cluster.router import Router
 from trinamo.model.tables.backups import DAY_S
 from trinamo.model.tables.specs import TableStatus
 from trinamo.partition.messages.requests import Configure, Get
-from trinamo.partition.state.settings import FeedConsumer, Settings, encode_settings
+from trinamo.partition.state.settings import FeedConsumer, Replication, Settings, encode_settings
 from trinamo.supervisor.feed.feed_consumers import CONSUMER_KINDS
 
 
@@ -40,7 +40,15 @@ def settings_of(table: TableRecord, route: PartitionRecord) -> Settings:
         parent_shard=None if origin is None or stream != origin.stream else origin.shard,
         history_s=0 if recovery is None else recovery.period_days * DAY_S,
         held_after_us=min((hold.moment_us or 0 for hold in holds), default=None),
+        replication=_replication_of(table),
     )
+
+
+def _replication_of(table: TableRecord) -> Replication | None:
+    """A table that is being restored has no consumers for its peers yet, but takes stamps."""
+    member = table.member
+    is_global = member is not None and member.replication.peers and table.status is not TableStatus.DELETING
+    return member.replication if member is not None and is_global else None
 
 
 def is_outdated(settings: Settings, table: TableRecord, route: PartitionRecord) -> bool:

@@ -13,6 +13,7 @@ from trinamo.cluster.records import SYSTEM_PARTITION, PartitionRecord, TableReco
 from trinamo.cluster.router import Router
 from trinamo.cluster.transaction_coordinator import TransactionCoordinator
 from trinamo.cluster.view import CatalogView
+from trinamo.faults.regions import NO_REGION_FAULTS, RegionFaults
 from trinamo.model.scaling.targets import TargetKey
 from trinamo.model.tables.specs import TableAddress
 from trinamo.partition import Host, Replica
@@ -72,6 +73,7 @@ class ControlContext:
     store: ObjectStore = NoStore()
     index_lag_s: Callable[[TableAddress, str], float] = lambda _table, _index: 0.0
     """Returns by how many seconds a fault delays the next changes of a global index."""
+    region_faults: RegionFaults = NO_REGION_FAULTS
     consumed: Consumption = unknown_consumption
 
     @property

@@ -151,7 +151,7 @@ class SplitWorker(PartitionWorker):
         if is_cancelled(split.consumer, replica.state):  # a worker that pauses gets no refusal
             raise WorkIsOver(f"{split.consumer} is cancelled")
         has_ended = replica.state.end == target.start
-        indexes = [name for name in replica.state.settings.required if name != split.consumer]
+        indexes = [name for name in replica.state.settings.throttling if name != split.consumer]
         if has_ended or replica.feed_progress.find_overloaded_index(indexes, INDEX_BACKLOG_SHARE) is None:
             request = Backfill(source.epoch, start, split.consumer, end=target.end, urgent=has_ended)
             with suppress(StorageFull):
@@ -184,9 +184,10 @@ class SplitWorker(PartitionWorker):
         last = (await router.call(source, ReadCursors(source.epoch))).recorded
         position = max(self._copied, led.replica.state.feed.position(split.consumer))
         while position < last:
-            up_to, changes = await self._read(led, target, position, last)
+            up_to, changes, stamps = await self._read(led, target, position, last)
+            cursor = source_cursor(source.partition)
             request = ApplyIndexChanges(
-                target.epoch, target.end, source_cursor(source.partition), self._copied, up_to, changes, True
+                target.epoch, target.end, cursor, self._copied, up_to, changes, True, stamps
             )
             applied = await self._ask_new(target, request)
             self._copied, position = applied.position, max(position, applied.position)
@@ -195,9 +196,13 @@ class SplitWorker(PartitionWorker):
 
     async def _read(
         self, led: LedPartition, target: PartitionRecord, position: int, last: int
-    ) -> tuple[int, tuple[EntryChange, ...]]:
-        """Read slices of the feed after `position`. Returns the last entry read, and the last change of each item that moves."""
+    ) -> tuple[int, tuple[EntryChange, ...], tuple[tuple[bytes, bytes], ...]]:
+        """Read slices of the feed after `position`.
+
+        Returns the last entry read, the last change of each item that moves, and the stamps of those in a global table.
+        """
         changes: dict[bytes, EntryChange] = {}
+        stamps: dict[bytes, bytes] = {}
         records = size = 0
         while True:
             if not self.context.leads(led.route.partition):
@@ -212,6 +217,8 @@ class SplitWorker(PartitionWorker):
                         0 if change.new is None else _size(change.new),
                         change.new,
                     )
+                    if change.stamp:
+                        stamps[change.key] = change.stamp
                     size += len(change.key) + len(change.new or b"")
             position, records = read.up_to, records + len(read.changes)
             full = records >= RECORDS_AT_ONCE or size >= BYTES_AT_ONCE
@@ -221,7 +228,7 @@ class SplitWorker(PartitionWorker):
                 or not read.changes
                 or self.context.failpoints.buggify("split: short read")
             ):
-                return position, tuple(changes.values())
+                return position, tuple(changes.values()), tuple(stamps.items())
             await trio.lowlevel.checkpoint()
 
     async def _inherit_cursors(self, led: LedPartition, target: PartitionRecord) -> None:

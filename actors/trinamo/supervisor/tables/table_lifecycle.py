@@ -27,6 +27,7 @@ from trinamo.supervisor.feed.index_backfill import backfill_index
 from trinamo.supervisor.feed.partition_settings import configure_all
 from trinamo.supervisor.loop.control_context import ControlContext
 from trinamo.supervisor.loop.worker_set import Worker, WorkerSet
+from trinamo.supervisor.regions.membership import complete_membership
 from trinamo.supervisor.tables.table_copies import copy_items, fix_moments
 
 TRANSITION_MIN_S: Final = 0.3
@@ -79,8 +80,9 @@ class TableLifecycle(WorkerSet[Key]):
 
     async def _complete(self, table: TableRecord) -> None:
         await self._prepare(table)
+        ready = table if table.member is None else await complete_membership(self.context, table)
         async with self._committing:
-            await self.context.catalog.replace(table, complete(table))
+            await self.context.catalog.replace(table, complete(ready))
 
     async def _delete(self, table: TableRecord) -> None:
         catalog = self.context.catalog

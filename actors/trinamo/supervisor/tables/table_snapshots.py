@@ -9,6 +9,8 @@ catalog replaces the old tables with the new ones. The caller must prevent write
 3. A running restore renews its hidden tables every `RENEW_S`. Tables that are not renewed for some time are removed
    (`trinamo.supervisor.tables.catalog_cleanup`), because their node has crashed or is partitioned from the others.
 4. Items are streamed to a spool and back in slices, so a table need not fit into memory.
+5. The members of a global table are copied with their stamps and tombstones, so they converge after a restore. Those that
+   are restored together are a global table again. One that is restored alone is a table of its own.
 """
 
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
@@ -20,7 +22,7 @@ import attrs
 import cbor2
 import trio
 
-from trinamo.base import DeadlineExceeded, OperatingError, OutcomeUnknown, WrongEpoch
+from trinamo.base import DeadlineExceeded, OperatingError, OutcomeUnknown, WorkIsOver, WrongEpoch
 from trinamo.base.log import Logger
 from trinamo.cluster.catalog import Catalog, Change, Tables
 from trinamo.cluster.filling import wait_for_index
@@ -31,6 +33,7 @@ from trinamo.cluster.transitions import complete, update_streams
 from trinamo.cluster.view import Routes
 from trinamo.model.tables.specs import TableStatus, stream_label
 from trinamo.partition.evaluation.writes import INDEX_LAGS
+from trinamo.partition.messages.replication import ReadStamped, Replicate, StampedRow
 from trinamo.partition.messages.requests import ItemWrite, Read, WaitForIndex, Write, WriteKind
 from trinamo.partition.messages.transactions import PreparedTransactions, ReadPrepared
 from trinamo.partition.reads.reads import ROWS_PER_SLICE
@@ -70,6 +73,11 @@ class TableCopy:
             for key, value in cbor2.loads(slice_):
                 yield CopiedRow(key, size_of(value), item_of(value))
 
+    def stamped_rows(self) -> Iterator[tuple[StampedRow, ...]]:
+        """Yield the rows of a member of a global table instead, in slices. Raises `StorageError`."""
+        for slice_ in self.spool.read(self.start, self.end):
+            yield tuple(tuple(row) for row in cbor2.loads(slice_))
+
 
 async def take_snapshot(
     catalog: Catalog,
@@ -99,7 +107,26 @@ async def take_snapshot(
                 for partition, now in (await _read_prepared(catalog, router, record)).items()
             )
         copies.append(TableCopy(record, spool, position, spool.end))
+    if await _has_lost_stamps(catalog, copies):
+        return await take_snapshot(catalog, router, chosen, clock, spool, on_progress)
     return copies
+
+
+async def _has_lost_stamps(catalog: Catalog, copies: Sequence[TableCopy]) -> bool:
+    """Whether the stable time of a global table has moved. A write may then lack in one copy, and have no stamp in another."""
+    members = [copy.record for copy in copies if copy.record.peers]
+    if members:
+        await catalog.refresh()
+    routes = catalog.view.routes
+    return any(
+        _stable_us(routes[each.table_id].record) != _stable_us(each)
+        for each in members
+        if each.table_id in routes
+    )
+
+
+def _stable_us(table: TableRecord) -> int:
+    return 0 if table.member is None else table.member.replication.stable_us
 
 
 async def _read_prepared(
@@ -119,7 +146,8 @@ async def _tables_without_transactions(
     while True:
         await catalog.refresh()
         while clock.monotonic() < deadline and any(
-            chosen(each) and each.filling is not None for each in catalog.view.tables.values()
+            chosen(each) and (each.filling or (each.peers and each.status is TableStatus.CREATING))
+            for each in catalog.view.tables.values()
         ):
             await catalog.view.wait_change_until(clock, deadline)
         tables = [
@@ -130,6 +158,7 @@ async def _tables_without_transactions(
             and not record.is_restoring
             and record.status is not TableStatus.DELETING
             and record.filling is None
+            and not (record.peers and record.status is TableStatus.CREATING)
         ]
         with suppress(WrongEpoch):
             for route in [route for record in tables for route in record.partitions]:
@@ -145,6 +174,10 @@ async def _copy_slice(
     while (routes := catalog.view.routes.get(table.table_id)) is not None:
         route = routes.of(start)
         try:
+            if table.peers:
+                stamped = await router.call(route, ReadStamped(route.epoch, route.end, start))
+                spool.append(cbor2.dumps(stamped.rows))
+                return stamped.rest or route.end or None
             answer = await router.call(
                 route, Read(route.epoch, start, route.end, ROWS_PER_SLICE, _SIZE_AT_ONCE)
             )
@@ -187,6 +220,8 @@ class _Restore:
         self._clock = clock
         self._now = clock.wall()
         self._id = catalog.placement.draw_id()
+        groups = dict.fromkeys(copy.record.member.group for copy in copies if copy.record.member)
+        self._groups = {group: catalog.placement.draw_id() for group in groups}
 
     async def run(self) -> None:
         try:
@@ -206,6 +241,7 @@ class _Restore:
         spec = attrs.evolve(record.target_spec, destinations=())
         if spec.stream_view is not None:
             spec = attrs.evolve(spec, stream_label=stream_label(self._now, spec.stream_label))
+        member = record.member if record.peers else None
         return attrs.evolve(
             complete(record),
             account=f"{RESTORING}{record.account}{RESTORING}{self._id}",
@@ -215,6 +251,7 @@ class _Restore:
             splits=(),
             holds=(),
             jobs=(),
+            member=member and attrs.evolve(member, group=self._groups[member.group], leaving=False),
         )
 
     def _find_hidden(self, tables: Tables) -> list[TableRecord]:
@@ -245,7 +282,10 @@ class _Restore:
         record, copy = pair
         await configure_all(self._router, record)
         routes = Routes(record)
-        for route, inside in groupby(copy.rows(), lambda row: routes.of(row.key)):
+        for stamped in copy.stamped_rows() if record.member else ():
+            for route, part in groupby(stamped, lambda row: routes.of(row[0])):
+                await self._write_stamped(record, route, tuple(part))
+        for route, inside in groupby(() if record.member else copy.rows(), lambda row: routes.of(row.key)):
             for rows in _batches(inside):
                 await self._write(
                     route, [ItemWrite(WriteKind.PUT, row.key, row.item, row.size) for row in rows]
@@ -263,6 +303,17 @@ class _Restore:
             if not lagging:
                 return
             await self._router.call(route, WaitForIndex(route.epoch, route.end, lagging[0]))
+
+    async def _write_stamped(
+        self, table: TableRecord, route: PartitionRecord, rows: tuple[StampedRow, ...]
+    ) -> None:
+        assert table.member is not None
+        request = Replicate(route.epoch, table.member.name, rows, _stable_us(table))
+        while not (await self._router.call(route, request)).complete:
+            if not table.indexes:
+                raise WorkIsOver(f"the table {table.spec.name} takes no stamps")
+            for index in table.indexes:
+                await wait_for_index(self._router, route, index.index_id)
 
     async def _begin_consumers(self, hidden: Sequence[TableRecord]) -> None:
         """Give the filled tables their streams and Kinesis destinations."""

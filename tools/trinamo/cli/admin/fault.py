@@ -7,7 +7,7 @@ import click
 
 from trinamo.cli.common.control import cluster_options, control_request
 from trinamo.cli.common.examples import examples
-from trinamo.faults.verbs import KNOWN, NETWORK_DELAY, VERBS
+from trinamo.faults.verbs import KNOWN, NETWORK_DELAY, VERBS, Kind
 
 _FIELD_HELP: Final = {
     "table": "The name of a table.",
@@ -29,7 +29,13 @@ _FIELD_HELP: Final = {
     "to": "The node that receives the message.",
     "groups": "The groups of nodes: n1/n2,n3.",
 }
-_TEXTS: Final = {"table", "index", "operation", "node", "from", "to", "error", "reason"}
+_REGION_HELP: Final = {
+    "region": "A Region, such as eu-west-1.",
+    "from": "The Region in which the writes are made.",
+    "to": "The Region that gets them.",
+    "groups": "The groups of Regions: us-east-1/eu-west-1,eu-west-2.",
+}
+_TEXTS: Final = {"table", "index", "operation", "node", "region", "from", "to", "error", "reason"}
 _WHOLE: Final = {"seed", "count", "items", "bytes"}
 
 
@@ -48,7 +54,8 @@ def _groups(context: click.Context, parameter: click.Parameter, value: str | Non
 
 def _option(verb: str, field: str) -> click.Option:
     name = [f"--{field.replace('_', '-')}", field]
-    help_ = "The node that becomes the leader." if (verb, field) == ("transfer", "to") else _FIELD_HELP[field]
+    helps = _FIELD_HELP | _REGION_HELP if VERBS[verb].kind is Kind.REGION else _FIELD_HELP
+    help_ = "The node that becomes the leader." if (verb, field) == ("transfer", "to") else helps[field]
     if field == "key":
         return click.Option(name, callback=_key, help=help_)
     if field == "groups":

@@ -1,4 +1,4 @@
-"""The operations on global tables of version 2017.11.29. There are none, so each of them is missing.
+"""The operations on global tables of version 2017.11.29. As on AWS today, none can be created, so each is missing.
 
 Global tables of the current version belong to UpdateTable.
 """
@@ -10,10 +10,11 @@ import orjson
 from trinamo.gateway.caller import Caller
 from trinamo.gateway.database import Database
 from trinamo.gateway.operations.common.operation import Operation
-from trinamo.model.requests.errors import ApiError
+from trinamo.model.requests.errors import ApiError, internal_server_error, invalid_parameters
 from trinamo.model.requests.limits import TABLE_NAME_LENGTH_MAX, TABLE_NAME_LENGTH_MIN
 from trinamo.model.requests.scalar_shapes import NAME_PATTERN, Integer, String
 from trinamo.model.requests.shapes import List, Member, Request, Structure
+from trinamo.model.tables.regions import REGIONS
 
 _NAME_SHAPE: Final = String(TABLE_NAME_LENGTH_MIN, TABLE_NAME_LENGTH_MAX, NAME_PATTERN)
 _NAME: Final = Member("GlobalTableName", _NAME_SHAPE, required=True)
@@ -23,6 +24,11 @@ LIST_SHAPE: Final = Structure(
     Member("ExclusiveStartGlobalTableName", _NAME_SHAPE),
     Member("Limit", Integer(1)),
     Member("RegionName", String()),
+)
+CREATE_SHAPE: Final = Structure(
+    "CreateGlobalTableInput",
+    _NAME,
+    Member("ReplicationGroup", List(Structure("Replica", Member("RegionName", String()))), required=True),
 )
 UPDATE_SHAPE: Final = Structure(
     "UpdateGlobalTableInput",
@@ -41,15 +47,27 @@ UPDATE_SHAPE: Final = Structure(
 )
 
 
-async def _list(_database: Database, _caller: Caller, _request: Request) -> bytes:
+async def _create(_database: Database, _caller: Caller, _request: Request) -> bytes:
+    raise invalid_parameters(
+        "DynamoDB global tables version 2017.11.29 is not supported. We recommend using DynamoDB global tables version"
+        " 2019.11.21, instead of version 2017.11.29 (Legacy)."
+    )
+
+
+async def _list(_database: Database, caller: Caller, request: Request) -> bytes:
+    if request.get("RegionName", caller.region) not in (*REGIONS, caller.region):
+        raise internal_server_error()  # observed
     return orjson.dumps({"GlobalTables": []})
 
 
 async def _refuse(_database: Database, _caller: Caller, request: Request) -> bytes:
     name = request["GlobalTableName"]
+    if request.get("ReplicaUpdates") == []:
+        raise invalid_parameters("ReplicaUpdates must have at least one entry")
     raise ApiError("GlobalTableNotFoundException", f"Global table not found: {name}")
 
 
+CREATE_GLOBAL_TABLE: Final = Operation("CreateGlobalTable", CREATE_SHAPE, _create)
 LIST_GLOBAL_TABLES: Final = Operation("ListGlobalTables", LIST_SHAPE, _list)
 DESCRIBE_GLOBAL_TABLE: Final = Operation(
     "DescribeGlobalTable", Structure("DescribeGlobalTableInput", _NAME), _refuse

@@ -9,6 +9,7 @@ from trinamo.gateway.database import Database, Table
 from trinamo.gateway.operations.common.operation import Operation
 from trinamo.gateway.operations.common.table_names import DEFINED_TABLE_NAME, control_address
 from trinamo.model.requests.shapes import Request, Structure
+from trinamo.model.tables.replica_description import global_description
 from trinamo.model.tables.specs import TableStatus
 from trinamo.model.tables.table_description import table_description
 
@@ -28,6 +29,10 @@ def describe(table: Table) -> dict[str, Any]:
         size_bytes=table.size_bytes,
         target=table.target,
     )
+    if table.replicas is not None:
+        description |= global_description(table.spec, table.replicas)
+    elif table.spec.settings_replication is not None:
+        description["GlobalTableSettingsReplicationMode"] = table.spec.settings_replication
     if table.restore is not None:
         description["RestoreSummary"] = table.restore.describe()
     partitioned = [*description.get("GlobalSecondaryIndexes", ()), *description.get("VectorIndexes", ())]

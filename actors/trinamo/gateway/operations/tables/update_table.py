@@ -1,4 +1,7 @@
-"""UpdateTable: changes settings of a table. Most take some time to be in force."""
+"""UpdateTable: changes settings of a table. Most take some time to be in force.
+
+Requests about replicas do not get here (`trinamo.gateway.operations.regions.update_table`).
+"""
 
 from typing import Any, Final
 
@@ -9,7 +12,6 @@ from trinamo.gateway.database import Database
 from trinamo.gateway.operations.common.operation import Operation
 from trinamo.gateway.operations.common.table_names import DEFINED_TABLE_NAME, control_address
 from trinamo.gateway.operations.tables.describe_table import describe
-from trinamo.model.requests.errors import not_in_this_version
 from trinamo.model.requests.shapes import Request
 from trinamo.model.tables.global_index_updates import global_index_actions
 from trinamo.model.tables.specs import TableSpec
@@ -24,15 +26,6 @@ from trinamo.model.tables.update_table import (
 
 SHAPE: Final = update_table_shape(DEFINED_TABLE_NAME)
 
-# Parameters that this version does not support yet.
-_UNSUPPORTED: Final = (
-    "ReplicaUpdates",
-    "MultiRegionConsistency",
-    "GlobalTableWitnessUpdates",
-    "GlobalTableSettingsReplicationMode",
-    "DisassociationProtectionEnabled",
-)
-
 
 async def _perform(database: Database, caller: Caller, request: Request) -> bytes:
     check_update(request)
@@ -42,9 +35,7 @@ async def _perform(database: Database, caller: Caller, request: Request) -> byte
     owned = tables.resolve(address)
 
     def alter(spec: TableSpec, now: float) -> TableUpdate:
-        update = updated_table(spec, request, now, limits, owned)
-        _check_supported(request)
-        return update
+        return updated_table(spec, request, now, limits, owned)
 
     table = await tables.update(address, alter, request)
     return orjson.dumps({"TableDescription": _answer(describe(table), request)})
@@ -67,12 +58,6 @@ def _show_removed_limits(description: dict[str, Any], given: Request) -> None:
     for name, units in given.get("OnDemandThroughput", {}).items():
         if units == NO_LIMIT:
             description.setdefault("OnDemandThroughput", {})[name] = units
-
-
-def _check_supported(request: Request) -> None:
-    for name in _UNSUPPORTED:
-        if request.get(name) not in (None, []):
-            raise not_in_this_version(f"{name} of UpdateTable")
 
 
 UPDATE_TABLE: Final = Operation("UpdateTable", SHAPE, _perform)

@@ -1,0 +1,135 @@
+"""The other replicas of a global table, as the requests of one Region meet them (docs/design/regions.md).
+
+In settled mode a request first waits until its Region has the writes that the others have acknowledged. It does not wait
+for a Region that a fault holds back, nor for more than two seconds.
+"""
+
+from collections.abc import Iterator
+from contextlib import suppress
+
+import attrs
+
+from trinamo.base import OperatingError, WrongEpoch
+from trinamo.cluster import Router, TableRecord
+from trinamo.cluster.global_tables import members_of, peers_of
+from trinamo.cluster.replication import replication_waits, wait_replicated
+from trinamo.cluster.tasks import for_each
+from trinamo.faults.regions import RegionFaults
+from trinamo.gateway.clustered.records import Conflict, TableRecords
+from trinamo.gateway.database import Table
+from trinamo.model.tables.replica_description import GlobalTable, RegionalReplica
+from trinamo.model.tables.replica_errors import recent_source, replica_in_use, stream_is_needed
+from trinamo.model.tables.specs import TableAddress, TableStatus
+from trinamo.model.tables.throughput import DAY_S
+
+
+class Replicas:
+    """Waits for the writes of other Regions, and describes their replicas."""
+
+    def __init__(self, records: TableRecords, router: Router, faults: RegionFaults) -> None:
+        self.faults = faults
+        self._records = records
+        self._view = records.view
+        self._router = router
+
+    def __repr__(self) -> str:
+        return f"<Replicas {self.faults!r}>"
+
+    # -- writes -----------------------------------------------------------------------------------------------
+
+    def has_received(self, table_id: str) -> bool:
+        """Whether this node knows at once that `receive` need not wait."""
+        return all(
+            self._router.answer_now(route, request) is not None
+            for sender, receiver in self._incoming(table_id)
+            for route, request in replication_waits(sender, receiver)
+        )
+
+    async def receive(self, table: Table | TableRecord | None) -> None:
+        """In settled mode, wait until a table has the writes of the other Regions."""
+        while table is not None and not self.has_received(table.table_id):
+            try:
+                await for_each(
+                    self._incoming(table.table_id), lambda pair: wait_replicated(self._router, *pair)
+                )
+            except WrongEpoch:
+                continue  # a partition was split, and the view shows that by now
+            except OperatingError:
+                pass  # eventual consistency is better than no answer
+            return
+
+    async def deliver(self, table: TableRecord | None) -> None:
+        """In settled mode, wait until the other Regions have the writes of a table that is about to go."""
+        if table is not None and self._records.settled:
+            for peer in peers_of(table, self._view.tables):
+                if peer.member and not self.faults.holds_back(table.spec.name, table.region, peer.region):
+                    with suppress(OperatingError):
+                        await wait_replicated(self._router, table, peer.member.name)
+
+    def _incoming(self, table_id: str) -> Iterator[tuple[TableRecord, str]]:
+        routes = self._view.routes.get(table_id) if self._records.settled else None
+        if routes is not None and (member := routes.record.member) is not None:
+            table = routes.record
+            for peer in peers_of(table, self._view.tables):
+                is_new = peer.status is TableStatus.CREATING  # it has taken no writes
+                if not is_new and not self.faults.holds_back(table.spec.name, peer.region, table.region):
+                    yield peer, member.name
+
+    # -- the catalog ------------------------------------------------------------------------------------------
+
+    def with_replicas(self, table: Table, record: TableRecord, region: str) -> Table:
+        """Return a table with its replicas, as a request to `region` sees them."""
+        member = record.member
+        if record.shared_replicas:
+            others = [
+                RegionalReplica(record.address._replace(region=each.region), table.status, each.spec)
+                for each in record.shared_replicas
+                if each.region != region
+            ]
+            protected = all(each.protected for each in record.shared_replicas if each.region == region)
+        elif member is not None:
+            others = [
+                RegionalReplica(each.address, each.status, each.spec)
+                for each in members_of(record, self._view.tables)
+                if each.region != record.region and not self._records.is_gone(each)
+            ]
+            protected = member.protected
+            table = attrs.evolve(table, status=TableStatus.UPDATING) if member.leaving else table
+        else:
+            return table
+        return attrs.evolve(table, replicas=GlobalTable(tuple(others), protected)) if others else table
+
+    def check_members_are_stable(self, table: TableRecord) -> None:
+        """Check that no member of a global table is being added or disassociated. Raises `Conflict`."""
+        for each in (table, *peers_of(table, self._view.tables)) if table.peers else ():
+            if each.status is TableStatus.CREATING or (each.member and each.member.leaving):
+                raise Conflict(replica_in_use(table.spec.name), temporary=True)
+
+    def check_change(self, old: TableRecord, new: TableRecord) -> None:
+        """Check a change of the settings of a replica, which the others will follow. Raises `Conflict`, `ApiError`."""
+        if not (old.peers or old.shared_replicas) or new.status is TableStatus.DELETING:
+            return
+        before, after = old.target_spec, new.target_spec
+        if after.stream_view is None:
+            raise stream_is_needed()
+        if new.next_spec is not None and old.next_spec is None:
+            self.check_members_are_stable(old)
+            if any(peer.status is TableStatus.UPDATING for peer in peers_of(old, self._view.tables)):
+                raise Conflict(replica_in_use(after.name), temporary=True)
+        elif before.time_to_live != after.time_to_live:
+            self.check_members_are_stable(old)
+
+    async def wait_for_settings(self, address: TableAddress) -> None:
+        """In settled mode, wait until the other replicas of a table use its time to live."""
+        table = self._records.known(address)
+        for peer in peers_of(table, self._view.tables) if table and self._records.settled else ():
+            await self._records.wait_until(peer.address, lambda each: not each.time_to_live_is_changing)
+
+    def check_may_leave(self, table: TableRecord, now: float, verb: str = "deleted") -> None:
+        """Check that a member is not being filled, and has filled no other in the last day. Raises `Conflict`, `ApiError`."""
+        if table.peers and table.status is TableStatus.CREATING:
+            raise Conflict(replica_in_use(table.spec.name), temporary=True)
+        for peer in peers_of(table, self._view.tables):
+            is_source = peer.member and table.member and peer.member.source == table.member.name
+            if is_source and now < peer.created_at + DAY_S:
+                raise recent_source(verb)

@@ -1,0 +1,35 @@
+"""The interface for changes to the replicas of global tables."""
+
+from collections.abc import Sequence
+from typing import Protocol
+
+from trinamo.gateway.database.tables import Table
+from trinamo.model.requests.shapes import Request
+from trinamo.model.tables.specs import TableAddress
+
+
+class Regions(Protocol):
+    """Changes the replicas of the table at an address. Each method returns that table, and raises `ApiError`.
+
+    An `action` is a checked member of ReplicaUpdates. In settled mode the change is complete when the method returns.
+    """
+
+    async def create_replica(self, address: TableAddress, action: Request) -> Table:
+        """Begin to add a replica. The result does not have it yet."""
+        ...
+
+    async def update_replicas(self, address: TableAddress, actions: Sequence[Request]) -> Table:
+        """Begin to change the overrides of replicas in different Regions."""
+        ...
+
+    async def delete_replica(self, address: TableAddress, region: str) -> Table:
+        """Begin to delete the replica in another Region, with its items."""
+        ...
+
+    async def protect(self, address: TableAddress, *, protected: bool) -> Table:
+        """Set whether the table is protected against `disassociate`."""
+        ...
+
+    async def disassociate(self, address: TableAddress) -> Table:
+        """Begin to make a replica a table of its own."""
+        ...

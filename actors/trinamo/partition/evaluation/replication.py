@@ -1,0 +1,146 @@
+"""The evaluation of writes that come from other Regions, and of the requests that keep them coming (docs/design/regions.md).
+
+1. A row is written only if its stamp is greater than that of the item. So rows may arrive twice, late, and in any order.
+2. A row that is stable has arrived before, and its stamp may be gone. It is ignored, unless it fills a new table.
+3. A locked item is not written. The sender repeats the request until the transaction is over.
+"""
+
+from itertools import islice
+
+from trinamo.lsm.layout import ITEM, STAMP, Kind
+from trinamo.model.requests.capacity import write_units
+from trinamo.partition.evaluation.evaluation import Evaluation
+from trinamo.partition.evaluation.feed_commands import advance_cursors
+from trinamo.partition.evaluation.writes import change_item, change_stamped_item
+from trinamo.partition.messages.replication import (
+    DropStamps,
+    LostWrite,
+    Received,
+    Replicate,
+    Replicated,
+    SaveResync,
+    StampedRow,
+    StampsDropped,
+)
+from trinamo.partition.messages.requests import AdvanceCursors, Done
+from trinamo.partition.state.feed import unchanged
+from trinamo.partition.state.replication import (
+    LOST,
+    LOST_COUNT,
+    LOST_ITEM_MAX,
+    LOST_KEPT,
+    RECEIVED,
+    RESYNC,
+    RemoveStamps,
+    Resync,
+    SetReplicationRow,
+    decode_row,
+    encode_row,
+)
+from trinamo.partition.state.settings import NOT_NEEDED, Replication, peer_consumer, region_of
+from trinamo.partition.state.stamps import has_seen, is_from, member_of, time_of
+from trinamo.partition.state.stored import Value
+from trinamo.wire import Message
+
+
+def replicate(request: Replicate, evaluation: Evaluation) -> Message:
+    """Write the rows that win. The partition's own settings say who may send them: a worker's catalog may be old."""
+    replication = evaluation.replication
+    if replication is None or not replication.accepts(request.sender) or evaluation.lagging_index is not None:
+        return Replicated(False)
+    if evaluation.state.settings.replication is None:
+        return Replicated(
+            False
+        )  # the indexes of a new table do not read the entry that has its first settings
+    complete, applied = True, []
+    for position, row in enumerate(request.rows):
+        key, size, item, stamp = row
+        held = evaluation.get(STAMP, key)
+        if not stamp or time_of(stamp) <= replication.stable_us:
+            if item is not None and held is None and _is_missing(request, key, replication, evaluation):
+                applied.append((position, size))
+                change_item(key, Value(size, item), evaluation)
+        elif held is not None and not wins(stamp, held.data):
+            continue
+        elif evaluation.is_locked(key):
+            complete = False
+        else:
+            if held is not None and is_from(held.data, replication.origin) and not has_seen(stamp, held.data):
+                _record_loss(row, held.data, evaluation)
+            applied.append((position, max(size, evaluation.pending.size(ITEM, key))))
+            change_stamped_item(key, None if item is None else Value(size, item), stamp, evaluation)
+        evaluation.propose_if_large()
+    if applied and request.sender != replication.member:
+        _count(request, applied, evaluation)
+    return Replicated(complete, tuple(applied))
+
+
+def wins(stamp: bytes, held: bytes) -> bool:
+    """Whether a write replaces the one that an item has: the last writer wins."""
+    return stamp > held
+
+
+def _is_missing(request: Replicate, key: bytes, replication: Replication, evaluation: Evaluation) -> bool:
+    """Whether a stable row belongs to a copy in progress, and has not arrived yet. The stable time moves only after a copy."""
+    return request.copied_at_us == replication.stable_us and not evaluation.pending.size(ITEM, key)
+
+
+def _record_loss(row: StampedRow, lost: bytes, evaluation: Evaluation) -> None:
+    """Record that a write of this Region is overwritten by one that has not seen it, unless both have the same result."""
+    key, _, item, stamp = row
+    current = evaluation.get(ITEM, key)
+    old = None if current is None else current.data
+    if unchanged(old, item):
+        return
+    held = evaluation.get(Kind.REPLICATION, LOST_COUNT)
+    number = 0 if held is None else int.from_bytes(held.data)
+    loss = LostWrite(key, time_of(lost), _kept(old), region_of(member_of(stamp)), time_of(stamp), _kept(item))
+    evaluation.add(SetReplicationRow(LOST + number.to_bytes(8), encode_row(loss)))
+    evaluation.add(SetReplicationRow(LOST_COUNT, (number + 1).to_bytes(8)))
+    if number >= LOST_KEPT:
+        evaluation.add(SetReplicationRow(LOST + (number - LOST_KEPT).to_bytes(8), None))
+
+
+def _kept(item: bytes | None) -> bytes | None:
+    return item if item is None or len(item) <= LOST_ITEM_MAX else b""
+
+
+def _count(request: Replicate, applied: list[tuple[int, int]], evaluation: Evaluation) -> None:
+    """Count the writes of a request. Those of a copy have no latency."""
+    key = RECEIVED + region_of(request.sender).encode()
+    held, now = evaluation.get(Kind.REPLICATION, key), evaluation.timestamp()
+    before = Received() if held is None else decode_row(Received, held.data)
+    latencies = [now - time_of(request.rows[at][3]) for at, _ in applied if request.copied_at_us is None]
+    after = Received(
+        before.writes + len(applied),
+        before.units + sum(int(write_units(size)) for _, size in applied),
+        before.latency_us + sum(latencies),
+        latencies[-1] if latencies else before.last_latency_us,
+    )
+    evaluation.add(SetReplicationRow(key, encode_row(after)))
+
+
+def save_resync(request: SaveResync, evaluation: Evaluation) -> Message:
+    """Store the progress of a resync, by compare-and-swap: a late request must not skip keys of a pass that began later."""
+    consumer, key = peer_consumer(request.peer), RESYNC + region_of(request.peer).encode()
+    evaluation.require_consumer(consumer)
+    held = evaluation.get(Kind.REPLICATION, key)
+    if (None if held is None else held.data) == request.expected:
+        evaluation.add(SetReplicationRow(key, request.resync))
+        if request.skip_to:
+            assert decode_row(Resync, request.resync).rest == b"", "skipped changes need a whole pass"
+            cursors = AdvanceCursors(request.epoch, {consumer: request.skip_to}, request.skip_to + 1)
+            advance_cursors(cursors, evaluation)
+    return Done()
+
+
+def drop_stamps(request: DropStamps, evaluation: Evaluation) -> Message:
+    """Remove the stable ones of the next stamps. In a table that is no longer global, all are."""
+    keyspace, replication = evaluation.state.keyspace, evaluation.replication
+    stable_us = NOT_NEEDED if replication is None else replication.stable_us
+    prefix = len(keyspace.prefix(STAMP))
+    keys = [key[prefix:] for key, _ in islice(keyspace.scan(STAMP, request.start), evaluation.rows_max)]
+    stable = [key for key in keys if (held := evaluation.get(STAMP, key)) and time_of(held.data) <= stable_us]
+    if stable:
+        evaluation.add(RemoveStamps(stable))
+    return StampsDropped(keys[-1] + b"\x00" if len(keys) == evaluation.rows_max else None)

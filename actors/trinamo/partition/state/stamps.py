@@ -1,0 +1,50 @@
+"""Stamps: when and where an item of a global table was last written (docs/design/regions.md).
+
+    STAMP    key of the item    time 8 | member | 0 | stable time 8 | CBOR {member: time} or nothing
+
+Of two writes to an item, that with the greater stamp wins. Stamps compare as bytes: by their time, then by their member, whose
+name begins with its Region. A stamp without an item is a tombstone. The rest of a stamp is a version vector: it says which
+writes of other members the item had seen. That decides no conflict, but tells a conflict from a later write.
+"""
+
+import struct
+from typing import Final
+
+import cbor2
+
+_TIME: Final = struct.Struct(">Q")
+_SIZE: Final = _TIME.size
+
+
+def next_stamp(time_us: int, member: bytes, stable_us: int, replaced: bytes | None) -> bytes:
+    """Return the stamp of a write in `member`, whose name ends with the zero byte."""
+    seen = b""
+    if replaced is not None:
+        seen = replaced[replaced.index(0, _SIZE) + 1 + _SIZE :]
+        if not replaced.startswith(member, _SIZE):
+            vector = cbor2.loads(seen) if seen else {}
+            seen = cbor2.dumps(vector | {member_of(replaced): time_of(replaced)})
+    return _TIME.pack(time_us) + member + _TIME.pack(stable_us) + seen
+
+
+def time_of(stamp: bytes) -> int:
+    """Return the hybrid timestamp of a write."""
+    time_us: int = _TIME.unpack_from(stamp)[0]
+    return time_us
+
+
+def member_of(stamp: bytes) -> str:
+    """Return the member in which a write was made."""
+    return stamp[_SIZE : stamp.index(0, _SIZE)].decode()
+
+
+def is_from(stamp: bytes, member: bytes) -> bool:
+    """Whether a write was made in `member`, whose name ends with the zero byte."""
+    return stamp.startswith(member, _SIZE)
+
+
+def has_seen(stamp: bytes, other: bytes) -> bool:
+    """Whether a write was made after that of another member had arrived."""
+    rest = stamp[stamp.index(0, _SIZE) + 1 :]
+    vector: dict[str, int] = cbor2.loads(rest[_SIZE:]) if rest[_SIZE:] else {}
+    return time_of(other) <= max(time_of(rest), vector.get(member_of(other), 0))

@@ -1,0 +1,133 @@
+"""Global tables as `GET /_trinamo/regions` shows them: their members, the lag between these, and the writes that were lost."""
+
+from collections.abc import Sequence
+from itertools import permutations
+from typing import Any, Final
+
+from trinamo.base import OperatingError
+from trinamo.cluster import PartitionRecord, TableRecord
+from trinamo.cluster.global_tables import members_of
+from trinamo.cluster.tasks import for_each
+from trinamo.faults import Fault
+from trinamo.faults.regions import RegionFaults
+from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.model.tables.keys import decode_key
+from trinamo.model.values.items import decode_item
+from trinamo.node.node import Node
+from trinamo.partition.messages.replication import LostWrite, ReadReplication, ReplicationState
+from trinamo.partition.state.replication import LOST_KEPT
+from trinamo.server.control.live_cluster import LiveCluster, live_node
+
+LOST_SHOWN: Final = 20
+
+States = dict[str, list[ReplicationState]]
+"""The states of the partitions that have answered, by the Region of their table."""
+
+
+async def show_regions(cluster: LiveCluster, query: dict[str, Any]) -> dict[str, Any]:
+    """Return a tree for JSON. The query may have `table`, `account`, and `lost`: how many lost writes of a table to list.
+
+    Raises `BadControlRequest`.
+    """
+    node, lost_max = live_node(cluster), str(query.get("lost", LOST_SHOWN))
+    if not (lost_max.isascii() and lost_max.isdigit() and len(lost_max) < 9 and int(lost_max) <= LOST_KEPT):
+        raise BadControlRequest(f"lost is a whole number from 0 to {LOST_KEPT}, not {lost_max!r}")
+    try:
+        await node.catalog.refresh()
+    except OperatingError as error:
+        raise BadControlRequest(f"the catalog cannot be read: {error}") from error
+    faults, shown = node.database.replicas.faults, []
+    for members in global_tables(node):
+        first = members[0]
+        if query.get("table", first.spec.name) == first.spec.name and (
+            node.config.shared or query.get("account", first.account) == first.account
+        ):
+            for member in members:
+                await node.database.replicas.receive(member)
+            shown.append(
+                _table(members, await read_states(node, members, int(lost_max)), faults, int(lost_max))
+            )
+    return {"shared": node.config.shared, "down": faults.down, "cuts": faults.groups, "tables": shown}
+
+
+def global_tables(node: Node) -> list[list[TableRecord]]:
+    """Return the members of each global table in the view of a node, by account and name."""
+    tables = node.view.tables
+    groups = {
+        record.member.group if record.member else record.table_id: record
+        for record in tables.values()
+        if record.peers or (record.shared_replicas and record.is_visible)
+    }
+    ordered = sorted(groups.values(), key=lambda record: (record.account, record.spec.name))
+    return [members_of(record, tables) for record in ordered]
+
+
+async def read_states(node: Node, members: Sequence[TableRecord], lost_max: int = 0) -> States:
+    """Ask all partitions of the members. One that does not answer is left out."""
+    states: States = {member.region: [] for member in members}
+
+    async def read(part: tuple[str, PartitionRecord]) -> None:
+        region, route = part
+        try:
+            states[region].append(await node.router.call(route, ReadReplication(route.epoch, lost_max)))
+        except OperatingError:
+            return
+
+    await for_each(
+        [(each.region, route) for each in members if each.peers for route in each.partitions], read
+    )
+    return states
+
+
+def _table(
+    members: Sequence[TableRecord], states: States, faults: RegionFaults, lost_max: int
+) -> dict[str, Any]:
+    first = members[0]
+    statuses = {each.region: first.status for each in first.shared_replicas}
+    statuses = statuses or {each.region: each.status for each in members}
+    lost = [
+        (region, write) for region, found in states.items() for state in found for write in state.last_lost
+    ]
+    lost.sort(key=lambda pair: (pair[1].winning_time_us, pair[0], pair[1].key), reverse=True)
+    return {
+        "account": first.account,
+        "name": first.spec.name,
+        "consistency": "EVENTUAL",
+        "members": [{"region": region, "status": status.value} for region, status in statuses.items()],
+        "links": [_link(first.spec.name, *pair, states, faults) for pair in permutations(states, 2)],
+        "lost_writes": sum(state.lost for found in states.values() for state in found),
+        "last_lost_writes": [_lost(first, region, write) for region, write in lost[:lost_max]],
+        "complete": all(len(states[each.region]) == len(each.partitions) for each in members if each.peers),
+    }
+
+
+def _link(table: str, sender: str, receiver: str, states: States, faults: RegionFaults) -> dict[str, Any]:
+    received = [state.received[sender] for state in states[receiver] if sender in state.received]
+    fault: Fault | None = faults.cut(sender, receiver) or faults.lag(table, sender, receiver)
+    return {
+        "from": sender,
+        "to": receiver,
+        "cut": faults.cut(sender, receiver) is not None,
+        "fault": None if fault is None else fault.id,
+        "lag_ms": round(
+            1000 * max((state.lags_s.get(receiver, 0.0) for state in states[sender]), default=0.0), 1
+        ),
+        "writes": sum(each.writes for each in received),
+        "write_units": sum(each.units for each in received),
+        "latency_ms_sum": round(sum(each.latency_us for each in received) / 1000, 1),
+        "last_latency_ms": round(max((each.last_latency_us for each in received), default=0) / 1000, 1),
+    }
+
+
+def _lost(table: TableRecord, region: str, write: LostWrite) -> dict[str, Any]:
+    return {
+        "key": decode_key(table.spec.keys, write.key),
+        "lost": _write(region, write.time_us, write.item),
+        "won": _write(write.winner, write.winning_time_us, write.winning_item),
+    }
+
+
+def _write(region: str, time_us: int, item: bytes | None) -> dict[str, Any]:
+    """A delete has the item None. An item that was too large to be kept is left out."""
+    shown = {"region": region, "time": time_us / 1e6}
+    return shown if item == b"" else shown | {"item": item and decode_item(item)}

@@ -1,0 +1,108 @@
+"""Advances the stable time of global tables, and removes the stamps and tombstones up to it (docs/design/regions.md).
+
+The leader of a partition that has had stamps for some time runs a round for the whole global table. Leaders wait for
+different times, and begin to wait again after another's round, so mostly only one does. Without stamps nothing happens.
+"""
+
+from collections.abc import Iterable, Sequence
+from itertools import permutations
+from typing import Final
+
+from trinamo.cluster.catalog import Change, Tables
+from trinamo.cluster.global_tables import peers_of, with_stable_time
+from trinamo.cluster.records import Counters, TableRecord
+from trinamo.cluster.replication import wait_replicated
+from trinamo.lsm.layout import STAMP
+from trinamo.model.tables.specs import TableStatus
+from trinamo.partition.messages.history import RaiseClock
+from trinamo.partition.messages.replication import DropStamps
+from trinamo.partition.state.settings import NOT_NEEDED
+from trinamo.supervisor.loop.control_context import ControlContext, LedPartition
+from trinamo.supervisor.loop.partition_workers import PartitionWorker, PartitionWorkers, WorkerKey
+
+ROUND_AFTER_S: Final = (
+    30.0  # up to twice as long. A round costs a log entry in each partition, and one in the catalog
+)
+EARLY_ROUND_AFTER_S: Final = 0.3
+
+
+class StampCleanup(PartitionWorkers):
+    """Runs the workers that remove stamps, also for tables that are no longer global."""
+
+    def names(self, table: TableRecord) -> Iterable[str]:
+        has_stamps = (
+            table.member is not None and table.is_visible and table.status is not TableStatus.DELETING
+        )
+        return ["stamps"] if has_stamps else []
+
+    def make_worker(self, key: WorkerKey) -> "StampWorker":
+        return StampWorker(self.context, key)
+
+
+class StampWorker(PartitionWorker):
+    """Removes the stable stamps of one partition, and makes the others stable."""
+
+    _removed_up_to = 0  # the stable time of the last pass
+    _round_at: float | None = None
+
+    async def step(self, led: LedPartition) -> float | None:
+        context, state = self.context, led.replica.state
+        replication = state.settings.replication
+        stable_us = NOT_NEEDED if replication is None else replication.stable_us
+        if self._round_at is None and next(state.keyspace.scan(STAMP), None) is None:
+            self.follow_feed(led.replica)
+            return None
+        self._unsubscribe()  # writes change nothing until the round
+        if stable_us != self._removed_up_to:
+            start: bytes | None = b""
+            while start is not None:
+                start = (await context.router.call(led.route, DropStamps(led.route.epoch, start))).rest
+            self._removed_up_to, self._round_at = stable_us, None
+            return 0
+        if self._round_at is None:
+            early = context.failpoints.buggify("regions: early round")
+            wait_s = (EARLY_ROUND_AFTER_S if early else ROUND_AFTER_S) * (1 + context.random.random())
+            self._round_at = context.clock.monotonic() + wait_s
+        if context.clock.monotonic() < self._round_at:
+            return self._round_at - context.clock.monotonic()
+        self._round_at, self._removed_up_to = None, stable_us if replication else 0
+        time_us = max(state.applied.clock, int(context.clock.wall() * 1e6))
+        if await advance_stable_time(context, led.table, time_us):
+            self.follow_feed(led.replica)
+            return EARLY_ROUND_AFTER_S  # or as soon as the partition has the new settings
+        return 0
+
+
+async def advance_stable_time(context: ControlContext, table: TableRecord, time_us: int) -> bool:
+    """Make a time stable, unless a member is being filled or cannot be reached. Raises operating errors."""
+    members = _members(table, context.view.tables)
+    pairs = list(permutations(members, 2))
+    if not pairs or any(each.status is TableStatus.CREATING for each in members):
+        return False
+    if any(context.region_faults.cut(one.region, other.region) for one, other in pairs):
+        return False
+    for member in members:
+        for route in member.partitions:
+            await context.router.call(route, RaiseClock(route.epoch, route.end, time_us))
+    # The second pass delivers the writes that conflict with those of the first, while stamps still show the conflict.
+    for sender, receiver in pairs * 2:
+        assert receiver.member is not None
+        await wait_replicated(context.router, sender, receiver.member.name)
+    context.failpoints.crash_point("regions: stable, not in the catalog")
+
+    def decide(_: Counters, tables: Tables) -> Change | None:
+        now = _members(tables[table.address], tables) if table.address in tables else []
+        if _identities(now) != _identities(members):
+            return None
+        is_later = all(each.member and each.member.replication.stable_us < time_us for each in now)
+        return Change(list(with_stable_time(now, time_us)), []) if is_later else None
+
+    return await context.catalog.change(decide) is not None
+
+
+def _members(table: TableRecord, tables: Tables) -> list[TableRecord]:
+    return [table, *peers_of(table, tables)]
+
+
+def _identities(members: Sequence[TableRecord]) -> list[tuple[str, int]]:
+    return [(each.table_id, each.member.replication.generation) for each in members if each.member]
