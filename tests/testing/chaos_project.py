@@ -172,6 +172,12 @@ def work():
             rows.put_item(Item={"id": "done", "n": job["Item"]["n"]})
 
 
+def store_a_report():
+    found = rows.query(IndexName="by-v", KeyConditionExpression=Key("v").eq(1))
+    rows.put_item(Item={"id": "report", "n": found["Count"]})
+    return found["Count"]
+
+
 def all_or_error(numbers):
     if db.batch_write_item(RequestItems={"rows": [{"PutRequest": {"Item": key(n)}} for n in numbers]})["UnprocessedItems"]:
         raise TimeoutError("try again")
@@ -205,7 +211,10 @@ import app
 
 ROWS = {
     "TableName": "rows",
-    "AttributeDefinitions": [{"AttributeName": "id", "AttributeType": "S"}, {"AttributeName": "n", "AttributeType": "N"}],
+    "AttributeDefinitions": [{"AttributeName": name, "AttributeType": kind} for name, kind in (("id", "S"), "nN", "vN")],
+    "GlobalSecondaryIndexes": [
+        {"IndexName": "by-v", "KeySchema": [{"AttributeName": "v", "KeyType": "HASH"}], "Projection": {"ProjectionType": "ALL"}}
+    ],
     "KeySchema": [{"AttributeName": "id", "KeyType": "HASH"}, {"AttributeName": "n", "KeyType": "RANGE"}],
     "BillingMode": "PAY_PER_REQUEST",
     "StreamSpecification": {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"},
@@ -367,6 +376,7 @@ def test_reads_that_need_one_page(rows):
 
 def test_a_cursor_for_the_caller(rows):
     assert len(app.page_for_a_client()[0]) == 4
+    assert len(app.page_for_a_client(app.key(0))[0]) == 3
 
 
 def test_a_line_accepts(rows):
@@ -412,6 +422,11 @@ def test_a_worker_may_leave_a_job_for_the_next_time(rows):
     app.put(8)
     app.work()
     assert rows.scan()["Count"] == 8
+
+
+def test_a_report_from_an_index(rows):
+    app.put(7, v=1)
+    assert app.store_a_report() == 1
 
 
 def test_an_honest_error(rows):

@@ -8,6 +8,7 @@ import ast
 import inspect
 import textwrap
 import traceback
+from collections import Counter
 from collections.abc import Iterator
 from typing import Final
 
@@ -29,16 +30,14 @@ def is_excused(disturbance: Disturbance, trial: Trial, usual: Trial, error: Base
         return False
     later = trial.sent[trial.sent.index(sent) + 1 :]
     if behaviour in LAGS:
-        return not _trusts(sent, disturbance.missed, later, usual)
+        return not _trusts(sent, disturbance, later, usual)
     again = [each for each in later if each.place == sent.place or _continues(each, sent)]
     if behaviour is Behaviour.LOST_ANSWER:
         return not again  # it has passed on that the outcome is unknown
     nodes = list(_syntax(sent))
     names = {getattr(node, "attr", None) or _text(node) for node in nodes}
     if behaviour in PAGES:  # it gives its caller a cursor
-        followed = any(is_later_page(each.call.parameters) for each in again) or is_later_page(
-            sent.call.parameters
-        )
+        followed = any(_continues(each, sent) and is_later_page(each.call.parameters) for each in later)
         return (
             bool(names & _CURSORS) and not followed and not any(isinstance(node, ast.While) for node in nodes)
         )
@@ -51,17 +50,21 @@ def _continues(later: Sent, sent: Sent) -> bool:
     return later.visit is sent.visit and later.call.operation == sent.call.operation
 
 
-def _trusts(read: Sent, missed: Sent | None, later: list[Sent], usual: Trial) -> bool:
+def _trusts(read: Sent, disturbance: Disturbance, later: list[Sent], usual: Trial) -> bool:
     """Whether a call has missed its own write, or has written on the strength of a stale read.
 
-    A call that only shows stale data, refuses, or leaves work for the next time has done no harm.
+    A call that only shows stale data, refuses, or leaves work for the next time has done no harm. Nor has one that stores
+    what an index shows, such as a report: it could not have read better. It must have written more than it should.
     """
-    visit = read.visit
+    visit, missed = read.visit, disturbance.missed
     if missed is not None and missed.visit is visit:
         return True
     if not any(each.wrote and each.visit is visit for each in later):
         return False
-    return not any(each.name == visit.name and visit.written < each.written for each in usual.visits.values())
+    expected = next((each.written for each in usual.visits.values() if each.name == visit.name), Counter())
+    if visit.written == expected:
+        return disturbance.plan.behaviour is not Behaviour.INDEX_LAG
+    return not visit.written < expected
 
 
 def _syntax(sent: Sent) -> Iterator[ast.AST]:

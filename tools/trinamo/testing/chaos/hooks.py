@@ -72,7 +72,7 @@ class ChaosHooks:
     def pytest_runtest_protocol(self, item: pytest.Item, nextitem: pytest.Item | None) -> bool | None:
         if not isinstance(item, pytest.Function) or item.config.getoption("setuponly", False):
             return None
-        if item.get_closest_marker("flaky") is not None:  # another plugin runs it again
+        if item.get_closest_marker("flaky") or hasattr(item.obj, "hypothesis"):  # they repeat it themselves
             return None
         item.ihook.pytest_runtest_logstart(nodeid=item.nodeid, location=item.location)
         attempts = self._attempts = Attempts(item)
