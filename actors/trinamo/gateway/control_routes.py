@@ -17,6 +17,7 @@
 | POST   /_trinamo/advice       | it begins to watch: `{}` |
 | DELETE /_trinamo/advice       | it stops |
 | GET    /_trinamo/regions      | `show_regions(query)`: `?table=orders&lost=100` |
+| GET    /_trinamo/differences  | what `--compare` has found; `?file=1`: the file that repeats the first |
 | GET    /_trinamo/requests     | `RequestLog.show()`; `?after=7`: only those after number 7 |
 | GET    /_trinamo/requests/7   | `RequestLog.show_one(7)` |
 | POST   /_trinamo/reset        | `Control.reset(body)`; an empty body is `{}` |
@@ -218,6 +219,8 @@ class ControlRouter:
             return self._show_requests(name, request)
         if name in self._queries and request.method not in change:
             return await self._answer_query(name, request)
+        if name == b"differences":
+            return _error(404, "there are no differences to show without --compare")
         if view is None and not change:
             return _error(404, f"there is no {request.path.decode('latin-1')}")
         if view is not None and request.method in (b"GET", b"HEAD"):

@@ -22,7 +22,6 @@ class Place(IntEnum):
     PERMISSIONS = auto()
     ADVISER = auto()
     CHAOS = auto()
-    COMPARISON = auto()
 
 
 class Layers:
@@ -34,6 +33,7 @@ class Layers:
         self.active = False
         self._layers: dict[Place, Layer] = {}
         self._first = engine
+        self._is_wrapped = False
 
     def __repr__(self) -> str:
         return f"<Layers {' '.join(place.name for place in sorted(self._layers)) or 'none'}>"
@@ -50,11 +50,16 @@ class Layers:
         self.engine = engine
         self._connect()
 
+    def wrap_engine(self, layer: Layer) -> None:
+        """Put a layer around the engine itself, so that it also gets the requests that bypass the others."""
+        self._is_wrapped = True
+        self.replace_engine(partial(layer, self.engine))
+
     def _connect(self) -> None:
         first = self.engine
         for each in sorted(self._layers, reverse=True):
             first = partial(self._layers[each], first)
-        self._first, self.active = first, bool(self._layers)
+        self._first, self.active = first, bool(self._layers) or self._is_wrapped
 
     def handle(self, request: ApiRequest) -> Awaitable[bytes | ApiError]:
         """Answer a request through all layers. This is a `Handle`."""

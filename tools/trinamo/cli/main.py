@@ -30,6 +30,7 @@ _COMMANDS: Final = {
     "node": ("trinamo.cli.serve.node", "node", "Run one node of a cluster until Ctrl-C."),
     "nodes": ("trinamo.cli.admin.nodes", "nodes", "List, add and remove the nodes of a running cluster."),
     "query": ("trinamo.cli.data.query", "query", "Show the items that match a condition on the key."),
+    "replay": ("trinamo.cli.serve.replay", "replay", "Repeat a difference that --compare has found."),
     "reset": ("trinamo.cli.admin.snapshots", "reset", "Remove all tables."),
     "restore": ("trinamo.cli.admin.snapshots", "restore", "Restore the tables of a snapshot."),
     "scan": ("trinamo.cli.data.query", "scan", "Show all items of a table, or those that match a filter."),

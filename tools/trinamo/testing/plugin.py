@@ -51,6 +51,11 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         help="Run the tests on this engine, in tables with a prefix that they do not see.",
     )
     group.addoption(
+        "--dynamodb-compare",
+        metavar="URL|aws://REGION",
+        help="Send each request to this endpoint too, in temporary tables, and report the answers that differ.",
+    )
+    group.addoption(
         "--dynamodb-allow-writes",
         action="store_true",
         help="With an upstream that is not on this machine: also allow replicas, exports and Kinesis destinations.",

@@ -11,4 +11,8 @@ def open_cluster(config: Config, *, single: SingleNode | None = None, clock: Clo
         from trinamo.server.upstream.cluster import UpstreamCluster
 
         return UpstreamCluster(config, clock=clock)
+    if config.compare is not None:
+        from trinamo.server.compare.cluster import ComparedCluster
+
+        return ComparedCluster(config, clock=clock)
     return Cluster(config, single=single, clock=clock)

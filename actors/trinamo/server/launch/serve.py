@@ -257,7 +257,7 @@ def read_keys(auth: Path | None) -> Credentials | None:
 
 def _check_remote(config: Config, listener: TcpListener) -> None:
     """Whoever can use the port acts with the user's credentials at the other endpoint."""
-    remote = config.upstream
+    remote = config.upstream or config.compare
     if remote is None:
         return
     if remote.is_port(listener.port):

@@ -119,6 +119,8 @@ class Config:
     """The share of requests that chaos tries to disturb (docs/chaos.md)."""
     upstream: Remote | None = None
     """The engine that stores the data, in place of nodes."""
+    compare: Remote | None = None
+    """The endpoint that gets each request too, for a comparison of the answers."""
     advice: bool = False
     """Whether the adviser watches from the start (docs/advice.md)."""
 
@@ -183,7 +185,8 @@ class Config:
             return f"upstream {self.upstream.target}"
         nodes = "1 node" if count == 1 else f"{count} nodes"
         if self.data is None:
-            return f"{nodes}, in memory"
+            compared = "" if self.compare is None else f", compared with {self.compare.target}"
+            return f"{nodes}, in memory{compared}"
         return f"{nodes}, in {self.data}, {self.durability.value}"
 
 

@@ -12,6 +12,8 @@ from trinamo.server.upstream.names import Tree, created_table
 from trinamo.server.upstream.removal import Patience
 from trinamo.world import Clock
 
+ANY: Final = "(not compared)"
+"""Stands for a member of an answer of which nothing is known. It equals every value, and also a missing member."""
 SIZE_MAX: Final = 32 << 20
 _ENTRY_SIZE: Final = 400  # the memory of a write besides its body
 CHANGE_STATUS: Final = frozenset({"CreateTable", "UpdateTable", "DeleteTable"})
@@ -94,8 +96,8 @@ async def perform_fully(engine: RemoteEngine, clock: Clock, operation: str, para
 
 
 def _joined(first: Tree, second: Tree) -> Tree:
-    """Return the answer to a batch in two parts. It says nothing about capacity."""
-    joined = {member: value for member, value in second.items() if member != "ConsumedCapacity"}
+    """Return the answer to a batch in two parts."""
+    joined = {**second, "ConsumedCapacity": ANY, "ItemCollectionMetrics": ANY}
     for table, items in (first.get("Responses") or {}).items():
         responses = joined.setdefault("Responses", {})
         responses[table] = [*items, *responses.get(table, ())]

@@ -252,6 +252,7 @@ def dev(
     control_token: str | None,
     upstream: str | None,
     allow_writes: bool,
+    compare: str | None,
 ) -> None:
     """Run a cluster on this machine until Ctrl-C.
 
@@ -271,7 +272,7 @@ def dev(
     chosen |= {} if history_bytes is None else {"history_bytes": history_bytes}
     chosen |= {} if split_heat is None else {"split_heat": split_heat}
     try:
-        remote = read_remote(upstream, allow_writes)
+        remote = read_remote(upstream, compare, allow_writes)
         chosen, shared = chosen | remote, shared or bool(remote)
         tables: list[InitialTable] = []
         specs = [spec for text in triggers for spec in read_trigger(text)]

@@ -1,6 +1,6 @@
 """The options of `trinamo dev` that name another endpoint."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from typing import Any, Final, TypeVar
 
 import click
@@ -45,6 +45,11 @@ _OPTIONS: Final = (
         is_flag=True,
         help="With an --upstream that is not on this machine: also change tables that this run has not created.",
     ),
+    click.option(
+        "--compare",
+        metavar="URL|aws://REGION",
+        help="Send each request to this endpoint too, in temporary tables, and report the answers that differ.",
+    ),
 )
 
 
@@ -54,20 +59,27 @@ def remote_options(command: F) -> F:
     return command
 
 
-def read_remote(upstream: str | None, allow_writes: bool) -> dict[str, Any]:
+def read_remote(upstream: str | None, compare: str | None, allow_writes: bool) -> dict[str, Any]:
     """Return the fields of `Config`. Raises `ValueError`."""
-    if upstream is None:
-        if allow_writes:
-            raise ValueError("--allow-writes needs --upstream")
-        return {}
+    if upstream is not None:
+        _refuse(NEED_NODES | {"compare"}, "needs Trinamo's own nodes, and with --upstream there are none")
+        return {"upstream": _remote("--upstream", upstream, allow_writes=allow_writes)}
+    if allow_writes:
+        raise ValueError("--allow-writes needs --upstream; --compare only uses tables of its own")
+    if compare is not None:
+        _refuse(
+            {"data", "processes"}, "does not work with --compare, which begins without tables in one process"
+        )
+        return {"compare": _remote("--compare", compare, temporary=True)}
+    return {}
+
+
+def _refuse(names: Collection[str], reason: str) -> None:
     context = click.get_current_context()
     for parameter in context.command.params:
         name = parameter.name or ""
-        if name in NEED_NODES and context.get_parameter_source(name) is not ParameterSource.DEFAULT:
-            raise ValueError(
-                f"{parameter.opts[0]} needs Trinamo's own nodes, and with --upstream there are none"
-            )
-    return {"upstream": _remote("--upstream", upstream, allow_writes=allow_writes)}
+        if name in names and context.get_parameter_source(name) is not ParameterSource.DEFAULT:
+            raise ValueError(f"{parameter.opts[0]} {reason}")
 
 
 def _remote(flag: str, target: str, **settings: Any) -> Any:

@@ -1,4 +1,4 @@
-"""The hooks of `--dynamodb-upstream`. Only a run with this option loads them.
+"""The hooks of `--dynamodb-upstream` and `--dynamodb-compare`. Only a run with one of them loads them.
 
 1. Credentials and Region are read once, before the project's first module: suites replace them with false ones. Workers of
    pytest-xdist get them from their controller.
@@ -52,6 +52,10 @@ class RemoteRun:
     def attach(self, shared: "SharedCluster") -> None:
         self._shared = shared
         shared.remote = lambda: {self._field: self._settings()}
+        if self._field == "compare":
+            from trinamo.testing.pytest_hooks.compare import CompareRun
+
+            self._config.pluginmanager.register(CompareRun(self._config, shared), "trinamo-compare")
 
     def _settings(self) -> Remote:
         if self._remote.credentials is None:

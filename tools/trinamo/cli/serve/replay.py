@@ -1,0 +1,33 @@
+"""`trinamo replay`: repeats a difference that `--compare` has found."""
+
+from pathlib import Path
+
+import click
+
+from trinamo.cli.common.examples import examples
+
+
+@click.command(epilog=examples("trinamo replay trinamo-difference.json"))
+@click.argument("file", type=click.Path(path_type=Path, exists=True, dir_okay=False))
+def replay(file: Path) -> int:
+    """Repeat a difference that --compare has found, without the other endpoint.
+
+    Its requests run on a new cluster in memory. The exit status is 1 if the last answer still differs from the one in FILE.
+    """
+    import trio
+
+    from trinamo.base.text import printable
+    from trinamo.server.compare import replay as replaying
+    from trinamo.server.compare.differences import mismatch_lines
+
+    try:
+        recorded = replaying.read_recorded(file.read_bytes())
+        found = trio.run(replaying.replay, recorded)
+    except (OSError, ValueError) as error:
+        raise click.UsageError(f"{file}: {error}") from None
+    operation, count = recorded.requests[-1][0], len(recorded.requests)
+    verdict = "differs from the answer" if found else "is the same as the answer"
+    click.echo(printable(f"the answer to request {count}, {operation}, {verdict} of {recorded.other}"))
+    for line in mismatch_lines([each.show() for each in found]):
+        click.echo(line)
+    return 1 if found else 0

@@ -1,0 +1,58 @@
+"""The hooks that `--dynamodb-compare` adds to those of `remote`: differences name their test, and the run ends with a report."""
+
+from typing import TYPE_CHECKING, Any, Final
+
+import orjson
+import pytest
+
+from trinamo.server.compare.cluster import ComparedCluster
+from trinamo.server.compare.differences import Differences, report
+from trinamo.server.service.cluster import Cluster
+
+if TYPE_CHECKING:
+    from trinamo.testing.shared_cluster import SharedCluster
+
+_FOUND: Final = "trinamo_differences"
+
+
+class CompareRun:
+    """Collects the differences of all clusters of a run, also those of the workers of pytest-xdist."""
+
+    def __init__(self, config: pytest.Config, shared: "SharedCluster") -> None:
+        self._config = config
+        self._own: list[Differences] = []
+        self._results: list[Any] = []  # of each cluster: what it shows, and the file of its first difference
+        self._test: str | None = None
+        shared.on_start.append(self._follow)
+
+    def _follow(self, cluster: Cluster) -> None:
+        assert isinstance(cluster, ComparedCluster)
+        cluster.reports_at_end = False
+        cluster.differences.test = self._test
+        self._own.append(cluster.differences)
+
+    def pytest_runtest_logstart(self, nodeid: str) -> None:
+        self._test = nodeid
+        for differences in self._own[-1:]:
+            differences.test = nodeid
+
+    @pytest.hookimpl(trylast=True)
+    def pytest_sessionfinish(self) -> None:
+        self._results += ((each.show(), each.file(1)) for each in self._own)
+        if hasattr(self._config, "workeroutput"):
+            self._config.workeroutput[_FOUND] = orjson.dumps(self._results)
+
+    @pytest.hookimpl(optionalhook=True)
+    def pytest_testnodedown(self, node: Any) -> None:
+        self._results += orjson.loads(getattr(node, "workeroutput", {}).get(_FOUND, b"[]"))
+
+    def pytest_terminal_summary(self, terminalreporter: Any) -> None:
+        if hasattr(self._config, "workeroutput"):
+            return
+        terminalreporter.section("dynamodb comparison")
+        if not self._results:
+            terminalreporter.write_line("no test has used the cluster")
+            return
+        file = next((file for shown, file in self._results if shown["differences"]), None)
+        for line in report([shown for shown, _ in self._results], file, self._config.invocation_params.dir):
+            terminalreporter.write_line(line)
