@@ -39,6 +39,7 @@ async def running(
     split_heat: int = 0,
     replace_after_s: float = 300.0,
     s3=None,
+    throttling: bool = False,
 ) -> AsyncIterator[Cluster]:
     """Run a cluster. The test must have the parameter `autojump_clock`; as a mark, `usefixtures` does not set the clock."""
     config = Config(
@@ -52,6 +53,7 @@ async def running(
         split_heat=split_heat,
         replace_after_s=replace_after_s,
         s3=s3,
+        throttling=throttling,
     )
     cluster = Cluster(config, bounds=bounds)
     async with trio.open_nursery() as nursery:

@@ -2,9 +2,11 @@
 
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
+from functools import partial
 from typing import Any
 
 import attrs
+import orjson
 import pytest
 import trio
 
@@ -14,7 +16,7 @@ from trinamo.base import NodeId, PartitionId
 from trinamo.cluster.records import NodeRecord, Topology
 from trinamo.gateway.connections import ServerStatistics
 from trinamo.gateway.control_routes import BadControlRequest, ControlPolicy, ControlRouter
-from trinamo.gateway.http.request_log import RequestLog, Subject
+from trinamo.gateway.http.request_log import ENTRIES_MAX, RequestLog, Subject
 from trinamo.lsm import MemoryStorage
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.service.cluster import Cluster
@@ -109,16 +111,43 @@ async def test_a_control_request_to_any_process_concerns_all_nodes() -> None:
 
 
 async def test_the_metrics_of_a_process_have_the_requests_of_all() -> None:
-    metrics, requests = (
-        parse(b"GET /_trinamo/%b HTTP/1.1\r\nHost: localhost\r\n\r\n" % name)
-        for name in (b"metrics", b"requests")
-    )
+    metrics = parse(b"GET /_trinamo/metrics HTTP/1.1\r\nHost: localhost\r\n\r\n")
     async with processes() as all_:
         for each in all_:
             each.log.add(each.cluster.clock.monotonic(), Subject("any", "PutItem", "tab"), b"{}", b"{}")
         answer = await all_[1].router.answer(metrics)
         assert b'seconds_count{operation="PutItem",result="OK"} 3.0' in answer.body
-        assert (await all_[1].router.answer(requests)).status == 404
+
+
+async def test_any_process_shows_the_requests_and_the_usage_of_all() -> None:
+    async def show(process: Process, name: str) -> Any:
+        request = parse(b"GET /_trinamo/%b HTTP/1.1\r\nHost: localhost\r\n\r\n" % name.encode())
+        return orjson.loads((await process.router.answer(request)).body)
+
+    async with processes() as all_:
+        assert (await show(all_[2], "requests"))["last"] == 0  # bodies are kept from now on
+        for number in 2, 0, 1, 2:
+            each, body = all_[number], b'{"in": %d}' % number
+            each.log.add(
+                each.cluster.clock.monotonic(), Subject(f"account {number}", "PutItem", "tab"), body, b"{}"
+            )
+            await each.cluster.ask("PutItem", {"TableName": "tab", "Item": KEY})
+        assert [each["id"] for each in (await show(all_[1], "requests?after=1"))["requests"]] == [2, 3, 4]
+        assert [(await show(all_[2], f"requests/{id_}"))["request"]["in"] for id_ in (1, 2, 3)] == [2, 0, 1]
+        own = partial(all_[1].router.perform_anywhere, "GET", "requests")
+        assert [each["id"] for each in (await own({"after": 0, "account": "account 2"}))["requests"]] == [
+            1,
+            4,
+        ]
+        assert await own({"id": 3, "account": "account 2"}) == {}
+        for _ in range(ENTRIES_MAX + 5):
+            all_[1].log.add(0.0, Subject("any", "GetItem", "tab"), b"{}", b"{}")
+        shown = await show(all_[0], "requests?after=4")
+        assert (shown["last"], shown["dropped"]) == (4 + ENTRIES_MAX + 5, 5)
+        usage = await show(all_[2], "usage")
+        assert (usage["totals"]["write_units"], usage["hot_keys"][0]["write_units"]) == (4, 4)
+        await all_[1].change("usage", "DELETE")
+        assert await all_[2].cluster.usage.minutes() == {}
 
 
 async def test_a_snapshot_is_restored_by_any_process() -> None:

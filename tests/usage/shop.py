@@ -68,3 +68,28 @@ async def send(cluster, operation, parameters, *, fast=False, account=ACCOUNT):
         answer = await receiver.receive()
     answer = answer or await cluster.handle(request())
     return answer if isinstance(answer, ApiError) else orjson.loads(answer)
+
+
+STREAM = {"StreamSpecification": {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}}
+
+
+def provisioned(table, read, write):
+    """Return a table whose global indexes have the same capacity as it."""
+    units = {"ProvisionedThroughput": {"ReadCapacityUnits": read, "WriteCapacityUnits": write}}
+    indexes = [index | units for index in table.get("GlobalSecondaryIndexes", ())]
+    return (
+        table
+        | units
+        | {"BillingMode": "PROVISIONED"}
+        | ({"GlobalSecondaryIndexes": indexes} if indexes else {})
+    )
+
+
+async def read_stream(cluster):
+    """Return the records of the first shard of the only stream, with one GetRecords."""
+    stream = {"StreamArn": (await cluster.ask("ListStreams", {}))["Streams"][0]["StreamArn"]}
+    shard = (await cluster.ask("DescribeStream", stream))["StreamDescription"]["Shards"][0]["ShardId"]
+    iterator = await cluster.ask(
+        "GetShardIterator", stream | {"ShardId": shard, "ShardIteratorType": "TRIM_HORIZON"}
+    )
+    return (await cluster.ask("GetRecords", iterator))["Records"]

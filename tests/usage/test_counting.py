@@ -4,7 +4,6 @@ from collections import Counter
 
 import orjson
 import pytest
-import trio
 
 from cluster.clusters import running
 from trinamo.model.requests.errors import ApiError
@@ -178,7 +177,7 @@ async def test_throttles_count_by_item_and_a_batch_is_a_throttled_request_only_a
 async def test_minutes_follow_the_clock_of_the_cluster_and_a_reset_clears_them(autojump_clock, fast):
     async with running() as cluster:
         await cluster.ask("CreateTable", PLAIN)
-        await trio.sleep(61 - cluster.wall_clock.now() % 60)
+        await cluster.wall_clock.advance(61 - cluster.wall_clock.now() % 60)
         first = int(cluster.wall_clock.now() // 60)
         await send(cluster, "PutItem", put("a"), fast=fast)
         await cluster.wall_clock.advance(300)

@@ -5,7 +5,7 @@
 | GET    /_trinamo/health       | `Control.health()`; a 503 if it has `problems` |
 | GET    /_trinamo/cluster      | `Control.cluster()` |
 | GET    /_trinamo/server       | `ServerStatistics`, and the tasks of the process |
-| GET    /_trinamo/metrics      | the same, `Durations` and `Control.cluster()`, as text for Prometheus |
+| GET    /_trinamo/metrics      | the same, `Durations`, `Control.cluster()` and usage, as text for Prometheus |
 | GET    /_trinamo/faults       | `Control.fault_view()` |
 | GET    /_trinamo/clock        | `Control.clock_view()` |
 | GET    /_trinamo/triggers     | `Control.trigger_view()` |
@@ -20,6 +20,9 @@
 | GET    /_trinamo/differences  | what `--compare` has found; `?file=1`: the file that repeats the first |
 | GET    /_trinamo/requests     | `RequestLog.show()`; `?after=7`: only those after number 7 |
 | GET    /_trinamo/requests/7   | `RequestLog.show_one(7)` |
+| GET    /_trinamo/usage        | units, hot keys and cost (`Routes`): `?table=orders&runs=1000` |
+| POST   /_trinamo/usage        | begins or ends a recording: `{"begin": "r1"}` |
+| DELETE /_trinamo/usage        | clears the usage |
 | POST   /_trinamo/reset        | `Control.reset(body)`; an empty body is `{}` |
 | POST   /_trinamo/snapshot     | `Control.take_snapshot(body)` |
 | DELETE /_trinamo/snapshot/s1  | `Control.remove_snapshot("s1")` |
@@ -50,6 +53,7 @@ Order of checks: path (404), method (405), token or signature (401), origin and 
 """
 
 import hmac
+import re
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from functools import partial
 from typing import Any, Final, Protocol
@@ -148,6 +152,7 @@ class ControlPolicy:
 _ONE_FAULT: Final = b"faults/"
 _ONE_REQUEST: Final = b"requests/"
 _AFTER: Final = b"after="
+_NUMBER: Final = re.compile(rb"[0-9]{1,18}")
 _ONE_NODE: Final = b"nodes/"
 _ONE_SNAPSHOT: Final = b"snapshot/"
 View = Callable[[], Awaitable[dict[str, Any]]]
@@ -160,8 +165,7 @@ class ControlRouter:
     """Answers requests under `/_trinamo/` with a `Control`.
 
     `statistics` returns the statistics of the HTTP server, and `request_log` has the last requests of this process. `delegation`
-    is given if there are several processes. Then only the durations in the log are shown, since it lacks the requests of the
-    others.
+    is given if there are several processes. Then the route `requests` has the requests of all.
     """
 
     def __init__(
@@ -216,7 +220,7 @@ class ControlRouter:
         name = request.path.removeprefix(CONTROL_PREFIX)
         view, change = self._views.get(name), self._changes_of(name)
         if name == b"requests" or name.startswith(_ONE_REQUEST):
-            return self._show_requests(name, request)
+            return await self._show_requests(name, request)
         if name in self._queries and request.method not in change:
             return await self._answer_query(name, request)
         if name == b"differences":
@@ -252,10 +256,10 @@ class ControlRouter:
             "GET", name, orjson.dumps(query if account is None else query | {"account": account})
         )
 
-    def _show_requests(self, name: bytes, request: HttpRequest) -> Answer:
+    async def _show_requests(self, name: bytes, request: HttpRequest) -> Answer:
         log = self._request_log
-        if log is None or self._delegation is not None:
-            return _error(404, "requests are only shown if all nodes run in one process")
+        if log is None:
+            return _error(404, "this cluster keeps no log of requests")
         if request.method not in (b"GET", b"HEAD"):
             return _method_not_allowed(b"GET")
         refusal = self._refuse_view(request)
@@ -263,11 +267,18 @@ class ControlRouter:
             return refusal
         account = self._visible_account(request)
         if name == b"requests":
-            after = request.query.removeprefix(_AFTER)
-            return _tree(200, log.show(int(after) if after.isdigit() else 0, account))
-        number = name.removeprefix(_ONE_REQUEST)
-        found = log.show_one(int(number), account) if number.isdigit() else None
-        return _error(404, "the bodies of this request were not kept") if found is None else _tree(200, found)
+            text = request.query.removeprefix(_AFTER)
+            after = int(text) if _NUMBER.fullmatch(text) else 0
+            if self._delegation is None:
+                return _tree(200, log.show(after, account))
+            return await self._answer("GET", name, orjson.dumps({"after": after, "account": account}))
+        text = name.removeprefix(_ONE_REQUEST)
+        number = int(text) if _NUMBER.fullmatch(text) else 0
+        if self._delegation is None:
+            found = log.show_one(number, account)
+        else:
+            found = await self.perform_anywhere("GET", "requests", {"id": number, "account": account})
+        return _tree(200, found) if found else _error(404, "the bodies of this request were not kept")
 
     def _changes_of(self, name: bytes) -> dict[bytes, Act]:
         """Return what performs each method that changes something."""
@@ -312,8 +323,9 @@ class ControlRouter:
         servers, cluster = await self._servers(), await self.perform_anywhere("GET", "cluster", {})
         others = [] if self._delegation is None else await self._delegation.read_durations()
         durations = add_up([self.durations(), *others])
+        usage = await self.perform_anywhere("GET", "usage", {}) if b"usage" in self._queries else None
         return Answer(
-            200, await run_in_turn(lambda: render_metrics(servers, durations, cluster)), CONTENT_TYPE
+            200, await run_in_turn(lambda: render_metrics(servers, durations, cluster, usage)), CONTENT_TYPE
         )
 
     def server(self) -> dict[str, int]:

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, Final
 import attrs
 
 from trinamo.gateway.http.durations import BOUNDS_S, SUM, Histograms
+from trinamo.gateway.usage_metrics import usage_metrics
 
 if TYPE_CHECKING:
     from prometheus_client import Metric
@@ -15,16 +16,21 @@ if TYPE_CHECKING:
 CONTENT_TYPE: Final = b"text/plain; version=0.0.4; charset=utf-8"
 
 
-def render_metrics(server: Mapping[str, int], durations: Histograms, cluster: Mapping[str, Any]) -> bytes:
+def render_metrics(
+    server: Mapping[str, int],
+    durations: Histograms,
+    cluster: Mapping[str, Any],
+    usage: Mapping[str, Any] | None = None,
+) -> bytes:
     """Return the metrics of HTTP servers, of their requests, of a cluster with this `Control.cluster()`, and of the process.
 
-    `server` has the fields of `ServerStatistics`.
+    `server` has the fields of `ServerStatistics`, and `usage` is the report of `GET /_trinamo/usage`.
     """
     # Imported at the first request: it takes 50 ms, which `trinamo dev` does not need at its start.
     from prometheus_client import CollectorRegistry, ProcessCollector, generate_latest
 
     registry = CollectorRegistry()
-    registry.register(_Collector(server, durations, cluster))
+    registry.register(_Collector(server, durations, cluster, usage))
     ProcessCollector(registry=registry)
     return generate_latest(registry)
 
@@ -36,6 +42,7 @@ class _Collector:
     server: Mapping[str, int]
     durations: Histograms
     cluster: Mapping[str, Any]
+    usage: Mapping[str, Any] | None
 
     def collect(self) -> "Iterator[Metric]":
         from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily
@@ -52,6 +59,8 @@ class _Collector:
             yield CounterMetricFamily(f"trinamo_{name}", text, count)
         yield self._collect_durations()
         yield from self._collect_cluster()
+        if self.usage is not None:
+            yield from usage_metrics(self.usage)
 
     def _collect_durations(self) -> "Metric":
         from prometheus_client.core import HistogramMetricFamily

@@ -148,9 +148,9 @@ async def _apply(
     first = next(iter(target.parts), None)
     match fault.name:
         case "throttle" | "unprocessed" if target.batch:
-            if _leave_unprocessed(fault, target, effects):
-                raise _throttling_error(fields, target, first, request, billing_of)
             effects.throttle = _throttling_error(fields, target, first, request, billing_of)
+            if _leave_unprocessed(fault, target, effects):
+                raise effects.throttle
         case "throttle" | "conflict" if target.transaction:
             for part in _parts_to_refuse(fault, target):
                 effects.refused[part.position] = (

@@ -143,6 +143,7 @@ class Node:
             store=config.object_store,
             index_lag_s=lag_faults.index_lag_s,
             region_faults=lag_faults.regions,
+            count_expired=self.meter.count_expired,
         )
         self.supervisor = Supervisor(context)
         self.database = ClusterDatabase(

@@ -2,11 +2,13 @@
 
 import re
 from collections.abc import Iterator
+from itertools import islice
 from typing import Any, Final
 
 import orjson
 
 from trinamo.model.requests.errors import ApiError
+from trinamo.model.requests.limits import BATCH_GET_KEYS_MAX
 from trinamo.model.tables.specs import TableAddress, table_address
 from trinamo.usage.charges import (
     COUNTED_OPERATIONS,
@@ -16,12 +18,14 @@ from trinamo.usage.charges import (
     SCANNED_ITEMS,
     SCANS,
     STREAM_READS,
+    THROTTLING_CODES,
     VECTOR_SEARCH_BYTES,
     VECTOR_WRITE_BYTES,
     WRITE_UNITS,
     WRITES,
     Charge,
     Resource,
+    throttles_of,
 )
 from trinamo.usage.meter import Meter
 
@@ -42,6 +46,22 @@ def named_table(parameters: dict[str, Any], account: str, region: str) -> TableA
     return TableAddress(account, region, "")
 
 
+def throttled_batch(
+    operation: str, table: TableAddress, parameters: dict[str, Any], error: ApiError
+) -> list[Charge]:
+    """Return a charge for each table of a batch that was throttled as a whole, before it began. `table` is its first."""
+    batch = parameters.get("RequestItems")
+    if error.code not in THROTTLING_CODES or type(batch) is not dict or not table.name:
+        return []
+    charges = []
+    for name, parts in islice(batch.items(), BATCH_GET_KEYS_MAX):
+        keys = parts.get("Keys") if type(parts) is dict else parts
+        named = table._replace(name=named_table({"TableName": name}, *table[:2]).name)
+        throttle = next(throttles_of(error, named, writes=operation in WRITES))
+        charges.append(throttle._replace(amount=len(keys) if type(keys) is list else 1))
+    return charges
+
+
 def count_answer(
     meter: Meter,
     operation: str,
@@ -60,7 +80,11 @@ def count_answer(
         if answer.code == "ResourceNotFoundException":
             table = table._replace(name="")
         failed = answer.code == "ConditionalCheckFailedException"
-        charges = [Charge(Resource(table), WRITE_UNITS, 1.0)] if failed else []
+        charges = (
+            [Charge(Resource(table), WRITE_UNITS, 1.0)]
+            if failed
+            else throttled_batch(operation, table, parameters, answer)
+        )
         meter.count(meter.now(), operation, table, charges, answer)
     else:
         charges = list(_charges(operation, table, parameters, orjson.loads(answer or b"{}")))

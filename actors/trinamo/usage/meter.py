@@ -16,6 +16,7 @@ from trinamo.model.tables.keys import KeyAttribute
 from trinamo.model.tables.specs import TableAddress
 from trinamo.usage.charges import (
     CONFLICTS,
+    EXPIRED_ITEMS,
     FAILED_CONDITIONS,
     FAILED_READ_UNITS,
     FAILED_WRITE_UNITS,
@@ -134,6 +135,10 @@ class Meter:
         self.tick(self.now())
         self._add(charge, operation)
 
+    def count_expired(self, table: TableAddress, items: int) -> None:
+        """Count deletions by time to live, which are free."""
+        self.add(Charge(Resource(table), EXPIRED_ITEMS, items), "TimeToLive")
+
     def _add(self, charge: Charge, operation: str) -> None:
         key = charge.resource, operation, charge.measure, charge.detail
         self._counts[key] = self._counts.get(key, 0.0) + charge.amount
@@ -158,7 +163,7 @@ class Meter:
         )
         for recording in self._recordings.values():
             if len(recording.log) < LOGGED_MAX:
-                recording.log.append(request)
+                recording.log.append((first.resource, request))
 
     # -- folding ----------------------------------------------------------------------------------------------
 
@@ -222,7 +227,7 @@ class Meter:
         """Return the sums of this process, or those of a recording. `since` limits those that are kept by time."""
         self.fold()
         tally = self._tally if recording is None else self._recordings.get(recording, Tally())
-        return tally.snapshot(parts, _selector(account, region, table), since)
+        return tally.snapshot(parts, selector(account, region, table), since)
 
     def clear(self, account: str | None = None, region: str | None = None) -> None:
         """Forget all tables, or those of an account or Region."""
@@ -230,7 +235,7 @@ class Meter:
         if account is None and region is None:
             self._tally = Tally()
         else:
-            self._tally.remove(_selector(account, region, None))
+            self._tally.remove(selector(account, region))
 
     def is_recording(self, name: str) -> bool:
         return name in self._recordings
@@ -251,7 +256,11 @@ def _measure_of(operation: str) -> str:
     return WRITE_UNITS if operation in WRITES else READ_UNITS
 
 
-def _selector(account: str | None, region: str | None, table: str | None) -> Callable[[Resource], bool]:
+def selector(
+    account: str | None = None, region: str | None = None, table: str | None = None
+) -> Callable[[Resource], bool]:
+    """Return whether a resource has this account, Region and table. None is any."""
+
     def selects(resource: Resource) -> bool:
         address = resource.table
         return (

@@ -63,7 +63,7 @@ class Tally:
         self.seconds = Timeline(SECONDS_KEPT)
         self.heat = Timeline(SECONDS_KEPT)
         self.keys = HotKeys()
-        self.log: list[LoggedRequest] = []
+        self.log: list[tuple[Resource, LoggedRequest]] = []
         self._spans: dict[tuple[str, str], tuple[int, int]] = {}  # by account and Region
 
     def add(self, second: int, counts: Sums) -> None:
@@ -110,7 +110,7 @@ class Tally:
                 if amount
             },
             (min(moments), max(moments)) if moments else None,
-            list(self.log),
+            [request for resource, request in self.log if selects(resource)],
         )
 
 

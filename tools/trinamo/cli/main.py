@@ -47,6 +47,11 @@ _COMMANDS: Final = {
         "transactions",
         "List the transactions that have locked items.",
     ),
+    "usage": (
+        "trinamo.cli.admin.usage",
+        "usage",
+        "Show what the requests have consumed, and their cost on AWS.",
+    ),
     "version": ("trinamo.cli.deprecated", "version", None),
 }
 """The module, the attribute and the line in the help of each command, by name. A deprecated one has no line."""

@@ -21,14 +21,24 @@ if TYPE_CHECKING:
     from trinamo.testing.decorator import MockDynamoDB, mock_dynamodb
     from trinamo.testing.in_process import TrioCluster, cluster
     from trinamo.testing.threaded import ThreadCluster, cluster_in_thread
+    from trinamo.testing.used import Usage
 
-__all__ = ["MockDynamoDB", "ThreadCluster", "TrioCluster", "cluster", "cluster_in_thread", "mock_dynamodb"]
+__all__ = [
+    "MockDynamoDB",
+    "ThreadCluster",
+    "TrioCluster",
+    "Usage",
+    "cluster",
+    "cluster_in_thread",
+    "mock_dynamodb",
+]
 
 _MODULES = {
     "MockDynamoDB": "trinamo.testing.decorator",
     "mock_dynamodb": "trinamo.testing.decorator",
     "TrioCluster": "trinamo.testing.in_process",
     "ThreadCluster": "trinamo.testing.threaded",
+    "Usage": "trinamo.testing.used",
     "cluster": "trinamo.testing.in_process",
     "cluster_in_thread": "trinamo.testing.threaded",
 }

@@ -34,6 +34,7 @@ from trinamo.world.listener import LOOPBACK_HOSTS, TcpListener, listen_on, open_
 
 if TYPE_CHECKING:
     from trinamo.server.init.declarations import Declared
+    from trinamo.testing.used import Usage
 
 Mode = Literal["settled", "realistic"]
 
@@ -187,6 +188,12 @@ class TrioCluster:
     async def remove_node(self, name: str) -> None:
         """Move the replicas of a node to the others, and remove it."""
         await self._cluster.remove_node(name)
+
+    def usage(self) -> "Usage":
+        """Count the requests of a block: `with cluster.usage() as used`, then `used.read_units`, `used.cost` and more."""
+        from trinamo.testing.used import Usage
+
+        return Usage(self._cluster.usage.record, self._cluster.usage.report_here)
 
     async def describe(self) -> dict[str, Any]:
         """Return the nodes, tables, partitions and replicas, as `GET /_trinamo/cluster` does."""

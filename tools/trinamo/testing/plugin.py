@@ -65,12 +65,24 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         action="store_true",
         help="End with the mistakes and the waste in the requests of the code under test.",
     )
+    group.addoption(
+        "--dynamodb-usage",
+        action="store_true",
+        help="End with the tests that would cost most on AWS; with -v, with all.",
+    )
     declare_settings(parser)
 
 
 def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line("markers", MARK)
     config.addinivalue_line("markers", CHAOS_MARK)
+    if config.getoption("--dynamodb-usage", default=False):
+        from trinamo.testing.pytest_hooks.expensive_tests import ExpensiveTests
+
+        expensive = ExpensiveTests(
+            lambda: config.stash[_RUN].shared.cluster if _RUN in config.stash else None
+        )
+        config.pluginmanager.register(expensive, "trinamo-usage")
     if _wants_chaos(config.option):
         from trinamo.testing.chaos.hooks import ChaosHooks
 

@@ -22,6 +22,7 @@ from trinamo.testing.environment import KEY
 
 if TYPE_CHECKING:
     from trinamo.server.init.declarations import Declared
+    from trinamo.testing.used import Usage
 
 SECONDS_MAX: Final = 120.0  # a snapshot or the removal of a node may copy much data
 
@@ -76,7 +77,7 @@ class RunningCluster:
             headers["Authorization"] = f"Bearer {self._token}"
         given = {member: value for member, value in body.items() if value is not None}
         status, answer = self._send(
-            method, f"/_trinamo/{quote(name)}", headers, None if method == "GET" else given
+            method, f"/_trinamo/{quote(name, safe='/?=')}", headers, None if method == "GET" else given
         )
         if status != 200:
             raise ControlRefused(answer.get("error") or f"{self.url} is no Trinamo: it answers {status}")
@@ -153,6 +154,14 @@ class RunningCluster:
 
     def remove_node(self, name: str) -> None:
         self.control("DELETE", f"nodes/{name}")
+
+    def usage(self) -> "Usage":
+        from trinamo.testing.used import Usage
+
+        return Usage(
+            lambda request: self.control("POST", "usage", **request),
+            lambda name: self.control("GET", "usage" if name is None else f"usage?recording={name}"),
+        )
 
     def describe(self) -> dict[str, Any]:
         return self.control("GET", "cluster")

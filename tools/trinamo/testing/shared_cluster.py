@@ -168,6 +168,11 @@ class SharedCluster:
         self._faults_ended = not self.is_nested
 
     @property
+    def cluster(self) -> "ThreadCluster | None":
+        """None until it is first needed."""
+        return self._cluster
+
+    @property
     def in_block(self) -> bool:
         return self._blocks > 0
 

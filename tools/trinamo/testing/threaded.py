@@ -30,6 +30,7 @@ from trinamo.triggers import Settings
 
 if TYPE_CHECKING:
     from trinamo.server.init.declarations import Declared
+    from trinamo.testing.used import Usage
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -303,6 +304,13 @@ class ThreadCluster:
     def remove_node(self, name: str) -> None:
         """Move the replicas of a node to the others, and remove it."""
         self._thread.wait(self._thread.cluster.remove_node, name)
+
+    def usage(self) -> "Usage":
+        """Count the requests of a block: `with cluster.usage() as used`, then `used.read_units`, `used.cost` and more."""
+        from trinamo.testing.used import Usage
+
+        usage, call = call_with_cluster(self, lambda cluster: cluster.usage), self._thread.call
+        return Usage(lambda request: call(usage.record, request), lambda name: call(usage.report_here, name))
 
     def describe(self) -> dict[str, Any]:
         """Return the nodes, tables, partitions and replicas, as `GET /_trinamo/cluster` does."""

@@ -9,12 +9,14 @@ import { boundInput, field, form, open, select } from "./dialogs.js";
 import { requestsPage } from "./requests.js";
 import { streamsPage } from "./streams.js";
 import { tablesPage } from "./tables.js";
+import { usagePage } from "./usage.js";
 
 const REFRESH = 2000;
 const DEFAULT_ACCOUNT = "000000000000"; // of requests that name none
 const PAGES = {
   tables: ["Tables", tablesPage],
   requests: ["Requests", requestsPage],
+  usage: ["Usage", usagePage],
   advice: ["Advice", advicePage],
   streams: ["Streams", streamsPage],
   backups: ["Backups", backupsPage],
@@ -138,7 +140,7 @@ function show() {
 }
 
 // The bodies of requests are kept only while the log is read. Reading it on every page, without the requests, lets people open
-// one that has failed before they looked. There is no log if the nodes have processes of their own.
+// one that has failed before they looked. The clusters of tests have no log.
 let hasLog = true;
 async function keepBodies() {
   if (!hasLog) return;

@@ -76,6 +76,8 @@ class RequestLog:
 
     def __init__(self, clock: Clock, observe: Observe | None = None) -> None:
         self.durations = Durations()
+        self.begun = clock.monotonic()
+        """Tells it from the log of an earlier process."""
         self._clock = clock
         self._observe = observe
         self._last = 0
@@ -151,6 +153,10 @@ class RequestLog:
         ]
         dropped = max(0, first - 1 - after)
         return {"now": started + now, "last": self._last, "dropped": dropped, "requests": new}
+
+    def last_accounts(self, count: int) -> list[str]:
+        """Return the accounts of the last requests, the oldest first."""
+        return [entry[2].account for entry in self._entries][len(self._entries) - count :]
 
     def show_one(self, number: int, account: str | None = None) -> dict[str, Any] | None:
         """Return the request and the answer of one entry as JSON, None if they were not kept, or are not of this account."""

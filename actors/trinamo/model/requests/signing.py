@@ -1,4 +1,4 @@
-"""AWS Signature Version 4 for requests without a query, with all headers signed.
+"""AWS Signature Version 4 with all headers signed.
 
 canonical request = method \\n path \\n query \\n (name:value \\n)... \\n signed names \\n hex(sha256(body))
 string to sign    = AWS4-HMAC-SHA256 \\n date \\n scope \\n hex(sha256(canonical request))
@@ -43,14 +43,19 @@ def sign(
     method: str = "POST",
     path: str = "/",
 ) -> dict[str, str]:
-    """Return `headers`, which include `host`, and the headers that sign the request. `signed_at` is of `stamp`."""
+    """Return `headers`, which include `host`, and the headers that sign the request. `signed_at` is of `stamp`.
+
+    A query in `path` must be percent-encoded, with a value for each name.
+    """
     signed = {**headers, "x-amz-date": signed_at}
     if credentials.token is not None:
         signed["x-amz-security-token"] = credentials.token
     lines = sorted((name.lower(), " ".join(value.split())) for name, value in signed.items())
     names = ";".join(name for name, _ in lines)
     text = "".join(f"{name}:{value}\n" for name, value in lines)
-    canonical = f"{method}\n{path}\n\n{text}\n{names}\n{hashlib.sha256(body).hexdigest()}"
+    path, _, query = path.partition("?")
+    query = query and "&".join(sorted(query.split("&"), key=lambda each: each.split("=")))
+    canonical = f"{method}\n{path}\n{query}\n{text}\n{names}\n{hashlib.sha256(body).hexdigest()}"
     scope = (signed_at[:8], region, service, "aws4_request")
     digest = hashlib.sha256(canonical.encode()).hexdigest()
     to_sign = f"{ALGORITHM}\n{signed_at}\n{'/'.join(scope)}\n{digest}"

@@ -149,6 +149,7 @@ def delete_expired(request: DeleteExpired, evaluation: Evaluation) -> Message:
         return DeleteExpiredResult(request.keys)
     now, end = evaluation.timestamp(), evaluation.end
     kept: list[bytes] = []
+    deleted = 0
     for key in request.keys:
         current = evaluation.get(Kind.ITEM, key)
         if current is None or (end and key >= end):
@@ -160,4 +161,5 @@ def delete_expired(request: DeleteExpired, evaluation: Evaluation) -> Message:
             stamp_write(key, evaluation)
         evaluation.add(ExpireItem(key, current.size))
         change_index_entries(key, current, None, evaluation)
-    return DeleteExpiredResult(tuple(kept))
+        deleted += 1
+    return DeleteExpiredResult(tuple(kept), deleted=deleted)

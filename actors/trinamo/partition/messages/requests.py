@@ -527,6 +527,7 @@ class DeleteExpiredResult(Message):
     kept: tuple[bytes, ...]
     lagging_index: str | None = None
     """The id of a global index that lags so much that no item may be deleted."""
+    deleted: int = 0
 
 
 @immutable

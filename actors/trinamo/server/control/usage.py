@@ -6,12 +6,15 @@ from typing import Any
 from trinamo.cluster.records import TableRecord
 from trinamo.model.tables.specs import TableAddress
 from trinamo.node.node import Node
-from trinamo.server.control.live_cluster import LiveCluster, everywhere
+from trinamo.server.control.capacity_history import CapacityHistory
+from trinamo.server.control.live_cluster import LiveCluster, everywhere, live_node
 from trinamo.server.control.wall_clock import WallClock
 from trinamo.server.rpc import Function
 from trinamo.usage.charges import Resource, Units
-from trinamo.usage.meter import Meter
+from trinamo.usage.costs import RUNS, estimate
+from trinamo.usage.meter import RECORDINGS_MAX, Meter, selector
 from trinamo.usage.prices import PRICES, Prices
+from trinamo.usage.report import add_series, report_of
 from trinamo.usage.snapshot import PARTS, Snapshot
 
 
@@ -21,7 +24,12 @@ class ClusterUsage:
     def __init__(self, cluster: LiveCluster, wall_clock: WallClock, prices: Prices = PRICES) -> None:
         self.meter = Meter(self._now, self.partitions)
         self.prices = prices
-        self.functions: dict[str, Function] = {"usage": self._snapshot_here, "clear usage": self._clear_here}
+        self.functions: dict[str, Function] = {
+            "usage": self._snapshot_here,
+            "clear usage": self._clear_here,
+            "record usage": self._record_here,
+        }
+        self.capacities = CapacityHistory()
         self._cluster = cluster
         self._wall_clock = wall_clock
         self._node: Node | None = None
@@ -50,19 +58,57 @@ class ClusterUsage:
         """Forget the usage of all tables, or of those of an account or Region."""
         await everywhere(self._cluster, "clear usage", account=account, region=region)
 
+    def record(self, request: dict[str, Any]) -> None:
+        """Begin or end a recording in this process: `{"begin": name}` or `{"end": name}`."""
+        if "begin" in request:
+            self.meter.begin_recording(request["begin"])
+        else:
+            self.meter.end_recording(request["end"])
+
+    async def record_everywhere(self, request: dict[str, Any]) -> None:
+        await everywhere(self._cluster, "record usage", **request)
+
+    def report(
+        self, snapshot: Snapshot, *, runs: int = RUNS, series: bool = False, **selection: str | None
+    ) -> dict[str, Any]:
+        """Return the report of a snapshot. It also has the idle tables of the `selection`, which cost if they are provisioned."""
+        now, selects = self._now(), selector(**selection)
+        records = live_node(self._cluster).view.tables.values() if self._cluster.nodes else ()
+        settings = {
+            resource: found
+            for record in records
+            if record.is_visible and selects(Resource(record.address))
+            for resource, found in self.capacities.settings(record, now)
+        }
+        report = report_of(snapshot, settings, now)
+        if series:
+            add_series(report, snapshot, settings)
+        if snapshot.log:
+            report["log"] = [each._asdict() for each in snapshot.log]
+        return report | {"cost": estimate(report, self.prices, runs)}
+
+    def report_here(self, recording: str | None = None) -> dict[str, Any]:
+        """Return the report of a cluster that has only this process."""
+        if recording is not None and not self.meter.is_recording(recording):
+            raise RuntimeError(f"at most {RECORDINGS_MAX} blocks of usage() can be open at once")
+        return self.report(self.meter.snapshot(("counts", "minutes", "keys"), recording=recording))
+
+    async def _record_here(self, parameters: dict[str, Any]) -> None:
+        self.record(parameters)
+
     async def _snapshot_here(self, parameters: dict[str, Any]) -> dict[str, Any]:
         return self.meter.snapshot(**parameters).to_tree()
 
     async def _clear_here(self, parameters: dict[str, Any]) -> None:
         self.meter.clear(**parameters)
 
-    def record(self, table: TableAddress) -> TableRecord | None:
+    def _find(self, table: TableAddress) -> TableRecord | None:
         """Return the record of a table, if a node of this process knows it."""
         return next((found for node in self._cluster.nodes if (found := node.view.tables.get(table))), None)
 
     def partitions(self, resource: Resource) -> tuple[Sequence[bytes], Sequence[int]]:
         """Return the first keys and the ids of the partitions of a table or global index."""
-        record = self.record(resource.table)
+        record = self._find(resource.table)
         found = record.index(resource.index) if record is not None and resource.index else record
         partitions = () if found is None else found.partitions
         return [each.start for each in partitions], [each.partition for each in partitions]

@@ -23,6 +23,7 @@ import trio
 from trinamo.base import NodeId
 from trinamo.base.log import Logger
 from trinamo.cluster.records import Topology
+from trinamo.gateway.http.request_log import Observe
 from trinamo.server.init.initial_data import InitialTable
 from trinamo.server.launch.serve import DataDamaged, Service, StartFailed, control_policy, read_keys, run
 from trinamo.server.service.config import Config
@@ -49,6 +50,7 @@ class ServiceSettings:
     secret: bytes
     hosts: Sequence[str]
     control_token: str | None
+    observe: Observe | None = None
 
 
 @attrs.frozen(kw_only=True)
@@ -105,6 +107,7 @@ async def _serve(settings: NodeSettings, launcher: Connection) -> None:
         policy=control_policy(common.config, common.http, common.hosts, common.control_token),
         credentials=read_keys(common.config.auth),
         tables=settings.tables,
+        observe=common.observe,
         single=SingleNode(
             settings.node,
             port,

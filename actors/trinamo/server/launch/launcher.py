@@ -26,6 +26,7 @@ from trinamo.base import NodeId, StorageDamaged, StorageError
 from trinamo.base.log import Logger
 from trinamo.cluster.records import NodeRecord, Topology
 from trinamo.gateway.connections import STOP_GRACE_S
+from trinamo.gateway.http.request_log import Observe
 from trinamo.server.init.initial_data import InitialTable
 from trinamo.server.launch.child import (
     DRAINED,
@@ -58,10 +59,12 @@ async def serve_processes(
     control_token: str | None,
     ready: Callable[[str], None],
     prepare: Callable[[], None],
+    observe: Observe | None = None,
 ) -> None:
     """Serve a cluster, each node in its own process, until SIGINT or SIGTERM. Raises `StartFailed`.
 
     The arguments are those of `trinamo.server.launch.serve.serve`. `prepare` is called in each process, and configures logs.
+    Each has a copy of `observe`.
     """
     read_keys(config.auth)  # each process reads them itself; an error is reported before any starts
     topology = _prepare_data(config)
@@ -73,6 +76,7 @@ async def serve_processes(
             secret=new_secret(),
             hosts=hosts,
             control_token=control_token,
+            observe=observe,
         )
         where = "".join(f", calls at tcp://{calls.addresses[0]}" for calls in call_listeners)
         count = len(topology.nodes)

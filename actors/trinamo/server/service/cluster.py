@@ -29,6 +29,7 @@ from trinamo.server.control.live_cluster import everywhere, live_node
 from trinamo.server.control.request_barrier import RequestBarrier
 from trinamo.server.control.snapshots import Snapshots, reset_catalog
 from trinamo.server.control.usage import ClusterUsage
+from trinamo.server.control.usage_routes import usage_routes
 from trinamo.server.control.wall_clock import WallClock
 from trinamo.server.rpc import Processes
 from trinamo.server.service.advising import Advising
@@ -95,7 +96,7 @@ class Cluster:
             object_store=open_store(config.s3),
         )
         self.wall_clock = WallClock(self, settled=self.node_config.settled)
-        self.usage = ClusterUsage(self, self.wall_clock)
+        self.usage = ClusterUsage(self, self.wall_clock, config.prices)
         self.meter = self.usage.meter
         self.snapshots = Snapshots(self, config.data)
         self.barrier = RequestBarrier()
@@ -119,6 +120,7 @@ class Cluster:
         """Answers a request of a client, even if nodes crash meanwhile."""
         self.routes: dict[tuple[str, str], Act] = {("GET", "regions"): self.show_regions}
         """The control requests of features (`Routes`)."""
+        self.routes |= usage_routes(self.usage, shared=config.shared)
         self.advising = Advising(self)
         self._nursery: trio.Nursery | None = None
 
@@ -244,6 +246,7 @@ class Cluster:
             self.meter,
         )
         deployment.on_node(node)
+        self.usage.capacities.follow(node)
         return node
 
     async def _run_node(self, slot: NodeSlot, node: Node, *, task_status: trio.TaskStatus[None]) -> None:

@@ -19,6 +19,7 @@ from trinamo.s3.choice import StoreChoice, open_store
 from trinamo.server.service.remote import Remote
 from trinamo.server.triggers.triggers import TriggerSpec
 from trinamo.triggers.members import SCHEMES
+from trinamo.usage.prices import PRICES, Prices
 from trinamo.world import Durability
 
 Transport = Literal["memory", "tcp"]
@@ -115,6 +116,8 @@ class Config:
     """The buckets of exports and imports: a directory, the URL of an S3 server, or a store."""
     triggers: tuple[TriggerSpec, ...] = ()
     """The triggers of the command line."""
+    prices: Prices = PRICES
+    """For estimates of cost (docs/usage.md)."""
     chaos_rate: float = 0.0
     """The share of requests that chaos tries to disturb (docs/chaos.md)."""
     upstream: Remote | None = None

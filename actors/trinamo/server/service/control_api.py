@@ -18,6 +18,7 @@ from trinamo.server.control.transactions_in_doubt import transactions_in_doubt
 from trinamo.server.control.wall_clock import parse_duration
 from trinamo.server.rpc import CONTROL, Processes
 from trinamo.server.service.health import HealthCheck
+from trinamo.server.service.merged_requests import MergedRequests
 from trinamo.server.service.node_report import NodeReport
 from trinamo.server.service.status import cluster_status
 
@@ -212,6 +213,8 @@ def make_router(
     """Return the router for the control requests of a process, which also performs those that others have received."""
     processes = cluster.processes
     delegation = None if processes is None else ControlDelegation(cluster, processes)
+    if processes is not None and request_log is not None:
+        cluster.routes["GET", "requests"] = MergedRequests(request_log, processes).show
     router = ControlRouter(
         ClusterControl(cluster), policy, statistics, request_log, delegation, cluster.routes
     )

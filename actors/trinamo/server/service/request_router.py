@@ -16,7 +16,7 @@ from trinamo.node.node import Node
 from trinamo.server.control.request_barrier import RequestBarrier
 from trinamo.server.service.fault_injector import FaultInjector
 from trinamo.server.service.node_slot import NodeSlot
-from trinamo.usage.answers import named_table
+from trinamo.usage.answers import named_table, throttled_batch
 from trinamo.usage.charges import COUNTED_OPERATIONS, Charge
 from trinamo.usage.meter import Meter
 
@@ -100,6 +100,8 @@ class RequestRouter:
         if request.background or request.operation not in COUNTED_OPERATIONS:
             return
         table = charges[0].resource.table if charges else self._named_table(request)
+        if error is not None and not charges:
+            charges = throttled_batch(request.operation, table, request.parameters, error)
         self._meter.count(self._meter.now(), request.operation, table, charges, error)
 
     def _named_table(self, request: ApiRequest) -> TableAddress:

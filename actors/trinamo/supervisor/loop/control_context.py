@@ -74,6 +74,8 @@ class ControlContext:
     index_lag_s: Callable[[TableAddress, str], float] = lambda _table, _index: 0.0
     """Returns by how many seconds a fault delays the next changes of a global index."""
     region_faults: RegionFaults = NO_REGION_FAULTS
+    count_expired: Callable[[TableAddress, int], None] = lambda _table, _items: None
+    """Is told how many expired items of a table were deleted."""
     consumed: Consumption = unknown_consumption
 
     @property

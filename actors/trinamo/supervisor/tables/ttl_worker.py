@@ -143,6 +143,8 @@ class TtlWorker(PartitionWorker):
     async def _delete_expired(self, led: LedPartition, expiries: ExpiryQueue, keys: list[bytes]) -> None:
         router, epoch = self.context.router, led.route.epoch
         answer = await router.call(led.route, DeleteExpired(epoch, tuple(keys)))
+        if answer.deleted:
+            self.context.count_expired(led.table.address, answer.deleted)
         if answer.lagging_index is None:
             self._kept += answer.kept
             return

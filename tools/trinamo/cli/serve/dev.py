@@ -8,6 +8,7 @@ import click
 
 from trinamo.cli.common.examples import examples
 from trinamo.cli.common.parameters import parameter_option
+from trinamo.cli.common.prices import prices_option, read_price_file
 from trinamo.cli.serve.remote import read_remote, remote_options
 from trinamo.cli.serve.server import (
     LossyStderr,
@@ -188,7 +189,7 @@ CHAOS_RATE = 0.05
 @click.option(
     "--log",
     type=click.Choice(["requests"]),
-    help="requests: write a line for each request to stderr, and a summary at the end.",
+    help="requests: write a line for each request to stderr, and without --processes a summary at the end.",
 )
 @click.option(
     "--wording",
@@ -210,6 +211,7 @@ CHAOS_RATE = 0.05
     help="The URL of Kinesis, for tables with Kinesis streaming destinations.",
 )
 @s3_option
+@prices_option
 @control_token_option
 @remote_options
 def dev(
@@ -249,6 +251,7 @@ def dev(
     triggers: tuple[str, ...],
     kinesis_endpoint: str | None,
     s3: str | None,
+    prices: Path | None,
     control_token: str | None,
     upstream: str | None,
     allow_writes: bool,
@@ -270,6 +273,7 @@ def dev(
 
     chosen: dict[str, Any] = {"durability": Durability(durability)} if durability else {}
     chosen |= {} if history_bytes is None else {"history_bytes": history_bytes}
+    chosen |= {} if prices is None else {"prices": read_price_file(prices)}
     chosen |= {} if split_heat is None else {"split_heat": split_heat}
     try:
         remote = read_remote(upstream, compare, allow_writes)
@@ -312,8 +316,6 @@ def dev(
             advice=advice,
             **chosen,
         )
-        if processes and log is not None:
-            raise ValueError("--log needs all nodes in one process, without --processes")
     except ValueError as error:
         raise click.UsageError(str(error)) from error
 
@@ -328,7 +330,7 @@ def dev(
         if processes:
             from trinamo.server.launch.launcher import serve_processes
 
-            trio.run(serve_processes, *arguments, write_warnings_to_stderr)
+            trio.run(serve_processes, *arguments, write_warnings_to_stderr, observe)
         else:
             trio.run(serve, *arguments, observe)
     if lines is not None:

@@ -220,9 +220,15 @@ class Run:
                 end_faults(cluster)
 
     @pytest.hookimpl(wrapper=True)
-    def pytest_runtest_makereport(self) -> Generator[None, pytest.TestReport, pytest.TestReport]:
-        """Add the seed to the report when a test that uses the cluster fails."""
+    def pytest_runtest_makereport(
+        self, call: pytest.CallInfo[None]
+    ) -> Generator[None, pytest.TestReport, pytest.TestReport]:
+        """Add the seed, and the requests of each `usage()`, to the report when a test that uses the cluster fails."""
         report = yield
+        if report.failed and call.excinfo is not None and "trinamo.testing.used" in sys.modules:
+            from trinamo.testing.pytest_hooks.expensive_tests import usage_sections
+
+            report.sections += usage_sections(call.excinfo)
         if report.failed and (self._began or self.shared.router.users) and self._settings.endpoint is None:
             report.sections.append(
                 ("dynamodb", f"to get the same random numbers: --dynamodb-seed={self.shared.seed}")

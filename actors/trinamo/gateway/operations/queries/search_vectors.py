@@ -100,6 +100,8 @@ def _json_length(raw: dict[str, Any]) -> int:
         raise serialization() from None
 
 
+PAID_SIZE_MIN: Final = 1024  # DynamoDB: the bytes that a search is paid for
+
 SHAPE: Final = _StrictStructure(
     "SearchVectorsInput",
     members.TABLE_NAME_ALONE,
@@ -156,7 +158,7 @@ async def _perform(database: Database, caller: Caller, request: Request) -> byte
         item = await _shown(index, encoded, expressions.projection, pauses)
         answer["SearchResults"].append({"Item": orjson.Fragment(item), "Score": value})
     searched = float(len(vector) * max(1, len(found)))
-    charge(Charge(Resource(table.address, index.name), VECTOR_SEARCH_BYTES, searched))
+    charge(Charge(Resource(table.address, index.name), VECTOR_SEARCH_BYTES, max(PAID_SIZE_MIN, searched)))
     if request.get("ReturnConsumedCapacity", "NONE") != "NONE":
         answer["ConsumedCapacity"] = {"VectorSearchRequestBytes": searched}
     return orjson.dumps(answer)

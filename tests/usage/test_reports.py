@@ -1,0 +1,144 @@
+"""`GET /_trinamo/usage`, `trinamo usage`, and files of prices."""
+
+import json
+
+import attrs
+import pytest
+import trio
+
+from cluster.clusters import running
+from dynamodb.server import serving
+from trinamo.cli.main import run
+from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.server.init.price_file import read_prices
+from trinamo.testing import cluster_in_thread
+from trinamo.testing.running import RunningCluster
+from trinamo.usage.prices import PRICES
+from usage.shop import ACCOUNT, PLAIN, get, provisioned, put, send
+
+OTHER = "111111111111"
+
+
+async def test_a_report_has_the_load_of_each_partition_and_the_capacity_over_time(autojump_clock):
+    async with running() as cluster:
+        await cluster.ask("CreateTable", provisioned(PLAIN, 5, 5))
+        await cluster.wall_clock.advance(120)
+        more = {"ProvisionedThroughput": {"ReadCapacityUnits": 9, "WriteCapacityUnits": 5}}
+        await cluster.ask("UpdateTable", {"TableName": "plain", **more})
+        await trio.sleep(10)
+        [table] = (await cluster.routes["GET", "usage"]({"series": "1"}))["tables"]
+        first, second = table["series"]["provisioned"]
+        assert (first[1:], second[1:], round((second[0] - first[0]) / 60)) == ([5, 5], [9, 5], 2)
+    async with running(partitions=4) as cluster:
+        await cluster.ask("CreateTable", PLAIN)
+        for _ in range(3):
+            await send(cluster, "PutItem", put("a"))
+        await send(cluster, "Scan", {"TableName": "plain"})
+        [table] = (await cluster.routes["GET", "usage"]({"series": "1"}))["tables"]
+        heat = [each["seconds"] for each in table["series"]["partitions"]]
+        assert sorted(sum(point[2] for point in points) for points in heat) == [0, 0, 0, 3]
+        assert all(sum(point[1] for point in points) > 0 for points in heat)
+
+
+async def test_an_account_sees_only_its_own_keys_and_requests(autojump_clock):
+    async with running() as cluster:
+        await cluster.routes["POST", "usage"]({"begin": "r"})
+        for account in ACCOUNT, OTHER:
+            await send(cluster, "CreateTable", PLAIN, account=account)
+            await send(cluster, "PutItem", put(f"key of {account}"), account=account)
+        for query in {}, {"recording": "r", "series": "1"}:
+            text = json.dumps(await cluster.routes["GET", "usage"](query | {"account": OTHER}))
+            assert f"key of {OTHER}" in text
+            assert ACCOUNT not in text
+
+
+async def test_wrong_control_requests_name_their_fault(autojump_clock):
+    async with running(nodes=1) as cluster:
+        for method, body, text in (
+            ("GET", {"tabel": "x"}, "not 'tabel'"),
+            ("GET", {"runs": "1e6"}, "runs is a whole number"),
+            ("GET", {"runs": "0"}, "runs is a whole number"),
+            ("GET", {"recording": "x"}, "no recording 'x'"),
+            ("POST", {"begin": 1}, "begin"),
+            ("DELETE", {"table": "x"}, "not 'table'"),
+        ):
+            with pytest.raises(BadControlRequest, match=text):
+                await cluster.routes[method, "usage"](body)
+
+
+def test_the_command_shows_usage_with_the_prices_of_a_file(tmp_path, capsys, monkeypatch):
+    def usage(*arguments):
+        status = run(["usage", "--endpoint", cluster.url, *arguments])
+        printed = capsys.readouterr()
+        return printed.out if status == 0 else printed.err
+
+    prices = tmp_path / "prices.yaml"
+    prices.write_text("date: 2027-01-31\nstandard:\n  write_units_million: 1.50\n")
+    with cluster_in_thread(nodes=1) as cluster:
+        cluster.request("CreateTable", PLAIN)
+        cluster.request("PutItem", put("\x1b[31m", 1500))
+        cost = json.loads(usage("--runs", "2000000"))["cost"]
+        assert (cost["prices_date"], cost["runs"]["on_demand"]) == (PRICES.date, pytest.approx(2.50))
+        assert "there is no table 'a&b'" in usage("--table", "a&b")
+        monkeypatch.setattr("trinamo.cli.admin.usage.is_interactive", lambda as_json: not as_json)
+        text = usage("--prices", str(prices), "--table", "plain")
+        assert all(each in text for each in ("PutItem", "$3.00", "Prices of 2027-01-31", "100%"))
+        assert "\x1b[31m" not in text
+        assert "PutItem" in usage("--clear")
+        assert "No item was read or written" in usage()
+        prices.write_text(usage("--show-prices"))
+        assert read_prices(prices) == PRICES
+
+
+def test_a_file_replaces_only_the_prices_that_it_has(tmp_path):
+    path = tmp_path / "prices.json"
+    path.write_text('{"date": "2027-01-31", "standard": {"read_units_million": "0.2"},}', encoding="utf-16")
+    standard = attrs.evolve(PRICES.standard, read_units_million=0.2)
+    assert read_prices(path) == attrs.evolve(PRICES, date="2027-01-31", standard=standard)
+
+
+@pytest.mark.parametrize(
+    ("text", "reason"),
+    [
+        ("", "must be an object"),
+        ("standard: {}", "need their date"),
+        ("date: 01/02/2027", "date has the form"),
+        ("date: 2027-01-31\nstandard: {read_unit: 1}", "'read_unit' is not one of standard"),
+        ("date: 2027-01-31\nstream_reads_million: 0,2", "stream_reads_million is a number"),
+        ("date: 2027-01-31\nstream_reads_million: -1", "stream_reads_million is a number"),
+        (
+            "date: 2027-01-31\ncurrency: EUR",
+            "read_units_million is missing, and the built-in price is not in EUR",
+        ),
+    ],
+)
+def test_a_wrong_file_of_prices_is_refused_with_its_name(tmp_path, text, reason):
+    (tmp_path / "prices.yaml").write_text(text)
+    with pytest.raises(ValueError, match=f"prices.yaml: .*{reason}"):
+        read_prices(tmp_path / "prices.yaml")
+
+
+@pytest.mark.slow
+def test_processes_have_one_usage_and_one_log_of_requests(tmp_path):
+    (tmp_path / "prices.json").write_text('{"date": "2027-01-31"}')
+    with serving("--processes", "--log", "requests", "--prices", str(tmp_path / "prices.json")) as server:
+        cluster = RunningCluster(server.url, None, "us-east-1")
+        cluster.request("CreateTable", PLAIN)
+        last = server.view("requests")["last"]
+        with cluster.usage() as used:
+            for number in range(30):  # each on a connection of its own, which any process may accept
+                cluster.request("PutItem", put(f"key {number}"))
+                cluster.request("GetItem", get("key 0"))
+        assert (used.requests, used.write_units, used.read_units, len(used.log)) == (60, 30, 15, 60)
+        assert (used.hot_keys[0].read_units, used.report["cost"]["prices_date"]) == (15, "2027-01-31")
+        logged = server.view(f"requests?after={last}")["requests"]
+        assert [each["id"] for each in logged] == list(range(last + 1, last + 61))
+        bodies = [
+            server.view(f"requests/{each['id']}")["request"]
+            for each in logged
+            if each["operation"] == "PutItem"
+        ]
+        assert sorted(each["Item"]["pk"]["S"] for each in bodies) == sorted(f"key {n}" for n in range(30))
+        assert server.complaints().count("PutItem") == 30
+        server.change("reset")
+        assert server.view("usage")["totals"]["requests"] == 0
