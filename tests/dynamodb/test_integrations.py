@@ -1,16 +1,20 @@
 """Point-in-time recovery, exports, imports, contributor insights, auto scaling and global tables."""
 
+import re
 import uuid
 from collections.abc import Iterator
 from typing import Any
 
 import pytest
+import trio
 
+import trinamo.testing
 from dynamodb import clients
 from dynamodb.calls import RNF, VE, P, call, code_and_text, refusal
 from dynamodb.clients import create_table
 from dynamodb.facts import fact
 from dynamodb.server import Server, serving, wait_until
+from trinamo.model.requests.errors import ApiError
 
 RECOVERY = "PointInTimeRecoverySpecification"
 ON, OFF = ({"PointInTimeRecoveryEnabled": enabled} for enabled in (True, False))
@@ -324,7 +328,24 @@ def test_contributor_insights_are_enabled_and_disabled(client: Any, table: str) 
         }
         described = call(client, "DescribeContributorInsights", name)
         assert described.pop("LastUpdateDateTime")
+        described.pop("ContributorInsightsRuleList", None)
         assert described == {**expected, "ContributorInsightsStatus": f"{action}D"}
+
+
+@fact("integrations.55", "integrations.150", "integrations.151")
+def test_insights_name_their_rules_and_stay_as_they_are_when_asked_for_that(client: Any, table: str) -> None:
+    def update(action: str, **more: str) -> tuple[str, list[str]]:
+        answer = client.update_contributor_insights(TableName=table, ContributorInsightsAction=action, **more)
+        described = client.describe_contributor_insights(TableName=table)
+        rules = described.get("ContributorInsightsRuleList", [])
+        pattern = f"DynamoDBContributorInsights-(...)-{re.escape(table)}-[0-9]{{13}}"
+        return answer["ContributorInsightsStatus"], [re.sub(pattern, r"\1", rule) for rule in rules]
+
+    assert update("DISABLE") == ("DISABLED", [])
+    assert update("ENABLE", ContributorInsightsMode="THROTTLED_KEYS") == ("ENABLING", ["PKT", "SKT"])
+    assert update("ENABLE") == ("ENABLING", ["PKC", "PKT", "SKC", "SKT"])
+    assert update("ENABLE") == ("ENABLED", ["PKC", "PKT", "SKC", "SKT"])
+    assert update("DISABLE") == ("DISABLING", [])
 
 
 @pytest.mark.slow
@@ -350,7 +371,9 @@ def test_contributor_insights_are_listed_page_by_page(url: str) -> None:
     }
     create_table(client, "tab", GlobalSecondaryIndexes=[index])
     create_table(client, "tab.a")
-    client.update_contributor_insights(TableName="tab", IndexName="idx", ContributorInsightsAction="ENABLE")
+    create_table(client, "tab.b")
+    for subject in {"TableName": "tab", "IndexName": "idx"}, {"TableName": "tab"}, {"TableName": "tab.a"}:
+        client.update_contributor_insights(**subject, ContributorInsightsAction="ENABLE")
     found: list[tuple[str, str | None, str]] = []
     request: dict[str, Any] = {"MaxResults": 1}
     while True:
@@ -360,7 +383,7 @@ def test_contributor_insights_are_listed_page_by_page(url: str) -> None:
         if "NextToken" not in page:
             break
         request["NextToken"] = page["NextToken"]
-    assert found == [("tab", None, "DISABLED"), ("tab", "idx", "ENABLED"), ("tab.a", None, "DISABLED")]
+    assert found == [("tab", None, "ENABLED"), ("tab", "idx", "ENABLED"), ("tab.a", None, "ENABLED")]
     assert len(call(client, "ListContributorInsights", {})["ContributorInsightsSummaries"]) == 3
     only = call(client, "ListContributorInsights", {"TableName": "tab.a"})["ContributorInsightsSummaries"]
     assert [each["TableName"] for each in only] == ["tab.a"]
@@ -428,3 +451,26 @@ def test_settings_of_auto_scaling_are_kept(client: Any, table: str) -> None:
     assert call(client, "DescribeTableReplicaAutoScaling", {"TableName": table}) == answer
     elsewhere = {"TableName": table, "ReplicaUpdates": [{**reads, "RegionName": "eu-west-1"}]}
     assert code_and_text(refusal(client, "UpdateTableReplicaAutoScaling", elsewhere))[0] == RNF
+
+
+@fact("integrations.152", "integrations.53")
+async def test_insights_need_an_active_table_and_are_listed_past_a_hundred_tables_without(autojump_clock):
+    keys = {
+        "AttributeDefinitions": [{"AttributeName": "pk", "AttributeType": "S"}],
+        "KeySchema": [{"AttributeName": "pk", "KeyType": "HASH"}],
+    }
+    enable = {"TableName": "t100", "ContributorInsightsAction": "ENABLE"}
+    async with trinamo.testing.cluster(nodes=1, mode="realistic") as cluster:
+        for number in range(101):
+            await cluster.request(
+                "CreateTable", {"TableName": f"t{number:03}", "BillingMode": "PAY_PER_REQUEST", **keys}
+            )
+        with pytest.raises(ApiError, match="ValidationException: TableStatus must be ACTIVE"):
+            await cluster.request("UpdateContributorInsights", enable)
+        await trio.sleep(5)
+        await cluster.request("UpdateContributorInsights", enable)
+        first = await cluster.request("ListContributorInsights", {})
+        second = await cluster.request("ListContributorInsights", {"NextToken": first["NextToken"]})
+    assert first["ContributorInsightsSummaries"] == []
+    assert [each["TableName"] for each in second.pop("ContributorInsightsSummaries")] == ["t100"]
+    assert second == {}
