@@ -14,6 +14,7 @@ import trio
 import trinamo.testing
 from dynamodb.facts import fact
 from trinamo.model.requests.errors import ApiError
+from trinamo.usage.charges import WRITE_THROTTLES
 
 ARN = "arn:aws:dynamodb:us-east-1:000000000000:table/ttt"
 PROVISIONED, THROTTLING = "ProvisionedThroughputExceededException", "ThrottlingException"
@@ -507,6 +508,7 @@ async def test_a_batch_fails_only_if_none_of_its_parts_is_admitted(autojump_cloc
     async with table(**units(2, 4)) as t:
         await Table(t.cluster, "other").create()
         assert await t.put_many([item(n) for n in range(10)]) == 4 + 1
+        assert t.cluster._cluster.meter.snapshot().total(WRITE_THROTTLES) == 5
         assert (await refusal(t.put_many([item("x")]))).code == PROVISIONED
         both = {name: [{"PutRequest": {"Item": item("x")}}] for name in ("ttt", "other")}
         answer = await t.cluster.request("BatchWriteItem", {"RequestItems": both})

@@ -106,6 +106,7 @@ class ThrottledItems:
             least = Charge(index, key, False, 0.0 if continues else read_units(0, consistent=read.consistent))
             async with self._reservations.reserve(table, [least]) as reservation:
                 if self._has_rows and any(reservation.errors):
+                    _count_throttled(table, [least], reservation)
                     return Slice((), read.keys, page_full=True)
                 raise_if_all_refused(reservation)
                 piece = await self._items.read(table, read)
@@ -134,7 +135,7 @@ class ThrottledItems:
 
 
 def _count_throttled(table: Table, asked: Sequence[Charge], reservation: Reservation) -> None:
-    """Tell the meter of usage about the parts of a batch that stay unprocessed: the operation sees no error for them."""
+    """Tell the meter of usage about the parts of a batch or a page that are left out: the operation sees no error for them."""
     for charge, error in zip(asked, reservation.errors, strict=True):
         if error is not None:
             charge_throttle(table, error, (charge.key,), writes=charge.write)
