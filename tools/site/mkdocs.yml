@@ -49,6 +49,7 @@ nav:
       - Chaos: chaos.md
       - Advice: advice.md
       - Faults: faults.md
+      - Capacity and throttling: capacity.md
       - Transactions: transactions.md
       - Backups: backups.md
       - The async client: client.md
@@ -82,6 +83,7 @@ nav:
       - Routing: design/routing.md
       - Clients: design/clients.md
       - Transactions: design/transactions.md
+      - Capacity: design/capacity.md
       - Splits: design/splits.md
       - Membership and placement: design/membership.md
       - Processes: design/processes.md
