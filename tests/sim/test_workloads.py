@@ -233,6 +233,7 @@ LIES: dict[str, Sequence[Lie]] = {
     "kinesis": (nothing_there_at_all,),
     "query": (one_missing, one_twice, invented),
     "queue": (one_missing, one_twice, backwards, other_content),
+    "regions": (entry_missing, no_records, nothing_there_at_all),
     "register": (nothing_there,),
     "scan": (one_missing, one_twice, backwards, invented),
     "stock": (one_missing, one_twice, entry_missing),

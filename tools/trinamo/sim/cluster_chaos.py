@@ -293,7 +293,7 @@ class ClusterChaos(Chaos):
         found: list[dict[str, Any]] = []
         for table in self.cluster.catalog.tables.values():
             if table.is_visible and table.status is TableStatus.ACTIVE:
-                request = {"table": table.spec.name}
+                request = {"table": table.spec.name} | ({"region": table.region} if table.member else {})
                 found += [request] * 2 if len(table.partitions) < PARTITIONS_MAX else []
                 indexes = [each for each in table.indexes if len(each.partitions) < PARTITIONS_MAX]
                 found += [request | {"index": index.name} for index in indexes]

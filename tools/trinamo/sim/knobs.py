@@ -36,6 +36,15 @@ class Knobs:
     settled: bool = True
     """False for a cluster in realistic mode."""
 
+    def with_bounds_of_regions(self, rng: random.Random) -> "Knobs":
+        """Return knobs by which stamps are removed within a seed, and peers may be detached after three entries."""
+        bounds = attrs.evolve(
+            self.bounds,
+            stable_after_s=rng.choice((0.3, 0.3, 1.0, 4.0)),
+            peer_backlog_share=rng.choice((0.00015, 0.001, self.bounds.peer_backlog_share)),
+        )
+        return attrs.evolve(self, bounds=bounds)
+
     @staticmethod
     def draw(rng: random.Random) -> "Knobs":
         hibernate_ticks = rng.choice(HIBERNATE_TICKS)

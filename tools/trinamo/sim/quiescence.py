@@ -7,7 +7,7 @@
 5. No item is locked by a transaction, and a minute later none is undecided.
 6. Nothing is unfinished: no split, move, backfill, copy, restore or other change of a table.
 7. Nodes hold nothing that belongs to nobody: no replica that the catalog lacks, no keyspace without a replica, no items that
-   a split has moved, no history without point-in-time recovery.
+   a split has moved, no history without point-in-time recovery, no stamps or tombstones.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -118,6 +118,11 @@ def unfinished(catalog: CatalogView, members: Iterable[Member]) -> Iterator[str]
                 yield f"{member.node}/p{partition} still has items that a split has moved"
             elif _has_history(replica) and not catalog.tables_of[partition].keeps_history:
                 yield f"{member.node}/p{partition} keeps a history that nobody needs"
+            elif (
+                next(replica.state.keyspace.scan(Kind.STAMP), None)
+                and catalog.tables_of[partition].is_visible
+            ):
+                yield f"{member.node}/p{partition} still has stamps"
         for keyspace in _orphaned(member.store):
             yield f"{member.node} has rows in the keyspace {keyspace}, which no replica uses"
 

@@ -31,7 +31,7 @@ from trinamo.sim.failpoints import FailpointPlan
 from trinamo.sim.invariants import InvariantChecker, Member, ObservedCluster, Observer
 from trinamo.sim.knobs import Knobs
 from trinamo.sim.logs import logs_to
-from trinamo.sim.machine import Machine
+from trinamo.sim.machine import WALL_OFFSET_MAX_S, Machine
 from trinamo.sim.mix import FaultMix, draw_workloads, lateness_of
 from trinamo.sim.network import Hub
 from trinamo.sim.partition_invariants import PartitionInvariants
@@ -204,6 +204,7 @@ class _Run:
         realistic = traits.random() < REALISTIC_RATE and all(kind.judges_realistic for kind in kinds)
         knobs = attrs.evolve(Knobs.draw(random.Random(f"{seed}/knobs")), settled=not realistic)
         knobs = attrs.evolve(knobs, partition_limit=kinds[0].partition_limit)
+        knobs = knobs.with_bounds_of_regions(random.Random(f"{seed}/regions"))
         mix = FaultMix(settings.faults or ())
         if settings.faults is None:
             mix = FaultMix.draw(random.Random(f"{seed}/faults"), nodes)
@@ -249,6 +250,8 @@ class _Run:
         settings, position = self._settings, kinds.index(kind)
         context = WorkloadContext(
             perform=partial(self._perform, kind.region),
+            perform_in=lambda region: partial(self._perform, region),
+            skew_s=lambda: WALL_OFFSET_MAX_S + trio.current_time() * DRIFT_MAX / 2,
             control=self._control,
             live=lambda: self._cluster.gateways,
             rng=TaskRandom(f"trinamo/{settings.seed}/clients" + "+" * position),

@@ -173,13 +173,18 @@ class TrioCluster:
         self._cluster.snapshots.remove(id_)
 
     async def split(
-        self, table: str, key: dict[str, Any] | None = None, *, index: str | None = None
+        self,
+        table: str,
+        key: dict[str, Any] | None = None,
+        *,
+        index: str | None = None,
+        region: str | None = None,
     ) -> list[int]:
         """Split the largest partition of a table or of its global index, or the one with `key` before that key.
 
         Return the ids of both parts.
         """
-        return [each.partition for each in await split_table(self._cluster, table, key, index)]
+        return [each.partition for each in await split_table(self._cluster, table, key, index, region)]
 
     async def add_node(self) -> str:
         """Add a node, and return its name. It takes over its share of the replicas while requests continue."""

@@ -31,3 +31,7 @@ class Bounds:
     """A group hibernates after so many ticks without a request: two seconds (`trinamo.raft.hibernation`)."""
     snapshot_chunk_size: int = 256 << 10
     """Bytes of rows: about 1 ms of work (docs/design/evaluation.md, rule 9), and far below the size limit of a frame."""
+    peer_backlog_share: float = 0.5
+    """Another Region is detached at this share of the backlog at which an index throttles writes: 10,000 entries or 16 MiB."""
+    stable_after_s: float = 30.0
+    """A partition with stamps advances the stable time after up to twice as long. That costs each partition two entries."""

@@ -20,19 +20,23 @@ CHECK_S: Final = 0.5
 
 
 async def split_table(
-    cluster: LiveCluster, table: str, key: dict[str, Any] | None = None, index: str | None = None
+    cluster: LiveCluster,
+    table: str,
+    key: dict[str, Any] | None = None,
+    index: str | None = None,
+    region: str | None = None,
 ) -> list[PartitionRecord]:
     """Split the partition with `key` before that key, or else the largest partition in the middle.
 
-    It is a partition of the table, or of its global index `index`. Returns both parts when the split is complete. Raises
+    It is a partition of the table, or of its global index `index`. `region` chooses among tables of that name.
+    Returns both parts when the split is complete. Raises
     `BadControlRequest`.
     """
     node = live_node(cluster)
-    record = next(
-        (each for each in node.view.tables.values() if each.spec.name == table and each.is_visible), None
-    )
+    named = (each for each in node.view.tables.values() if each.spec.name == table and each.is_visible)
+    record = next((each for each in named if node.config.shared or region in (None, each.region)), None)
     if record is None:
-        raise BadControlRequest(f"there is no table {table!r}")
+        raise BadControlRequest(f"there is no table {table!r}" + (f" in {region}" if region else ""))
     owner = record if index is None else record.index(index)
     spec = next((each for each in record.spec.partitioned_indexes if each.name == index), None)
     if owner is None or (index is not None and spec is None):

@@ -107,16 +107,19 @@ class ClusterControl:
         return {}
 
     async def split(self, body: dict[str, Any]) -> dict[str, Any]:
-        """`{"table": "orders"}`, and perhaps the `key` before which a partition is split, and a global `index`."""
+        """`{"table": "orders"}`, and perhaps the `key` before which a partition is split, a global `index`, and the `region`."""
         table, key, index = body.get("table"), body.get("key"), body.get("index")
         if (
             not isinstance(table, str)
             or not isinstance(key, dict | None)
             or not isinstance(index, str | None)
-            or body.keys() - {"table", "key", "index"}
+            or not isinstance(body.get("region"), str | None)
+            or body.keys() - {"table", "key", "index", "region"}
         ):
-            raise BadControlRequest('split takes {"table": "orders"}, and optionally a "key" and an "index"')
-        partitions = await split_table(self._cluster, table, key, index)
+            raise BadControlRequest(
+                'split takes {"table": "orders"}, and optionally a "key", an "index" and a "region"'
+            )
+        partitions = await split_table(self._cluster, table, key, index, body.get("region"))
         return {
             "partitions": [
                 {"id": each.partition, "range": [each.start.hex(), each.end.hex()], "replicas": each.replicas}

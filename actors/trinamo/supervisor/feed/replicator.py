@@ -41,7 +41,6 @@ from trinamo.supervisor.loop.partition_workers import WorkerKey
 from trinamo.throttling.messages import Charge
 from trinamo.world import move_on_at
 
-DETACH_SHARE: Final = 0.5  # of the backlog at which an index throttles writes: 10,000 entries or 16 MiB
 LAG_MIN_S: Final = 0.2
 LAG_MAX_S: Final = 0.8
 """The lag in realistic mode. DynamoDB: usually within a second. Each worker has its own, so partitions overtake each other."""
@@ -150,8 +149,8 @@ class PeerWorker(FeedWorker):
     def _must_detach(self, link: _Link, progress: FeedProgress) -> bool:
         if self._position >= link.led.replica.state.feed.last_own:
             return False
-        is_overloaded = progress.find_overloaded_index((self.key.name,), DETACH_SHARE) is not None
-        return is_overloaded or self.context.failpoints.buggify("regions: peer detached early")
+        share = self.context.host.bounds.peer_backlog_share
+        return progress.find_overloaded_index((self.key.name,), share) is not None
 
     async def _save(self, link: _Link, resync: Resync, skip_to: int = 0) -> None:
         route = link.led.route

@@ -17,13 +17,11 @@ from trinamo.model.tables.specs import TableStatus
 from trinamo.partition.messages.history import RaiseClock
 from trinamo.partition.messages.replication import DropStamps
 from trinamo.partition.state.settings import NOT_NEEDED
+from trinamo.supervisor.feed.partition_settings import is_outdated
 from trinamo.supervisor.loop.control_context import ControlContext, LedPartition
 from trinamo.supervisor.loop.partition_workers import PartitionWorker, PartitionWorkers, WorkerKey
 
-ROUND_AFTER_S: Final = (
-    30.0  # up to twice as long. A round costs a log entry in each partition, and one in the catalog
-)
-EARLY_ROUND_AFTER_S: Final = 0.3
+SETTINGS_CHECK_S: Final = 0.05  # between two checks whether the partition has the stable time of the catalog
 
 
 class StampCleanup(PartitionWorkers):
@@ -53,6 +51,8 @@ class StampWorker(PartitionWorker):
             self.follow_feed(led.replica)
             return None
         self._unsubscribe()  # writes change nothing until the round
+        if replication is not None and is_outdated(state.settings, led.table, led.route):
+            return SETTINGS_CHECK_S
         if stable_us != self._removed_up_to:
             start: bytes | None = b""
             while start is not None:
@@ -60,27 +60,24 @@ class StampWorker(PartitionWorker):
             self._removed_up_to, self._round_at = stable_us, None
             return 0
         if self._round_at is None:
-            early = context.failpoints.buggify("regions: early round")
-            wait_s = (EARLY_ROUND_AFTER_S if early else ROUND_AFTER_S) * (1 + context.random.random())
+            wait_s = context.host.bounds.stable_after_s * (1 + context.random.random())
             self._round_at = context.clock.monotonic() + wait_s
         if context.clock.monotonic() < self._round_at:
             return self._round_at - context.clock.monotonic()
         self._round_at, self._removed_up_to = None, stable_us if replication else 0
         time_us = max(state.applied.clock, int(context.clock.wall() * 1e6))
-        if await advance_stable_time(context, led.table, time_us):
-            self.follow_feed(led.replica)
-            return EARLY_ROUND_AFTER_S  # or as soon as the partition has the new settings
+        await advance_stable_time(context, led.table, time_us)
         return 0
 
 
-async def advance_stable_time(context: ControlContext, table: TableRecord, time_us: int) -> bool:
+async def advance_stable_time(context: ControlContext, table: TableRecord, time_us: int) -> None:
     """Make a time stable, unless a member is being filled or cannot be reached. Raises operating errors."""
     members = _members(table, context.view.tables)
     pairs = list(permutations(members, 2))
     if not pairs or any(each.status is TableStatus.CREATING for each in members):
-        return False
+        return
     if any(context.region_faults.cut(one.region, other.region) for one, other in pairs):
-        return False
+        return
     for member in members:
         for route in member.partitions:
             await context.router.call(route, RaiseClock(route.epoch, route.end, time_us))
@@ -97,7 +94,7 @@ async def advance_stable_time(context: ControlContext, table: TableRecord, time_
         is_later = all(each.member and each.member.replication.stable_us < time_us for each in now)
         return Change(list(with_stable_time(now, time_us)), []) if is_later else None
 
-    return await context.catalog.change(decide) is not None
+    await context.catalog.change(decide)
 
 
 def _members(table: TableRecord, tables: Tables) -> list[TableRecord]:

@@ -16,6 +16,7 @@ from trinamo.sim.workloads.index import Index
 from trinamo.sim.workloads.kinesis import Kinesis
 from trinamo.sim.workloads.query import Query
 from trinamo.sim.workloads.queue import Queue
+from trinamo.sim.workloads.regions import Regions
 from trinamo.sim.workloads.register import Register
 from trinamo.sim.workloads.scan import Scan
 from trinamo.sim.workloads.stock import Stock
@@ -52,4 +53,5 @@ WORKLOADS: Final[Mapping[str, type[Workload]]] = {
     "copy": Copy,
     "throttling": Throttling,
     "disturbed": Disturbed,
+    "regions": Regions,
 }

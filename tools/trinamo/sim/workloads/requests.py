@@ -33,6 +33,10 @@ _UNKNOWN: Final = "InternalServerError"
 _CONDITION_FAILED: Final = ("ConditionalCheckFailedException", "DuplicateItemException")
 
 
+def _only_one_region(region: str) -> Perform:
+    raise AssertionError(f"this database has no Region {region}")
+
+
 @attrs.frozen
 class WorkloadContext:
     """The context of a workload: a database, clocks, random numbers, and its size."""
@@ -69,6 +73,10 @@ class WorkloadContext:
     """For the name of a table: how many leaders its first partition has had, and the number of its partitions."""
     units_used: Callable[[], float] = lambda: 0.0
     """The read and write units that the cluster has counted for requests that succeeded."""
+    perform_in: Callable[[str], Perform] = _only_one_region
+    """Returns `perform` for another Region."""
+    skew_s: Callable[[], float] = lambda: 1.0
+    """By how much the wall clock of a node can differ from `wall` by now, at most."""
 
 
 @attrs.frozen
