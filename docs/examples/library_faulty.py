@@ -17,6 +17,7 @@ class Refused(Exception):
 
 db = boto3.resource("dynamodb", region_name="us-east-1")
 members, books, loans = db.Table("members"), db.Table("books"), db.Table("loans")
+nearby = boto3.resource("dynamodb", region_name="eu-west-1")
 quick = boto3.resource("dynamodb", region_name="us-east-1", config=Config(retries={"max_attempts": 0}))
 
 
@@ -56,6 +57,13 @@ def join(member: str, email: str) -> None:
     if members.query(IndexName="by-email", KeyConditionExpression=Key("email").eq(email))["Items"]:
         raise Refused(f"{email} is taken")
     members.put_item(Item={"id": member, "email": email})
+
+
+def move(member: str, city: str) -> Any:
+    members.update_item(
+        Key={"id": member}, UpdateExpression="SET city = :city", ExpressionAttributeValues={":city": city}
+    )
+    return nearby.Table("members").get_item(Key={"id": member}, ConsistentRead=True)["Item"]
 
 
 def charge(member: str, cents: int, notice: str) -> None:

@@ -67,6 +67,13 @@ def join(member: str, email: str) -> None:
     members.put_item(Item={"id": member, "email": email})
 
 
+def move(member: str, city: str) -> Any:
+    members.update_item(
+        Key={"id": member}, UpdateExpression="SET city = :city", ExpressionAttributeValues={":city": city}
+    )
+    return members.get_item(Key={"id": member}, ConsistentRead=True)["Item"]
+
+
 def charge(member: str, cents: int, notice: str) -> None:
     with suppress(errors.ConditionalCheckFailedException):  # this notice is charged already
         members.update_item(

@@ -77,6 +77,12 @@ def test_an_address_has_one_member(library: Any) -> None:
         library.join("bob", "ann@example.com")
 
 
+def test_a_member_moves(library: Any) -> None:
+    members.update(ReplicaUpdates=[{"Create": {"RegionName": "eu-west-1"}}])
+    members.put_item(Item={"id": "ann", "city": "Boston"})
+    assert library.move("ann", "Dublin")["city"] == "Dublin"
+
+
 def test_fees_add_up(library: Any) -> None:
     library.charge("ann", 100, notice="first")
     library.charge("ann", 50, notice="second")

@@ -178,6 +178,11 @@ def store_a_report():
     return found["Count"]
 
 
+def put_and_get_elsewhere(n):
+    put(n)
+    return boto3.resource("dynamodb", region_name="eu-west-1").Table("rows").get_item(Key=key(n))["Item"]
+
+
 def all_or_error(numbers):
     if db.batch_write_item(RequestItems={"rows": [{"PutRequest": {"Item": key(n)}} for n in numbers]})["UnprocessedItems"]:
         raise TimeoutError("try again")
@@ -427,6 +432,10 @@ def test_a_worker_may_leave_a_job_for_the_next_time(rows):
 def test_a_report_from_an_index(rows):
     app.put(7, v=1)
     assert app.store_a_report() == 1
+
+
+def test_a_table_that_is_not_global(rows):
+    assert app.put_and_get_elsewhere(7)
 
 
 def test_an_honest_error(rows):

@@ -22,6 +22,7 @@ PLANTED = {
     "test_titles_are_looked_up": ("unprocessed_keys", "titles", "batch_get_item("),
     "test_a_member_is_renamed": ("stale_reads", "rename", "get_item("),
     "test_an_address_has_one_member": ("index_lag", "join", "members.query("),
+    "test_a_member_moves": ("replica_lag", "move", "get_item("),
     "test_loans_are_counted": ("duplicate_records", "count_loans", "update_item("),
     "test_fees_add_up": ("lost_answer", "charge", "update_item("),
     "test_members_are_known": ("throttle", "is_member", "get_item("),
@@ -80,7 +81,7 @@ def test_a_planted_bug_is_reported_with_its_cause_and_line(examples, test):
 
 
 def test_every_behaviour_has_a_planted_bug():
-    assert {behaviour for behaviour, *_ in PLANTED.values()} | {"replica_lag"} == set(Behaviour)
+    assert {behaviour for behaviour, *_ in PLANTED.values()} == set(Behaviour)
 
 
 def test_the_readme_shows_a_real_report(examples):
