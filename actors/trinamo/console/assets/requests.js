@@ -102,7 +102,7 @@ function time(at) {
 
 function outcome({ error, message, notes = [] }) {
   const answer = message ? `${error}: ${message}` : error || "OK";
-  return [answer, ...notes].join(" · ");
+  return (message ? [...notes, answer] : [answer, ...notes]).join(" · "); // a message may fill the row
 }
 
 async function showRequest(row) {

@@ -42,9 +42,10 @@ class RequestLines:
         total.longest_s = max(total.longest_s, seconds)
         status = 200 if failure is None else failure.status
         line = f"{subject.operation:18} {subject.table or '-':20} {status:3} {seconds * 1000:8.1f} ms"
+        line = "  ".join((line, *notes))  # before an error, whose text may be long
         if failure is not None:
             line += f"  {failure.error}" + (f": {failure.message}" if failure.message else "")
-        self._write(printable("  ".join((line, *notes))) + "\n")
+        self._write(printable(line) + "\n")
 
     def write_summary(self) -> None:
         """Write the numbers of requests and errors, and the durations, of each operation."""
