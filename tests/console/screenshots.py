@@ -177,6 +177,9 @@ def main() -> None:
             take(browser, "tables")
             browser.click("Requests")
             take(browser, "requests", LOAD_SECONDS)
+            browser.open(f"{server.url}/#/usage/orders")
+            browser.click("1 minute")
+            take(browser, "usage")
             browser.click("Streams")
             changed = "return [...document.querySelectorAll('.row')].find((row) => row.innerText.includes('changed'))"
             browser.wait_until(changed)

@@ -74,6 +74,7 @@ async def test_throttles(autojump_clock):
         assert found["read_throttle_events"] == {"plain KeyRangeThroughputExceeded": 2 + 3}
         assert found["write_throttle_events"] == {"orders by-state ProvisionedThroughputExceeded": 1}
         assert found["throttled_requests"] == {"plain BatchGetItem": 1, "orders PutItem": 1}
+        assert found["table_requests"] == {"plain BatchGetItem": 2, "orders PutItem": 2}
 
 
 @fact("metrics.8", "metrics.9", "metrics.10", "metrics.11")

@@ -48,6 +48,7 @@ nav:
       - Containers and CI: ci.md
       - Chaos: chaos.md
       - Advice: advice.md
+      - Usage and cost: usage.md
       - Faults: faults.md
       - Capacity and throttling: capacity.md
       - Transactions: transactions.md

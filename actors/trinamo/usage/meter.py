@@ -124,7 +124,8 @@ class Meter:
             return
         if error is not None:
             charges = [*charges, *_charges_of_error(operation, table, charges, error)]
-        first = charges[0].resource if charges else Resource(table)
+        # A write is a request to its table, also if an index has throttled it.
+        first = charges[0].resource if charges and charges[0].measure != WRITE_THROTTLES else Resource(table)
         for charge in (Charge(first, REQUESTS, 1), *charges):
             self._add(charge, operation)
         if self._recordings:

@@ -2,6 +2,7 @@
 
 import datetime
 import math
+import re
 from typing import Any, Final
 
 import attrs
@@ -59,9 +60,9 @@ def prices_from(tree: Any) -> Prices:
     if "date" not in given:
         raise ValueError('the prices need their date, such as "date": "2027-01-31"')
     currency = given.get("currency", PRICES.currency)
-    if not (isinstance(currency, str) and len(currency) == 3 and currency.isalpha()):
-        raise ValueError(f"currency is a code such as USD, not {currency!r}")
-    currency = currency.upper()
+    if not (isinstance(currency, str) and re.fullmatch(r"[A-Za-z]{3}", currency.strip())):
+        raise ValueError(f"currency is a code such as USD, not {currency!r:.60}")
+    currency = currency.strip().upper()
 
     def merged(members: dict[str, Any], name: str, default: float, path: str) -> float:
         if name not in members and currency != PRICES.currency:

@@ -34,8 +34,6 @@ def start_chaos(cluster: Cluster) -> None:
     async def layer(handle: Handle, request: ApiRequest) -> bytes | ApiError:
         answer = await chaos(handle, request)
         note = next((each for each in request.notes if each.startswith("chaos ")), "")
-        if note and cluster.config.processes:  # which have no request log
-            _log.warning("request was disturbed", operation=request.operation, note=note)
         if note.startswith("chaos throttle"):
             caller = (
                 request.account,

@@ -236,6 +236,7 @@ async def _charge(one: _TableWrites, results: Sequence[Written | None]) -> Consu
         for request, write, result in done:
             assert result is not None
             await before_decoding(result.old)
+            await before_decoding(write.item if isinstance(write, Put) else None)  # its entries are measured
             consumed.add(charge_write(one.table, write, result, _attributes_and_new_item(request)[1]))
     elif done:
         units = [write_units(max(result.old_size, result.new_size)) for _, _, result in done if result]

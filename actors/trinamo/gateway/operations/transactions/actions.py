@@ -153,6 +153,7 @@ async def _charge_committed(
             charge_read(table, write.key, single.table)
         else:
             await before_decoding(result.old)
+            await before_decoding(write.item if table.indexes and isinstance(write, Put) else None)
             single = charge_write(table, write, result, factor=2)
         consumed.setdefault(name, ConsumedCapacity()).add(single)
     return consumed
