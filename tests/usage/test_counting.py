@@ -203,3 +203,14 @@ async def test_keys_are_counted_by_partition_key_in_tables_and_global_indexes(au
             ("orders", '{"pk":{"S":"b"}}'): Units(0, 1),
             ("orders/by-state", '{"state":{"S":"new"}}'): Units(0, 3),
         }
+
+
+@BOTH_PATHS
+async def test_a_table_may_be_replaced_at_once_by_one_with_another_type_of_key(autojump_clock, fast):
+    async with running() as cluster:
+        for code in "SN":
+            types = [{"AttributeName": "pk", "AttributeType": code}]
+            await cluster.ask("CreateTable", PLAIN | {"AttributeDefinitions": types})
+            await send(cluster, "PutItem", {"TableName": "plain", "Item": {"pk": {code: "7"}}}, fast=fast)
+            await cluster.ask("DeleteTable", {"TableName": "plain"})
+        assert {key[1] for key in cluster.meter.snapshot().keys} == {'{"pk":{"S":"7"}}', '{"pk":{"N":"7"}}'}

@@ -1,10 +1,11 @@
 """A meter stays exact and bounded under any load."""
 
 import random
+from types import SimpleNamespace
 
 import pytest
 
-from trinamo.model.tables.keys import KeyAttribute, partition_prefix
+from trinamo.model.tables.keys import KeyAttribute, KeySchema, partition_prefix
 from trinamo.model.tables.specs import TableAddress
 from trinamo.usage import tally
 from trinamo.usage.charges import READ_UNITS, REQUESTS, WRITE_UNITS
@@ -19,7 +20,10 @@ PK = KeyAttribute("pk", "S")
 def use(meter, value, now=0.0, table=TABLE, operation="PutItem", attribute=PK):
     meter.tick(now)
     meter.unfolded += 1
-    meter.count_item(table, operation, 1.0, partition_prefix(attribute, {attribute.type: value}), attribute)
+    known = SimpleNamespace(
+        table_id=(table, attribute), address=table, spec=SimpleNamespace(keys=KeySchema(attribute))
+    )
+    meter.count_item(known, operation, 1.0, partition_prefix(attribute, {attribute.type: value}))
     assert meter.unfolded <= UNFOLDED_MAX + 1
 
 
@@ -59,13 +63,6 @@ def test_a_recording_counts_every_key_lists_the_first_requests_and_outlasts_a_re
     assert hottest(meter, recording="r") == [("a", EXACT_KEYS + 1), ("b", EXACT_KEYS)]
     assert len(meter.snapshot(recording="r").log) == LOGGED_MAX
     assert meter.snapshot(recording="r", account="111111111111").log == []
-
-
-def test_a_table_may_be_replaced_by_one_with_another_type_of_key():
-    meter = Meter(lambda: 0.0)
-    use(meter, "text")
-    use(meter, "7", attribute=KeyAttribute("pk", "N"))
-    assert sorted(hottest(meter)) == [("7", 1), ("text", 1)]
 
 
 def test_any_number_of_tables_and_minutes_keeps_the_totals_in_bounded_memory(monkeypatch):

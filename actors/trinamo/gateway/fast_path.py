@@ -215,7 +215,7 @@ class FastPath:
         if table.indexes is None and written.condition_met:
             old_size, new_size = written.old_size, written.new_size
             units = _write_units(old_size if old_size > new_size else new_size)
-            self._meter.count_item(table.address, operation, units, write.key, table.spec.keys.partition)
+            self._meter.count_item(table, operation, units, write.key)
             return write_answer(request, table, written, None)
         if written.old is not None and has_many_values(written.old):
             raise _MustWait(written.old, partial(self._charge, operation, request, table, write, written))
@@ -250,7 +250,7 @@ class FastPath:
         else:
             item, size = item_of(stored), size_of(stored)
         units = _read_units(size, request.get("ConsistentRead", False))
-        self._meter.count_item(table.address, "GetItem", units, key, table.spec.keys.partition)
+        self._meter.count_item(table, "GetItem", units, key)
         return get_item.render(request, expressions, item, size)
 
 

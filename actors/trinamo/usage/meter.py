@@ -7,13 +7,11 @@
 """
 
 from bisect import bisect_right
-from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
-from itertools import repeat
-from typing import Final
+from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Sequence
+from typing import Final, Protocol
 
 from trinamo.model.requests.errors import ApiError
-from trinamo.model.tables.keys import KeyAttribute
-from trinamo.model.tables.specs import TableAddress
+from trinamo.model.tables.specs import TableAddress, TableSpec
 from trinamo.usage.charges import (
     CONFLICTS,
     EXPIRED_ITEMS,
@@ -57,6 +55,19 @@ Partitions = Callable[[Resource], tuple[Sequence[bytes], Sequence[int]]]
 """Returns the first keys and the ids of the partitions of a table or global index, none if it is unknown."""
 
 
+class KnownTable(Protocol):
+    """A table of the catalog."""
+
+    @property
+    def table_id(self) -> str: ...
+
+    @property
+    def address(self) -> TableAddress: ...
+
+    @property
+    def spec(self) -> TableSpec: ...
+
+
 class Meter:
     """`now` is the cluster's clock."""
 
@@ -66,8 +77,8 @@ class Meter:
         self._tally = Tally()
         self._recordings: dict[str, Tally] = {}
         self._second = 0
-        self._items: dict[tuple[TableAddress, str, float, str], list[bytes]] = {}
-        self._attributes: dict[tuple[TableAddress, str], KeyAttribute] = {}
+        self._keys: dict[Hashable, list[bytes]] = {}
+        self._lists: list[tuple[str, Charge, list[bytes]]] = []  # the same, with operation and first charge
         self._counts: Sums = {}
         self._keyed: list[Charge] = []
         self.unfolded = 0
@@ -88,22 +99,20 @@ class Meter:
         elif self.unfolded > UNFOLDED_MAX:
             self.fold()
 
-    def count_item(
-        self, table: TableAddress, operation: str, units: float, key: bytes, attribute: KeyAttribute
-    ) -> None:
-        """Count a request for one item that succeeded and used no index. `attribute` is the table's partition key."""
-        try:  # with the type, since the table may be replaced by one with other keys
-            self._items[table, operation, units, attribute.type].append(key)
+    def count_item(self, table: KnownTable, operation: str, units: float, key: bytes) -> None:
+        """Count a request for one item that succeeded and used no index."""
+        try:
+            self._keys[table.table_id, operation, units].append(key)
         except KeyError:
-            self._begin_list(table, operation, units, key, attribute)
+            charge = Charge(
+                Resource(table.address), _measure_of(operation), units, [key], (table.spec.keys.partition,)
+            )
+            self._begin_list((table.table_id, operation, units), operation, charge)
 
-    def _begin_list(
-        self, table: TableAddress, operation: str, units: float, key: bytes, attribute: KeyAttribute
-    ) -> None:
-        self._items[table, operation, units, attribute.type] = [key]
-        self._attributes[table, attribute.type] = attribute
+    def _begin_list(self, name: Hashable, operation: str, charge: Charge) -> None:
+        keys = self._keys[name] = list(charge.keys)
+        self._lists.append((operation, charge, keys))
         if self._recordings:  # so no list lasts, and each request comes here
-            charge = Charge(Resource(table), _measure_of(operation), units, (key,), (attribute,))
             self._log(operation, [charge], None)
             self.fold()
 
@@ -120,7 +129,16 @@ class Meter:
         self.unfolded += 1
         if error is None and len(charges) == 1 and operation in _ITEM_OPERATIONS and charges[0].attributes:
             resource, _, units, keys, attributes, *_ = charges[0]
-            self.count_item(resource.table, operation, units, keys[0], attributes[0])
+            name = (
+                resource,
+                operation,
+                units,
+                attributes[0].type,
+            )  # a new table of that name may have other keys
+            if name in self._keys:
+                self._keys[name] += keys
+            else:
+                self._begin_list(name, operation, charges[0])
             return
         if error is not None:
             charges = [*charges, *_charges_of_error(operation, table, charges, error)]
@@ -170,14 +188,11 @@ class Meter:
 
     def fold(self) -> None:
         """Add what was counted to the sums."""
-        for (table, operation, units, code), keys in self._items.items():
-            resource, attributes = Resource(table), (self._attributes[table, code],)
-            self._add(Charge(resource, REQUESTS, len(keys)), operation)
-            self._add(
-                Charge(resource, _measure_of(operation), units * len(keys), keys, attributes), operation
-            )
+        for operation, first, keys in self._lists:
+            self._add(Charge(first.resource, REQUESTS, len(keys)), operation)
+            self._add(first._replace(amount=first.amount * len(keys), keys=keys, shares=None), operation)
         counts, keyed = self._counts, self._keyed
-        self._items, self._attributes, self._counts, self._keyed, self.unfolded = {}, {}, {}, [], 0
+        self._keys, self._lists, self._counts, self._keyed, self.unfolded = {}, [], {}, [], 0
         tallies = self._tally, *self._recordings.values()
         for tally in tallies:
             tally.add(self._second, counts)
@@ -206,12 +221,15 @@ class Meter:
     def _sample(self, charge: Charge) -> tuple[Sequence[bytes], Sequence[float]]:
         """Return the keys of a charge that are counted, and the amount for which each stands."""
         keys = charge.keys
-        shares = charge.shares or list(repeat(charge.amount / len(keys), len(keys)))
         self._exact -= len(keys)
-        if self._exact >= 0 or self._recordings:
-            return keys, shares
-        first, self._skipped = self._skipped, (self._skipped - len(keys)) % STRIDE
-        return keys[first::STRIDE], [share * STRIDE for share in shares[first::STRIDE]]
+        first, stride = 0, 1
+        if self._exact < 0 and not self._recordings:
+            first, stride = self._skipped, STRIDE
+            self._skipped = (first - len(keys)) % STRIDE
+        sampled = keys[first::stride]
+        if charge.shares is None:
+            return sampled, [charge.amount / len(keys) * stride] * len(sampled)
+        return sampled, [share * stride for share in charge.shares[first::stride]]
 
     # -- reading ----------------------------------------------------------------------------------------------
 
