@@ -263,3 +263,18 @@ def test_findings_are_bounded_and_the_rest_is_counted(cluster, table, monkeypatc
         update(f"ADD {name} :n", n=1)(table)
     advice = control(cluster, "GET")
     assert (len(advice["findings"]), advice["dropped"]) == (2, 1)
+
+
+def test_a_request_that_is_nested_too_deeply_gets_its_usual_error(cluster, table):
+    value = '{"L":[' * 200 + '{"S":"x"}' + "]}" * 200
+    body = f'{{"TableName":"orders","Item":{{"pk":{{"S":"a"}},"sk":{{"N":"1"}},"v":{value}}}}}'
+    headers = {"X-Amz-Target": "DynamoDB_20120810.PutItem", "Content-Type": "application/x-amz-json-1.0"}
+    headers["Authorization"] = (
+        "AWS4-HMAC-SHA256 Credential=a/20260101/us-east-1/dynamodb/aws4_request, SignedHeaders=host, Signature=0"
+    )
+    with pytest.raises(urllib.error.HTTPError) as refused:
+        urllib.request.urlopen(
+            urllib.request.Request(cluster.url, body.encode(), headers | {"X-Amz-Date": "20260101T000000Z"})
+        )
+    with refused.value as answer:
+        assert b"Nesting Levels" in answer.read()

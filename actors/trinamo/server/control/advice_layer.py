@@ -49,7 +49,10 @@ class Watcher:
         sender = self._find_sender(request) if watched and not request.background else None
         if sender is None or request.large:  # parsing it again would hold up other clients
             return await handle(request)
-        began, body = self._clock.monotonic(), orjson.dumps(request.parameters)
+        try:
+            began, body = self._clock.monotonic(), orjson.dumps(request.parameters)
+        except orjson.JSONEncodeError:  # nested so deeply that the operation refuses it
+            return await handle(request)
         answer = await handle(request)
         if isinstance(answer, bytes):
             seen = {

@@ -164,6 +164,11 @@ async def _tables_without_transactions(
             for route in [route for record in tables for route in record.partitions]:
                 while (await router.call(route, ReadPrepared(route.epoch))).transactions:
                     await clock.sleep_until(clock.monotonic() + _PREPARED_CHECK_S)
+            for record in catalog.view.tables.values():
+                if chosen(record) and record.filling is not None:
+                    _log.warning(
+                        "a snapshot leaves out a table or backup that is being filled", table=record.spec.name
+                    )
             return tables
 
 
