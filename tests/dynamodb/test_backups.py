@@ -4,6 +4,7 @@ import re
 
 import orjson
 import pytest
+import structlog
 import trio
 
 from cluster.clusters import crash
@@ -383,3 +384,16 @@ async def test_a_snapshot_has_the_backups_of_its_time_but_no_history(autojump_cl
             await db.restore(arn, name)
             assert await db.items(name) == {"a": "old"}
         assert (await db.window())[0] == pytest.approx(db.now, abs=2)
+
+
+async def test_a_system_backup_that_makes_room_for_another_leaves_a_warning(autojump_clock, monkeypatch):
+    monkeypatch.setattr("trinamo.cluster.backups.SYSTEM_BACKUPS_MAX", 1)
+    async with database() as db:
+        with structlog.testing.capture_logs() as logs:
+            for _ in range(2):
+                await db.create()
+                await db.recover()
+                await db.DeleteTable(TableName="tab")
+                await db.advance(1)
+        assert len(await db.listed(BackupType="SYSTEM")) == 1
+        assert [each["backup"] for each in logs if "backup" in each] == ["tab$DeletedTableBackup"]

@@ -13,6 +13,7 @@ from typing import Final
 
 import trio
 
+from trinamo.base.log import Logger
 from trinamo.cluster.backups import end_deletion
 from trinamo.cluster.records import SYSTEM_PARTITION, TableRecord
 from trinamo.cluster.transitions import (
@@ -38,6 +39,8 @@ _HISTORY: Final = "history"  # this transition takes effect at once, as on AWS
 Key = tuple[str, str]
 """The id of a table, and the name of its transition."""
 Transition = Callable[[TableRecord], Awaitable[None]]
+
+_log = Logger("trinamo.cluster")
 
 
 class TableLifecycle(WorkerSet[Key]):
@@ -90,7 +93,15 @@ class TableLifecycle(WorkerSet[Key]):
             await self._prepare(table)  # closes the shards of the streams
         async with self._committing:
             now = round(self.context.clock.wall(), 3)
-            await catalog.change(partial(end_deletion, catalog.placement, table_id=table.table_id, now=now))
+            backups = {
+                each.catalog_key: each.backup.name for each in catalog.view.tables.values() if each.backup
+            }
+            change = await catalog.change(
+                partial(end_deletion, catalog.placement, table_id=table.table_id, now=now)
+            )
+        for key in () if change is None else change.removed:
+            if key in backups and key != table.catalog_key:
+                _log.warning("too many backups of deleted tables: the oldest is removed", backup=backups[key])
 
     async def _change_time_to_live(self, table: TableRecord) -> None:
         await self._prepare(table)
