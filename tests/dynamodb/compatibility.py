@@ -38,7 +38,6 @@ _LIMITED: Final = {
     "DescribeContributorInsights": "stored",
     "DescribeGlobalTable": "none exist",
     "DescribeGlobalTableSettings": "none exist",
-    "DescribeTableReplicaAutoScaling": "stored",
     "ExportTableToPointInTime": "with `--s3`",
     "ImportTable": "with `--s3`",
     "ListContributorInsights": "stored",
@@ -47,7 +46,6 @@ _LIMITED: Final = {
     "UpdateContributorInsights": "stored",
     "UpdateGlobalTable": "none exist",
     "UpdateGlobalTableSettings": "none exist",
-    "UpdateTableReplicaAutoScaling": "stored",
 }
 
 

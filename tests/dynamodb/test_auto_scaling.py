@@ -3,10 +3,12 @@
 import pytest
 from botocore.exceptions import ClientError
 
+from cli.calls import output_of
 from dynamodb import clients
 from dynamodb.audit import Audit
 from dynamodb.facts import fact
 from dynamodb.scaling import creation, named, policy
+from dynamodb.server import serving
 
 VE, NOT_FOUND = "ValidationException", "ObjectNotFoundException"
 
@@ -152,3 +154,33 @@ def test_new_limits_apply_at_once_and_activities_are_listed_newest_first(client,
     ]
     wrong = refusal(scaling.describe_scaling_activities, **named(scaled), NextToken="x")
     assert wrong[0] == "InvalidNextTokenException"
+
+
+@pytest.mark.slow
+def test_targets_survive_a_restart_and_follow_the_load_on_all_processes_with_signatures(
+    tmp_path, monkeypatch
+):
+    for name in ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"):
+        monkeypatch.setenv(name, "test")
+    credentials = tmp_path / "credentials"
+    credentials.write_text("[default]\naws_access_key_id = test\naws_secret_access_key = test\n")
+    flags = "--data", str(tmp_path / "data"), "--auth", str(credentials)
+    with serving(*flags) as first:
+        clients.connect(first.url).create_table(**creation("kept"))
+        scaling = clients.connect(first.url, service="application-autoscaling")
+        scaling.register_scalable_target(**named("kept"), MinCapacity=1, MaxCapacity=7)
+        scaling.put_scaling_policy(**policy("kept"))
+        stranger = clients.connect(first.url, service="application-autoscaling", account="other")
+        assert (
+            refusal(stranger.deregister_scalable_target, **named("kept"))[0] == "UnrecognizedClientException"
+        )
+        assert first.stop() == 0
+    with serving(*flags, "--processes") as second:
+        client = clients.connect(second.url)
+        for _ in range(4):  # a real minute may end in between
+            client.put_item(TableName="kept", Item={"pk": {"S": "a"}, "v": {"S": "x" * 300_000}})
+            output_of("clock", "--advance", "1m", "--url", second.url)
+        assert (
+            client.describe_table(TableName="kept")["Table"]["ProvisionedThroughput"]["WriteCapacityUnits"]
+            == 7
+        )

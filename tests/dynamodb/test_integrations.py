@@ -422,37 +422,6 @@ def test_there_are_no_global_tables(client: Any) -> None:
         assert (code, text) == ("GlobalTableNotFoundException", "Global table not found: no.such")
 
 
-@fact("integrations.32")
-def test_settings_of_auto_scaling_are_kept(client: Any, table: str) -> None:
-    def replica(answer: dict[str, Any]) -> dict[str, Any]:
-        [found] = answer["TableAutoScalingDescription"]["Replicas"]
-        return {name.removeprefix("ReplicaProvisioned"): value for name, value in found.items() if value}
-
-    plain = replica(call(client, "DescribeTableReplicaAutoScaling", {"TableName": table}))
-    assert plain == {"RegionName": "us-east-1", "ReplicaStatus": "ACTIVE"}
-    policies = [
-        {"PolicyName": name, "TargetTrackingScalingPolicyConfiguration": {"TargetValue": target}}
-        for name, target in (("a", 50.0), ("b", 70.5))
-    ]
-    for policy in policies:
-        change = {"MinimumUnits": 5, "ScalingPolicyUpdate": policy}
-        request = {"TableName": table, "ProvisionedWriteCapacityAutoScalingUpdate": change}
-        call(client, "UpdateTableReplicaAutoScaling", request)
-    reads = {
-        "RegionName": "us-east-1",
-        "ReplicaProvisionedReadCapacityAutoScalingUpdate": {"MaximumUnits": 9},
-    }
-    answer = call(client, "UpdateTableReplicaAutoScaling", {"TableName": table, "ReplicaUpdates": [reads]})
-    assert replica(answer) == {
-        **plain,
-        "WriteCapacityAutoScalingSettings": {"MinimumUnits": 5, "ScalingPolicies": policies},
-        "ReadCapacityAutoScalingSettings": {"MaximumUnits": 9},
-    }
-    assert call(client, "DescribeTableReplicaAutoScaling", {"TableName": table}) == answer
-    elsewhere = {"TableName": table, "ReplicaUpdates": [{**reads, "RegionName": "eu-west-1"}]}
-    assert code_and_text(refusal(client, "UpdateTableReplicaAutoScaling", elsewhere))[0] == RNF
-
-
 @fact("integrations.152", "integrations.53")
 async def test_insights_need_an_active_table_and_are_listed_past_a_hundred_tables_without(autojump_clock):
     keys = {

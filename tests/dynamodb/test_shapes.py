@@ -246,11 +246,16 @@ def _more_settings(client: Any, name: str) -> None:
     client.update_contributor_insights(TableName=name, ContributorInsightsAction="ENABLE")
     client.describe_contributor_insights(TableName=name)
     client.list_contributor_insights(MaxResults=1)
-    scaling = {"MinimumUnits": 1, "AutoScalingRoleArn": "role"}
+    name = f"{name}.global"
+    create_table(client, name)
+    client.update_table(TableName=name, ReplicaUpdates=[{"Create": {"RegionName": "eu-west-1"}}])
+    scaling = {"AutoScalingDisabled": True}
     client.update_table_replica_auto_scaling(
         TableName=name, ProvisionedWriteCapacityAutoScalingUpdate=scaling
     )
     client.describe_table_replica_auto_scaling(TableName=name)
+    client.update_table(TableName=name, ReplicaUpdates=[{"Delete": {"RegionName": "eu-west-1"}}])
+    client.delete_table(TableName=name)
     client.list_global_tables()
 
 

@@ -216,6 +216,13 @@ def capacity_understated(operation: str, answer: Answer) -> int:
     return operation == "UpdateItem"
 
 
+def other_limits(_: str, answer: Answer) -> int:
+    """A scalable target has a maximum that nobody gave it."""
+    for target in answer.get("ScalableTargets", ()):
+        target["MaxCapacity"] += 10
+    return "ScalableTargets" in answer
+
+
 ALWAYS: Sequence[Lie] = (entry_missing, deleted_by_nobody, nothing_there_at_all, no_records)
 """Lies that are told every time: a single one may be taken for an earlier state."""
 
@@ -235,6 +242,7 @@ LIES: dict[str, Sequence[Lie]] = {
     "queue": (one_missing, one_twice, backwards, other_content),
     "regions": (entry_missing, no_records, nothing_there_at_all),
     "register": (nothing_there,),
+    "scaling": (other_limits,),
     "scan": (one_missing, one_twice, backwards, invented),
     "stock": (one_missing, one_twice, entry_missing),
     "stream": (record_missing, record_twice, records_exchanged),

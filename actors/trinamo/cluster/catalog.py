@@ -29,6 +29,7 @@ from trinamo.cluster.records import (
     encode_record,
     target_key,
 )
+from trinamo.cluster.replica_scaling import targets_of_new_indexes
 from trinamo.cluster.router import Router
 from trinamo.cluster.table_placement import TablePlacement
 from trinamo.cluster.transitions import replace_partitions, replace_split, update_streams
@@ -319,7 +320,9 @@ class Catalog:
                 record, more = self.placement.place_indexes(record, counters.partition + used)
                 placed, used = [*placed, record], used + more
             altered = placed[0]
-            return None if altered == tables[altered.address] else Change(placed, [], used)
+            now = round(self._system.world.clock.wall(), 3)
+            targets = list(targets_of_new_indexes(placed, self.view, self.placement.draw_id, now))
+            return None if altered == tables[altered.address] else Change(placed, [], used, targets=targets)
 
         await self.change(decide)
         assert altered is not None, "`decide` was called"

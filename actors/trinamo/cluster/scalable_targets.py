@@ -20,13 +20,19 @@ def copy_targets(view: CatalogView, account: str | None, region: str | None) -> 
 
 
 async def replace_targets(
-    catalog: Catalog, account: str | None, region: str | None, copies: Sequence[ScalableTarget]
+    catalog: Catalog,
+    account: str | None,
+    region: str | None,
+    copies: Sequence[ScalableTarget] = (),
+    now: float = 0.0,
 ) -> None:
     """Replace targets by copies, which act on the tables that have their names now. Raises operating errors."""
 
     def decide(_: Counters, tables: Tables) -> Change | None:
         new = {
-            each.key: attrs.evolve(each, table_id=table.table_id if table and each.table_id else "")
+            each.key: attrs.evolve(
+                _not_after(each, now), table_id=table.table_id if table and each.table_id else ""
+            )
             for each in copies
             for table in [tables.get(each.key.table)]
         }
@@ -36,3 +42,17 @@ async def replace_targets(
 
     if copies or catalog.view.targets:  # the caller has just read the catalog
         await catalog.change(decide)
+
+
+def _not_after(target: ScalableTarget, now: float) -> ScalableTarget:
+    """Return a target without a past that is later than now: a reset sets the clock back."""
+    return attrs.evolve(
+        target,
+        actions=tuple(
+            attrs.evolve(each, done_until=now, created_at=min(each.created_at, now))
+            for each in target.actions
+        ),
+        activities=tuple(attrs.evolve(each, at=min(each.at, now)) for each in target.activities),
+        scaled_in_at=target.scaled_in_at and min(target.scaled_in_at, now),
+        scaled_out_at=target.scaled_out_at and min(target.scaled_out_at, now),
+    )

@@ -37,7 +37,7 @@ from trinamo.partition.replica.bounds import Bounds
 from trinamo.s3.store import NoStore, ObjectStore
 from trinamo.supervisor.feed.indexer import Indexer
 from trinamo.supervisor.feed.replicator import Replicator
-from trinamo.supervisor.loop.control_context import ControlContext
+from trinamo.supervisor.loop.control_context import Consumption, ControlContext, unknown_consumption
 from trinamo.supervisor.loop.kinesis_sink import NoSink, Sink
 from trinamo.supervisor.placement.replica_assignment import assign_system_replica, known_topology
 from trinamo.supervisor.supervisor import Supervisor
@@ -82,6 +82,8 @@ class NodeConfig:
     """Creates the client for Kinesis data streams of a node with this clock."""
     object_store: ObjectStore = NoStore()
     """The buckets of exports, imports and bulk puts."""
+    consumed: Consumption = unknown_consumption
+    """The load on the tables, for auto scaling."""
 
 
 class Node:
@@ -141,6 +143,7 @@ class Node:
             limiter=self.limiter,
             sink=config.sink(world.clock),
             store=config.object_store,
+            consumed=config.consumed,
             index_lag_s=lag_faults.index_lag_s,
             region_faults=lag_faults.regions,
             count_expired=self.meter.count_expired,

@@ -174,16 +174,7 @@ ORDERS = (
         wrong_type("ProvisionedWriteCapacityAutoScalingUpdate.AutoScalingDisabled", "Boolean"),
         constraint("ReplicaUpdates", [], "replicaUpdates", "have length greater than or equal to 1"),
         missing(),
-        Check(
-            "index",
-            {
-                "GlobalSecondaryIndexUpdates": [
-                    {"IndexName": "idx", "ProvisionedWriteCapacityAutoScalingUpdate": {}}
-                ]
-            },
-            NOT_FOUND.format("Index: idx not found"),
-            code=RNF,
-        ),
+        Check("global table", {}, f"Global table with name: {TABLE} does not exist.", code=RNF),
     ),
     order(
         "EnableKinesisStreamingDestination",

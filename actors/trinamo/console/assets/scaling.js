@@ -60,5 +60,6 @@ function latest(activities) {
       h("td", { title: each.Cause }, each.Cause.replace(/^monitor alarm \S+-Alarm(High|Low)-.*/, (_, kind) => `${kind.toLowerCase()} load`)),
     );
   const newest = activities.sort((a, b) => b.StartTime - a.StartTime).slice(0, ACTIVITIES_MAX);
-  return table("table", ["Time (UTC)", "Capacity", "Activity", "Cause"], newest.map(row));
+  const list = table("table", ["Time (UTC)", "Capacity", "Activity", "Cause"], newest.map(row));
+  return [h("h3", "Latest scaling activities"), list];
 }

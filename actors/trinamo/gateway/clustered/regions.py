@@ -11,6 +11,7 @@ from trinamo.cluster import Catalog, TableRecord, Tables
 from trinamo.cluster.catalog import Change
 from trinamo.cluster.global_tables import peers_of
 from trinamo.cluster.records import Counters, GlobalMember, SharedReplica
+from trinamo.cluster.replica_scaling import targets_of_new_replica
 from trinamo.cluster.transitions import update_streams
 from trinamo.gateway.clustered.records import Conflict, TableRecords
 from trinamo.gateway.clustered.replicas import Replicas
@@ -105,7 +106,8 @@ class ClusterRegions:
             source.account, region, placement.draw_id(), spec, TableStatus.CREATING, now, (), member=member
         )
         placed, used = placement.place_table(update_streams(bare, now), counters.partition)
-        return Change([attrs.evolve(source, member=first), placed], [], used)
+        targets = targets_of_new_replica(source, placed, self._view, placement.draw_id)
+        return Change([attrs.evolve(source, member=first), placed], [], used, targets=targets)
 
     # -- changing and removing --------------------------------------------------------------------------------
 

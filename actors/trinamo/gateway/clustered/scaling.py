@@ -3,9 +3,13 @@
 from collections.abc import Sequence
 from typing import Final
 
+import attrs
+
 from trinamo.cluster import Catalog, Tables
 from trinamo.cluster.catalog import Change
+from trinamo.cluster.global_tables import peers_of
 from trinamo.cluster.records import Counters, target_key
+from trinamo.cluster.replica_scaling import copy_of
 from trinamo.gateway.caller import Caller
 from trinamo.gateway.clustered.errors import translate_errors
 from trinamo.gateway.clustered.records import DESCRIBE_WAIT_MAX_S, TableRecords
@@ -41,30 +45,12 @@ class ClusterScaling:
         return units_of(routes.record.spec, target.key) != units_of(routes.record.target_spec, target.key)
 
     async def change(self, caller: Caller, edits: Sequence[Edit]) -> Sequence[ScalableTarget | None]:
-        from trinamo.model.scaling.changes import Found
-
         results: list[ScalableTarget | None] = []
 
-        def decide(_: Counters, tables: Tables) -> Change | None:
-            now, old = round(self._clock.wall(), 3), self._view.targets
+        def decide(_counters: Counters, _tables: Tables) -> Change | None:
+            old = self._view.targets
             new: dict[TargetKey, ScalableTarget | None] = {}
-            results.clear()
-            for edit in edits:
-                key = TargetKey(
-                    self._records.resolve(TableAddress(*caller, edit.table)), edit.index, edit.capacity
-                )
-                found = Found(
-                    key, new.get(key, old.get(key)), None, "", now, self._catalog.placement.draw_id()
-                )
-                record = tables.get(key.table)
-                if record is not None and record.status is not TableStatus.DELETING:
-                    found = found._replace(spec=record.target_spec, table_id=record.table_id)
-                new[key] = edit.alter(found)
-                results.append(new[key])
-                if key not in old and len(self._known(key.table)) >= TARGETS_MAX:
-                    raise limit_exceeded(
-                        f"An account can have at most {TARGETS_MAX} scalable targets in a Region"
-                    )
+            results[:] = [self._edit(caller, edit, new) for edit in edits]
             written = [target for key, target in new.items() if target is not None and target != old.get(key)]
             removed = [target_key(key) for key, target in new.items() if target is None and key in old]
             return Change([], removed, targets=written) if written or removed else None
@@ -74,6 +60,30 @@ class ClusterScaling:
             keys = [target.key for target in change.targets if target.limits_are_new]
             await self._records.wait_for(lambda: all(map(self._is_within_limits, keys)), DESCRIBE_WAIT_MAX_S)
         return results
+
+    def _edit(
+        self, caller: Caller, edit: Edit, new: dict[TargetKey, ScalableTarget | None]
+    ) -> ScalableTarget | None:
+        """Return the result of an edit, and add it to `new`, with the targets of other Regions that follow it."""
+        from trinamo.model.scaling.changes import Found
+
+        view, draw_id, now = self._view, self._catalog.placement.draw_id, round(self._clock.wall(), 3)
+        address = self._records.resolve(
+            TableAddress(caller.account, edit.region or caller.region, edit.table)
+        )
+        key = TargetKey(address, edit.index, edit.capacity)
+        old, table = new.get(key, view.targets.get(key)), view.tables.get(address)
+        found = Found(key, old, None, "", now, draw_id())
+        if table is not None and table.status is not TableStatus.DELETING:
+            found = found._replace(spec=table.target_spec, table_id=table.table_id)
+        target = new[key] = edit.alter(found)
+        if old is None and target is not None and len(self._known(address)) >= TARGETS_MAX:
+            raise limit_exceeded(f"An account can have at most {TARGETS_MAX} scalable targets in a Region")
+        is_local = old and target and target == attrs.evolve(old, tags=target.tags, actions=target.actions)
+        if table is not None and found.table_id and edit.region is None and not is_local:
+            for peer in peers_of(table, view.tables):
+                new[key._replace(table=peer.address)] = target and copy_of(target, peer, view, draw_id, now)
+        return target
 
     def _is_within_limits(self, key: TargetKey) -> bool:
         target = self._view.targets.get(key)

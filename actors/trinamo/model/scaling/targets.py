@@ -35,6 +35,10 @@ class TargetKey(NamedTuple):
     def metric(self) -> str:
         return f"DynamoDB{self.capacity}CapacityUtilization"
 
+    @property
+    def default_policy_name(self) -> str:
+        return f"{self.metric}:{self.resource_id}"
+
 
 @frozen
 class ScalingPolicy(Message):

@@ -99,7 +99,7 @@ def _follow_load(
 ) -> tuple[TableSpec, ScalableTarget]:
     key, policy = target.key, target.policy
     units = units_of(spec, key)
-    if policy is None or units is None or now <= policy.created_at:
+    if policy is None or units is None:
         return spec, target
     needed: list[
         float

@@ -206,7 +206,7 @@ class ContributorInsights(Message):
 class AutoScaling(Message):
     """The settings of auto scaling for the `Read` or `Write` capacity of a table, or of one of its global indexes.
 
-    `settings` is the JSON of an AutoScalingSettingsDescription.
+    `settings` is the JSON of an AutoScalingSettingsDescription. Only data of formats 4 and 5 has these, without an effect.
     """
 
     WIRE = "model.auto_scaling"

@@ -133,7 +133,9 @@ class Snapshots:
             snapshot = self._snapshots.get(id_) or await self._fetch(id_)
             node, chosen = live_node(self._cluster), tables_of(snapshot.account, snapshot.region)
             await restore_snapshot(node.catalog, node.router, snapshot.copies, chosen, node.world.clock)
-            await replace_targets(node.catalog, snapshot.account, snapshot.region, snapshot.targets)
+            await replace_targets(
+                node.catalog, snapshot.account, snapshot.region, snapshot.targets, node.world.clock.wall()
+            )
         except OperatingError as error:
             raise BadControlRequest(f"the snapshot was not restored: {error}") from error
         await everywhere(self._cluster, "follow catalog", version=node.view.version)
@@ -216,7 +218,7 @@ async def reset_catalog(cluster: LiveCluster, account: str | None = None, region
             ):
                 await node.database.replicas.deliver(record)
             await catalog.remove(tables_of(account, region))
-            await replace_targets(catalog, account, region, ())
+            await replace_targets(catalog, account, region)
     except OperatingError as error:
         raise BadControlRequest(f"the reset failed: {error}") from error
     await everywhere(cluster, "follow catalog", version=catalog.view.version)

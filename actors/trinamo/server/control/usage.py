@@ -4,6 +4,7 @@ from collections.abc import Collection, Sequence
 from typing import Any
 
 from trinamo.cluster.records import TableRecord
+from trinamo.model.scaling.targets import READ, WRITE, TargetKey
 from trinamo.model.tables.specs import TableAddress
 from trinamo.node.node import Node
 from trinamo.server.control.capacity_history import CapacityHistory
@@ -53,6 +54,15 @@ class ClusterUsage:
     async def minutes(self, since: float = 0.0) -> dict[Resource, dict[int, Units]]:
         """Return the load on each table and global index in each minute since 1970 in which it had any."""
         return (await self.snapshot(("minutes",), since=since)).by_minute()
+
+    async def consumed(self, since: float) -> dict[tuple[TargetKey, int], float]:
+        """Return the same as auto scaling needs it. This is a `Consumption`."""
+        return {
+            (TargetKey(resource.table, resource.index, capacity), minute): total
+            for resource, minutes in (await self.minutes(since)).items()
+            for minute, units in minutes.items()
+            for capacity, total in ((READ, units.read), (WRITE, units.write))
+        }
 
     async def clear(self, account: str | None = None, region: str | None = None) -> None:
         """Forget the usage of all tables, or of those of an account or Region."""

@@ -94,6 +94,7 @@ class Cluster:
             bounds=bounds,
             sink=sink_of(config.kinesis_endpoint),
             object_store=open_store(config.s3),
+            consumed=lambda since: self.usage.consumed(since),
         )
         self.wall_clock = WallClock(self, settled=self.node_config.settled)
         self.usage = ClusterUsage(self, self.wall_clock, config.prices)

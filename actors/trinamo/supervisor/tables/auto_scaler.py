@@ -16,14 +16,19 @@ import trio
 from trinamo.base import OperatingError
 from trinamo.base.log import Logger
 from trinamo.cluster.catalog import Change, Tables
+from trinamo.cluster.global_tables import peers_of
 from trinamo.cluster.records import SYSTEM_PARTITION, Counters, TableRecord
-from trinamo.model.scaling.targets import TargetKey
+from trinamo.cluster.replica_scaling import copy_of, scaled_replicas
+from trinamo.model.scaling.targets import WRITE, TargetKey
 from trinamo.model.tables.specs import TableStatus
 from trinamo.supervisor.loop.control_context import ControlContext
 from trinamo.supervisor.loop.control_loop import ControlLoop
 
 TAKEOVER_S: Final = 120.0  # a new leader decides so much of the past again, which the old one may have missed
 UPDATE_WAIT_MAX_S: Final = 2.0
+ROUNDS: Final = (
+    3  # a table that is being updated, also with its replicas, gets its decisions in the next round
+)
 
 _log = Logger("trinamo.cluster")
 
@@ -59,6 +64,8 @@ class AutoScaler(ControlLoop):
             for table_id in view.targets_of
             if table_id in view.routes
         }
+        for watch in self._watches.values():  # the clock may have been set back
+            watch.since, watch.decided_until = min(watch.since, now), min(watch.decided_until, now)
 
     async def catch_up(self) -> None:
         """Make the decisions that are due, and wait until the tables have their new capacity."""
@@ -66,7 +73,7 @@ class AutoScaler(ControlLoop):
         if not view.targets or not self.context.leads(SYSTEM_PARTITION):
             return
         deadline = clock.monotonic() + UPDATE_WAIT_MAX_S
-        for _ in range(2):  # a table that was being updated gets its decisions the second time
+        for _ in range(ROUNDS):
             await self.attempt()
             while clock.monotonic() < deadline and any(
                 view.routes[each].record.next_spec is not None
@@ -109,12 +116,13 @@ class AutoScaler(ControlLoop):
             await trio.lowlevel.checkpoint()
 
     def _idle_table(self, table_id: str) -> TableRecord | None:
-        """Return a table unless it is changing, or gone."""
-        routes = self.context.view.routes.get(table_id)
-        is_idle = (
-            routes is not None and routes.record.is_visible and routes.record.status is TableStatus.ACTIVE
-        )
-        return routes.record if routes is not None and is_idle else None
+        """Return a table unless it is gone, or it or another replica is changing."""
+        view = self.context.view
+        routes = view.routes.get(table_id)
+        if routes is None or not routes.record.is_visible:
+            return None
+        replicas = routes.record, *peers_of(routes.record, view.tables)
+        return routes.record if all(each.status is TableStatus.ACTIVE for each in replicas) else None
 
     def _decide(
         self,
@@ -123,25 +131,31 @@ class AutoScaler(ControlLoop):
         consumed: Mapping[tuple[TargetKey, int], float] | None,
         now: float,
         _counters: Counters,
-        _tables: Tables,
+        tables: Tables,
     ) -> Change | None:
         from trinamo.model.scaling.tracking import MINUTE_S, Scaled, follow
 
-        def units(key: TargetKey, minute: int) -> float | None:
-            if consumed is None or minute < watch.since // MINUTE_S:
-                return None
-            return consumed.get((key, minute), 0.0)
-
-        table = self._idle_table(table_id)
+        view, table = self.context.view, self._idle_table(table_id)
         if table is None:
             return None
+        peers = peers_of(table, tables)
+
+        def units(key: TargetKey, minute: int) -> float | None:
+            """Write capacity is the same in all Regions, so it must suffice for the busiest."""
+            if consumed is None or minute < watch.since // MINUTE_S:
+                return None
+            others = [key._replace(table=each.address) for each in peers if key.capacity == WRITE]
+            return max(consumed.get((each, minute), 0.0) for each in (key, *others))
+
         filling = [index.name for index in table.indexes if index.status is not TableStatus.ACTIVE]
-        old = tuple(
-            each for each in self.context.view.targets_of.get(table_id, ()) if each.index not in filling
-        )
+        old = tuple(each for each in view.targets_of.get(table_id, ()) if each.index not in filling)
         spec, new = follow(Scaled(table.spec, old), units, watch.decided_until, now)
         changed = [each for each in new if each not in old]
-        updated = (
-            [] if spec == table.spec else [attrs.evolve(table, status=TableStatus.UPDATING, next_spec=spec)]
-        )
-        return Change(updated, [], targets=changed) if changed else None
+        draw_id = self.context.catalog.placement.draw_id
+        changed += [
+            copy_of(each, peer, view, draw_id, now)
+            for each in changed
+            if each.capacity == WRITE
+            for peer in peers
+        ]
+        return Change(scaled_replicas(table, spec, view), [], targets=changed) if changed else None

@@ -18,6 +18,7 @@ from trinamo.sim.workloads.query import Query
 from trinamo.sim.workloads.queue import Queue
 from trinamo.sim.workloads.regions import Regions
 from trinamo.sim.workloads.register import Register
+from trinamo.sim.workloads.scaling import Scaling
 from trinamo.sim.workloads.scan import Scan
 from trinamo.sim.workloads.stock import Stock
 from trinamo.sim.workloads.stream import Stream
@@ -54,4 +55,5 @@ WORKLOADS: Final[Mapping[str, type[Workload]]] = {
     "throttling": Throttling,
     "disturbed": Disturbed,
     "regions": Regions,
+    "scaling": Scaling,
 }

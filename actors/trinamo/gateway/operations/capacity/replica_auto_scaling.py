@@ -1,10 +1,7 @@
-"""UpdateTableReplicaAutoScaling and DescribeTableReplicaAutoScaling.
-
-The settings are stored and returned. They have no effect here, since capacity is not limited. There are no global tables, so
-the only replica of a table is the table itself.
-"""
+"""UpdateTableReplicaAutoScaling and DescribeTableReplicaAutoScaling: the scalable targets of a global table in all its Regions."""
 
 from collections.abc import Iterator
+from functools import partial
 from typing import Any, Final
 
 import attrs
@@ -12,14 +9,18 @@ import orjson
 
 from trinamo.gateway.caller import Caller
 from trinamo.gateway.database import Database, Table
+from trinamo.gateway.database.scaling import Edit
 from trinamo.gateway.operations.common.operation import Operation
 from trinamo.gateway.operations.common.table_names import EXISTING_TABLE_NAME
-from trinamo.gateway.operations.tables.describe_table import describe
-from trinamo.model.requests.errors import ApiError, index_not_found
+from trinamo.model.requests.errors import ApiError, index_not_found, invalid_parameters
 from trinamo.model.requests.scalar_shapes import Boolean, Double, Integer, String, long
 from trinamo.model.requests.shapes import List, Member, Request, Structure
+from trinamo.model.scaling.changes import TARGET_TRACKING, Found, registered, with_policy
+from trinamo.model.scaling.descriptions import describe_tracking, role_arn
+from trinamo.model.scaling.targets import READ, WRITE, ScalableTarget
+from trinamo.model.tables.replica_description import RegionalReplica
 from trinamo.model.tables.request_shapes import INDEX_NAME
-from trinamo.model.tables.specs import AutoScaling, TableSpec, table_address
+from trinamo.model.tables.specs import TableStatus, table_address
 
 _POLICY: Final = Structure(
     "AutoScalingPolicyUpdate",
@@ -71,94 +72,130 @@ UPDATE_SHAPE: Final = Structure(
         ),
     ),
 )
+_NEEDED: Final = ("MinimumUnits", "MaximumUnits", "ScalingPolicyUpdate")
 
 
 async def _update(database: Database, caller: Caller, request: Request) -> bytes:
-    address = table_address(request["TableName"], *caller)
-
-    def change(spec: TableSpec, _now: float) -> TableSpec:
-        for index, capacity, update in _updates(request, address.region):
-            if index is not None and index not in [each.name for each in spec.global_indexes]:
-                raise index_not_found(index)
-            changed = AutoScaling(index, capacity, _merged(_settings(spec, index, capacity), update))
-            others = [each for each in spec.auto_scaling if (each.index, each.capacity) != (index, capacity)]
-            spec = attrs.evolve(spec, auto_scaling=(*others, changed))
-        return spec
-
-    return _answer(await database.tables.change_settings(address, change))
+    table, replicas = await _find(database, caller, request)
+    edits = list(_edits(request, table, replicas))
+    if not edits:
+        raise invalid_parameters("At least one update of auto scaling is required")
+    answer = await _answer(database, table, replicas)  # observed: it has the old settings
+    await database.scaling.change(Caller(table.address.account, table.address.region), edits)
+    return answer
 
 
 async def _describe(database: Database, caller: Caller, request: Request) -> bytes:
-    return _answer(await database.tables.describe(table_address(request["TableName"], *caller)))
+    return await _answer(database, *await _find(database, caller, request))
 
 
-def _updates(request: Request, region: str) -> Iterator[tuple[str | None, str, Request]]:
-    """Yield the updates of a request: the index, None for the table, then `Read` or `Write`, and the settings.
+async def _find(database: Database, caller: Caller, request: Request) -> tuple[Table, list[RegionalReplica]]:
+    """Return a global table and all its replicas, that of the request first."""
+    address = table_address(request["TableName"], *caller)
+    table = await database.tables.describe(address)
+    if table.replicas is None:
+        raise ApiError("ResourceNotFoundException", f"Global table with name: {address.name} does not exist.")
+    return table, [RegionalReplica(address, table.status, table.spec), *table.replicas.others]
 
-    Raises `ApiError` for a replica in another Region.
-    """
-    if _WRITE.name in request:
-        yield None, "Write", request[_WRITE.name]
-    for index in request.get("GlobalSecondaryIndexUpdates", []):
-        if _WRITE.name in index:
-            yield index["IndexName"], "Write", index[_WRITE.name]
+
+def _edits(request: Request, table: Table, replicas: list[RegionalReplica]) -> Iterator[Edit]:
+    """Yield the edits of a request: of writes for all Regions, of reads for one. Raises `ApiError`."""
+
+    def edit(holder: Request, member: str, capacity: str, region: str | None = None) -> Iterator[Edit]:
+        index = holder.get("IndexName", "")
+        if index and index not in [each.name for each in table.spec.global_indexes]:
+            raise index_not_found(index)
+        if member in holder:
+            yield Edit(table.spec.name, index, capacity, partial(_updated, holder[member]), region)
+
+    for holder in (request, *request.get("GlobalSecondaryIndexUpdates", [])):
+        yield from edit(holder, _WRITE.name, WRITE)
     for replica in request.get("ReplicaUpdates", []):
-        if replica["RegionName"] != region:
-            text = f"Requested resource not found: Replica: {replica['RegionName']} not found"
-            raise ApiError("ResourceNotFoundException", text)
-        if "ReplicaProvisionedReadCapacityAutoScalingUpdate" in replica:
-            yield None, "Read", replica["ReplicaProvisionedReadCapacityAutoScalingUpdate"]
-        for index in replica.get("ReplicaGlobalSecondaryIndexUpdates", []):
-            if _READ.name in index:
-                yield index["IndexName"], "Read", index[_READ.name]
+        region = replica["RegionName"]
+        if region not in [each.address.region for each in replicas]:
+            raise ApiError(
+                "ResourceNotFoundException", f"Requested resource not found: Replica: {region} not found"
+            )
+        yield from edit(replica, f"Replica{_READ.name}", READ, region)
+        for holder in replica.get("ReplicaGlobalSecondaryIndexUpdates", []):
+            yield from edit(holder, _READ.name, READ, region)
 
 
-def _settings(spec: TableSpec, index: str | None, capacity: str) -> dict[str, Any]:
-    """Return the AutoScalingSettingsDescription of a table or index; it is empty if nothing was set."""
-    for each in spec.auto_scaling:
-        if (each.index, each.capacity) == (index, capacity):
-            settings: dict[str, Any] = orjson.loads(each.settings)
-            return settings
-    return {}
+def _updated(update: Request, found: Found) -> ScalableTarget | None:
+    given = [name for name in _NEEDED if name in update]
+    if update.get("AutoScalingDisabled"):
+        if given:
+            raise invalid_parameters(f"{given[0]} cannot be specified when AutoScalingDisabled is true")
+        return None
+    if len(given) < len(_NEEDED):
+        raise invalid_parameters(
+            f"{', '.join(_NEEDED)} must all be specified unless AutoScalingDisabled is true"
+        )
+    target = registered({"MinCapacity": update["MinimumUnits"], "MaxCapacity": update["MaximumUnits"]}, found)
+    policy = update["ScalingPolicyUpdate"]
+    name = policy.get("PolicyName", found.key.default_policy_name)
+    if target.policy is not None and target.policy.name != name:
+        target = attrs.evolve(target, policy=None)
+    member = "TargetTrackingScalingPolicyConfiguration"
+    tracking = policy[member] | {"PredefinedMetricSpecification": {"PredefinedMetricType": found.key.metric}}
+    put = {"PolicyName": name, "PolicyType": TARGET_TRACKING, member: tracking}
+    return with_policy(put, found._replace(target=target))
 
 
-def _merged(settings: dict[str, Any], update: Request) -> str:
-    """Return settings with an update, as JSON. A policy replaces that of the same name."""
-    changed = {**settings, **update}
-    policy = changed.pop("ScalingPolicyUpdate", None)
-    if policy is not None:
-        others = settings.get("ScalingPolicies", [])
-        changed["ScalingPolicies"] = [
-            *(each for each in others if each.get("PolicyName") != policy.get("PolicyName")),
-            policy,
-        ]
-    return orjson.dumps(changed).decode()
+async def _answer(database: Database, table: Table, replicas: list[RegionalReplica]) -> bytes:
+    described = [await _replica(database, table, each) for each in replicas]
+    return orjson.dumps(
+        {
+            "TableAutoScalingDescription": {
+                "TableName": table.spec.name,
+                "TableStatus": table.status,
+                "Replicas": described,
+            }
+        }
+    )
 
 
-def _answer(table: Table) -> bytes:
-    def settings(index: str | None, prefix: str) -> dict[str, Any]:
+async def _replica(database: Database, table: Table, replica: RegionalReplica) -> dict[str, Any]:
+    account, region, name = replica.address
+    found = await database.scaling.targets(Caller(account, region))
+    targets = {(each.index, each.capacity): each for each in found if each.table == name}
+
+    def settings(index: str, prefix: str = "") -> dict[str, Any]:
         return {
             f"{prefix}Provisioned{capacity}CapacityAutoScalingSettings": _settings(
-                table.spec, index, capacity
+                targets.get((index, capacity))
             )
-            for capacity in ("Read", "Write")
+            for capacity in (READ, WRITE)
         }
 
-    replica = {
-        "RegionName": table.address.region,
-        "ReplicaStatus": table.status.value,
-        "GlobalSecondaryIndexes": [
-            {
-                "IndexName": index["IndexName"],
-                "IndexStatus": index["IndexStatus"],
-                **settings(index["IndexName"], ""),
-            }
-            for index in describe(table).get("GlobalSecondaryIndexes", [])
-        ],
-        **settings(None, "Replica"),
+    def status(index: str) -> TableStatus:
+        return table.index_states[index].status if index in table.index_states else replica.status
+
+    indexes = [
+        {"IndexName": each.name, "IndexStatus": status(each.name), **settings(each.name)}
+        for each in replica.spec.global_indexes
+    ]
+    return {
+        "RegionName": region,
+        "ReplicaStatus": replica.status,
+        "GlobalSecondaryIndexes": indexes,
+        **settings("", "Replica"),
     }
-    described = {"TableName": table.spec.name, "TableStatus": table.status.value, "Replicas": [replica]}
-    return orjson.dumps({"TableAutoScalingDescription": described})
+
+
+def _settings(target: ScalableTarget | None) -> dict[str, Any]:
+    if target is None:
+        return {"AutoScalingDisabled": True, "ScalingPolicies": []}
+    policies = [
+        {"PolicyName": policy.name, "TargetTrackingScalingPolicyConfiguration": describe_tracking(policy)}
+        for policy in filter(None, [target.policy])
+    ]
+    return {
+        "MinimumUnits": target.minimum,
+        "MaximumUnits": target.maximum,
+        "AutoScalingRoleArn": role_arn(target),
+        "ScalingPolicies": policies,
+    }
 
 
 DESCRIBE_TABLE_REPLICA_AUTO_SCALING: Final = Operation(
