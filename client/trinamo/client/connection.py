@@ -25,6 +25,7 @@ from trinamo.model.requests.signing import Credentials
 
 if TYPE_CHECKING:
     from trinamo.client.http import CredentialSource, HttpTransport
+    from trinamo.client.scheduler import Scheduler
 
 _TARGETS: Final = "tcp://HOST:PORT, http(s)://HOST[:PORT], aws://REGION or an in-process cluster"
 
@@ -109,6 +110,7 @@ async def over_http(
     profile: str | None,
     *,
     configured: bool = True,
+    scheduler: "Scheduler | None" = None,
 ) -> AsyncIterator["HttpTransport"]:
     """Without `configured`, `aws://` ignores the URLs in the environment and the profile. Raises `ValueError`."""
     from trinamo.client.credentials import (
@@ -121,7 +123,7 @@ async def over_http(
     from trinamo.client.http import HttpTransport
     from trinamo.client.http_client import HttpClient
 
-    parts, client = _split(target), HttpClient(environment)
+    parts, client = _split(target), HttpClient(environment, scheduler=scheduler)
     if parts.scheme == "aws":
         destination = await at_aws(
             parts.netloc or region, profile, environment, client.scheduler, configured=configured

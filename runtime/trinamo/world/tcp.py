@@ -220,7 +220,7 @@ class TcpPort:
         connected: TcpStream | None = None
         try:
             with trio.fail_after(CONNECT_TIMEOUT_S):
-                connected = TcpStream(await _connect_to(host, port))
+                connected = TcpStream(await connect_to(host, port))
                 connected.end_when_unacknowledged(UNACKNOWLEDGED_MAX_S)
                 stream = await self._encrypted(connected, accepted=False)
                 await prove_connecting(stream, self._secret, name)
@@ -237,7 +237,7 @@ class TcpPort:
         host, port = address
         try:
             with trio.fail_after(CONNECT_TIMEOUT_S):
-                (await _connect_to(host, port)).close()
+                (await connect_to(host, port)).close()
         except (OSError, trio.TooSlowError) as error:
             raise LinkDown(f"{format_address(address)} does not answer: {_reason(error)}") from error
 
@@ -355,7 +355,8 @@ def _reason(error: BaseException) -> str:
             return str(cause) or type(cause).__name__
 
 
-async def _connect_to(host: str, port: int) -> socket.socket:
+async def connect_to(host: str, port: int) -> socket.socket:
+    """Return a socket for `TcpStream`. Raises `OSError`."""
     refusal: OSError | None = None
     for family, _, _, _, address in await trio.socket.getaddrinfo(host, port, type=socket.SOCK_STREAM):
         connecting = trio.socket.socket(family, socket.SOCK_STREAM)
@@ -367,6 +368,9 @@ async def _connect_to(host: str, port: int) -> socket.socket:
         except OSError as error:
             connecting.close()
             refusal = error
+        except trio.Cancelled:
+            connecting.close()
+            raise
         else:
             return socket.socket(fileno=connecting.detach())
     raise refusal or OSError(f"{host} has no address")

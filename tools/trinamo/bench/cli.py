@@ -16,6 +16,7 @@ from trinamo.bench.benchmarks import backups as backups_benchmark
 from trinamo.bench.benchmarks import chaos as chaos_benchmark
 from trinamo.bench.benchmarks import copy as copy_benchmark
 from trinamo.bench.benchmarks import feed as feed_benchmark
+from trinamo.bench.benchmarks import forwarding as forwarding_benchmark
 from trinamo.bench.benchmarks import hot as hot_benchmark
 from trinamo.bench.benchmarks import instructions as instructions_benchmark
 from trinamo.bench.benchmarks import large as large_benchmark
@@ -376,6 +377,19 @@ def copy(items: int, as_json: bool) -> None:
         click.echo(copy_benchmark.as_json(found))
     else:
         copy_benchmark.show(found, Console())
+
+
+@bench.command(epilog=examples("trinamo bench forwarding --requests 1000"))
+@options.number("--requests", 1, 10**6, 10_000, "The number of requests of each operation.")
+@options.as_json
+def forwarding(requests: int, as_json: bool) -> None:
+    """Measure what `trinamo dev --upstream` adds to a request, in front of a second Trinamo."""
+    with measuring() as progress:
+        found = forwarding_benchmark.measure(requests, progress)
+    if as_json:
+        click.echo(forwarding_benchmark.as_json(found))
+    else:
+        forwarding_benchmark.show(found, Console())
 
 
 @bench.command(epilog=examples("trinamo bench hot --split-heat 100 --seconds 20"))

@@ -6,6 +6,7 @@ import { control, remember, session } from "./api.js";
 import { backupsPage } from "./backups.js";
 import { clusterPage } from "./cluster.js";
 import { boundInput, field, form, open, select } from "./dialogs.js";
+import { differencesPage, remoteLine } from "./remote.js";
 import { requestsPage } from "./requests.js";
 import { streamsPage } from "./streams.js";
 import { tablesPage } from "./tables.js";
@@ -22,6 +23,7 @@ const PAGES = {
   backups: ["Backups", backupsPage],
   cluster: ["Cluster", clusterPage],
 };
+const ALL_PAGES = { ...PAGES, differences: ["Differences", differencesPage] }; // that one is linked under the header
 
 const top = document.getElementById("top");
 const main = document.getElementById("main");
@@ -31,6 +33,7 @@ let problem = "";
 
 function drawTop() {
   const link = ([name, [title]]) => h("a", { href: `#/${name}`, "aria-current": name === page ? "page" : null }, title);
+  render(document.getElementById("remote"), remoteLine(cluster));
   render(
     top,
     h(
@@ -42,8 +45,8 @@ function drawTop() {
     h("nav", { "aria-label": "Pages" }, Object.entries(PAGES).map(link)),
     h("span.space"),
     h("span.problem", problem),
-    namespaceChoice(),
-    cluster && !problem && nodeCount(),
+    !cluster?.upstream && namespaceChoice(),
+    cluster && !cluster.upstream && !problem && nodeCount(),
     h("button.plain", { onclick: enterKeys, title: "For servers with --auth or --control-token" }, "Access keys"),
   );
 }
@@ -132,8 +135,8 @@ function enterKeys() {
 
 function show() {
   const [name, ...path] = location.hash.replace(/^#\//, "").split("/").map(decodeURIComponent);
-  page = name in PAGES ? name : "tables";
-  const [title, makePage] = PAGES[page];
+  page = name in ALL_PAGES ? name : "tables";
+  const [title, makePage] = ALL_PAGES[page];
   document.title = [path[0], title, "Trinamo"].filter(Boolean).join(" – ");
   drawTop();
   main.replaceChildren(makePage(path));

@@ -4,12 +4,14 @@ import { count, h, poll, render, table } from "./dom.js";
 import { control, session } from "./api.js";
 import { attempt, confirm, field, form, notice, open, select } from "./dialogs.js";
 import { faultTable, newFault, throttle } from "./faults.js";
+import { upstreamView } from "./remote.js";
 import { colorOf, lagOf, latestEntry, rangeOf, ring } from "./ring.js";
 
 const REFRESH = 700;
 const CATALOG = ""; // stands for the system partition, which has the catalog of tables and the ledger of transactions
 const LEGEND = "A circle is a node, an arc a partition. The leader's arc is strong, those of its followers are pale.";
 const RESET = "This removes all tables, faults and snapshots, and sets the clock back.";
+const RESET_UPSTREAM = "This removes all faults, and the tables and backups that this run has created. Others stay.";
 
 export const clusterPage = (path) => new ClusterPage(path).element;
 
@@ -49,6 +51,11 @@ class ClusterPage {
   draw() {
     const names = [...new Set(this.cluster.tables.map((table) => table.name))];
     this.table = [CATALOG, ...names].includes(this.chosen) ? this.chosen : (names[0] ?? CATALOG);
+    if (this.cluster.upstream) {
+      const reset = () => confirm("Reset?", RESET_UPSTREAM, "Reset", () => this.change("reset", {}, "The tables of this run are removed."));
+      render(this.element, h("section", upstreamView(this.cluster, reset), this.activeFaults(names)));
+      return;
+    }
     const partitions = this.cluster.partitions.filter((partition) => (partition.table ?? CATALOG) === this.table);
     const hidden = this.cluster.hidden_partitions.filter((partition) => partition.table === this.table);
     const ofTable = partitions.filter((partition) => partition.index === null);

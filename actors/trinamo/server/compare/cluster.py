@@ -11,6 +11,7 @@ from trinamo.server.compare.mirror import Mirror
 from trinamo.server.control.snapshots import Snapshots
 from trinamo.server.service.cluster import Cluster
 from trinamo.server.service.config import Config
+from trinamo.server.service.status import cluster_status
 from trinamo.server.upstream.engine import open_engine
 from trinamo.server.upstream.history import History
 from trinamo.server.upstream.names import Tree
@@ -29,6 +30,7 @@ class ComparedCluster(Cluster):
         self.reports_at_end = True
         self.snapshots = _MirroredSnapshots(self)
         self.routes["GET", "differences"] = self._show
+        self.routes["GET", "cluster"] = self._status
         self.mirror: Mirror
         self.comparison: Comparison
 
@@ -54,6 +56,10 @@ class ComparedCluster(Cluster):
             await super()._remove_tables(account, region)
             self.comparison.reads.clear()
             await self.mirror.reset()
+
+    async def _status(self, _: Tree) -> Tree:
+        count = len(self.differences.show()["differences"])
+        return cluster_status(self) | {"compare": self.mirror.engine.show() | {"differences": count}}
 
     async def _show(self, query: Tree) -> Tree:
         if "file" not in query:

@@ -158,7 +158,7 @@ async def _run(
         cluster.handle,
         control.answer,
         # A request that leaves the fast path is admitted again, and its signature could expire in between.
-        start_fast=cluster.start_fast if credentials is None else None,
+        start_fast=cluster.start_fast if credentials is None and config.upstream is None else None,
         web_policy=policy.web,
         budget=budget,
         connections_max=connections_max,

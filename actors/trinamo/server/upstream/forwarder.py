@@ -5,7 +5,7 @@
 """
 
 import os
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator
 from contextlib import AsyncExitStack, asynccontextmanager
 from http import HTTPStatus
 from typing import Any, Final
@@ -13,13 +13,13 @@ from typing import Any, Final
 import orjson
 
 from trinamo.client.connection import over_http
-from trinamo.client.environment import SystemEnvironment
 from trinamo.client.errors import NoCredentials, Unreachable, error_of
 from trinamo.client.http import HttpTransport
 from trinamo.client.transport import Lost, Unsent
 from trinamo.model.requests.errors import ApiError, serialization
 from trinamo.model.requests.signing import Credentials
 from trinamo.server.service.remote import Remote
+from trinamo.server.upstream.environment import ForwardingEnvironment, TrioScheduler
 
 CHECK_S: Final = 10.0
 _SECRET_SIZE_MIN: Final = 8  # `test` and `any` are words of messages, and no secrets
@@ -111,9 +111,17 @@ class Forwarder:
 @asynccontextmanager
 async def open_forwarder(remote: Remote) -> AsyncIterator[Forwarder]:
     """Raises `RemoteFailed` if the engine does not answer, or refuses the credentials."""
-    environment = SystemEnvironment() if remote.wall is None else _EnvironmentWithWall(remote.wall)
+    environment = ForwardingEnvironment(remote)
     # The endpoint of the user's environment is often this very server, so `aws://` must not follow it.
-    opening = over_http(remote.target, environment, remote.credentials, remote.region, None, configured=False)
+    opening = over_http(
+        remote.target,
+        environment,
+        remote.credentials,
+        remote.region,
+        None,
+        configured=False,
+        scheduler=TrioScheduler(),
+    )
     async with AsyncExitStack() as stack:
         try:
             forwarder = Forwarder(remote, await stack.enter_async_context(opening))
@@ -122,15 +130,6 @@ async def open_forwarder(remote: Remote) -> AsyncIterator[Forwarder]:
         if (problem := await forwarder.find_problem()) is not None:
             raise RemoteFailed(problem)
         yield forwarder
-
-
-class _EnvironmentWithWall(SystemEnvironment):
-    def __init__(self, wall: Callable[[], float]) -> None:
-        super().__init__()
-        self._wall = wall
-
-    def wall(self) -> float:
-        return self._wall()
 
 
 def tree_of(answer: bytes) -> dict[str, Any]:

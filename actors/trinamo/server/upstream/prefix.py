@@ -66,7 +66,12 @@ class Prefix:
         try:
             if operation in _LISTINGS:
                 return await self._list(operation, request, _LISTINGS[operation])
-            return (await self._send(operation, request)).replace(self._encoded, b"")
+            answer = await self._send(operation, request)
+            if (
+                operation == "DescribeStream"
+            ):  # the ids of shards are opaque, although some have the table's name
+                return re.sub(rb'(ShardId"\s*:\s*"[^"]*")|' + re.escape(self._encoded), rb"\1", answer)
+            return answer.replace(self._encoded, b"")
         except ApiError as error:
             if self._encoded not in error.body():
                 raise

@@ -1,0 +1,49 @@
+"""The console of a server with another endpoint."""
+
+import pytest
+
+from console.browser import Browser
+from console.calls import make_table, put
+from dynamodb.server import Server, serving
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.fixture(autouse=True)
+def _state(monkeypatch, tmp_path, server: Server) -> None:
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
+    server.change("reset")
+
+
+def test_the_console_says_where_it_is_connected_and_resets_its_own_tables(
+    browser: Browser, server: Server
+) -> None:
+    target = server.url.replace("127.0.0.1", "0.0.0.0")
+    with serving("--upstream", target) as front:
+        browser.open(f"{front.url}/#/cluster")
+        browser.wait_for(f"Connected to {target}, which is not this machine. Only tables of this run")
+        make_table(browser, "orders")
+        browser.wait_for("Throttle orders")
+        browser.click("Reset…")
+        browser.click("Reset")
+        browser.wait_for("no table")
+    assert server.view("cluster")["tables"] == []
+
+
+def test_differences_are_listed_with_their_file(
+    browser: Browser, server: Server, monkeypatch, tmp_path
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    with serving("--compare", server.url) as front:
+        browser.open(f"{front.url}/#/cluster")
+        make_table(browser, "orders")
+        browser.wait_for("0 differences")
+        server.change("reset")
+        put(browser, "orders", "a")
+        browser.click("1 difference")
+        browser.wait_for("ResourceNotFoundException")
+        browser.wait_for("Download the requests")
+        assert len(front.view("differences?file=1")["requests"]) == 2
+        assert front.stop() == 0
+        assert "to repeat it offline: trinamo replay" in front.complaints()
+    assert (tmp_path / "trinamo-difference.json").exists()
