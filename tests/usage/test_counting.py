@@ -214,3 +214,18 @@ async def test_a_table_may_be_replaced_at_once_by_one_with_another_type_of_key(a
             await send(cluster, "PutItem", {"TableName": "plain", "Item": {"pk": {code: "7"}}}, fast=fast)
             await cluster.ask("DeleteTable", {"TableName": "plain"})
         assert {key[1] for key in cluster.meter.snapshot().keys} == {'{"pk":{"S":"7"}}', '{"pk":{"N":"7"}}'}
+
+
+@BOTH_PATHS
+async def test_items_at_the_limit_of_a_unit_are_told_apart(autojump_clock, fast):
+    async with running() as cluster:
+        await cluster.ask("CreateTable", PLAIN)
+        for pk, size in zip("abcd", (1024, 1025, 4096, 4097), strict=True):
+            await send(cluster, "PutItem", put(pk, size - len("pk" + pk + "pad")), fast=fast)
+            for consistent in True, False:
+                await send(cluster, "GetItem", get(pk, ConsistentRead=consistent), fast=fast)
+        snapshot = cluster.meter.snapshot()
+        assert (snapshot.total(WRITE_UNITS), snapshot.total(READ_UNITS)) == (
+            1 + 2 + 4 + 5,
+            1.5 * (1 + 1 + 1 + 2),
+        )

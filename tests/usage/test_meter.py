@@ -8,7 +8,7 @@ import pytest
 from trinamo.model.tables.keys import KeyAttribute, KeySchema, partition_prefix
 from trinamo.model.tables.specs import TableAddress
 from trinamo.usage import tally
-from trinamo.usage.charges import READ_UNITS, REQUESTS, WRITE_UNITS
+from trinamo.usage.charges import REQUESTS, WRITE_UNITS
 from trinamo.usage.hot_keys import KEYS_MAX
 from trinamo.usage.meter import EXACT_KEYS, LOGGED_MAX, UNFOLDED_MAX, Meter
 from trinamo.usage.report import report_of
@@ -23,7 +23,7 @@ def use(meter, value, now=0.0, table=TABLE, operation="PutItem", attribute=PK):
     known = SimpleNamespace(
         table_id=(table, attribute), address=table, spec=SimpleNamespace(keys=KeySchema(attribute))
     )
-    meter.count_item(known, operation, 1.0, partition_prefix(attribute, {attribute.type: value}))
+    meter.count_write(known, operation, 1024, partition_prefix(attribute, {attribute.type: value}))
     assert meter.unfolded <= UNFOLDED_MAX + 1
 
 
@@ -69,8 +69,8 @@ def test_any_number_of_tables_and_minutes_keeps_the_totals_in_bounded_memory(mon
     monkeypatch.setattr(tally, "SUMS_MAX", 100)
     meter = Meter(lambda: 0.0)
     for number in range(500):
-        use(meter, "a", 60.0 * number, TABLE._replace(name=f"table{number}"), "GetItem")
+        use(meter, "a", 60.0 * number, TABLE._replace(name=f"table{number}"))
     snapshot = meter.snapshot()
-    assert snapshot.total(READ_UNITS) == 500
+    assert snapshot.total(WRITE_UNITS) == 500
     assert max(map(len, (snapshot.counts, snapshot.minutes, snapshot.seconds))) <= 102
     assert max(minute for _, minute, _ in snapshot.minutes) == 499

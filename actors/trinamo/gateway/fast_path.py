@@ -14,7 +14,7 @@ That costs a dozen coroutines and two switches of tasks, although most requests 
 """
 
 from collections.abc import Callable, Iterable
-from functools import lru_cache, partial
+from functools import partial
 from typing import Any, Final
 
 import trio
@@ -33,7 +33,6 @@ from trinamo.gateway.memory_budget import SMALL_SIZE
 from trinamo.gateway.operations.common.pauses import before_decoding
 from trinamo.gateway.operations.common.write_answers import failed_condition, write_answer
 from trinamo.gateway.operations.items import delete_item, get_item, put_item, update_item
-from trinamo.model.requests.capacity import read_units, write_units
 from trinamo.model.requests.errors import ApiError, internal_server_error
 from trinamo.model.requests.shapes import Request, Structure
 from trinamo.model.tables.specs import table_address
@@ -57,11 +56,6 @@ _WRITES: Final[dict[str, tuple[Structure, _Check, _MakeWrite]]] = {
     "DeleteItem": (delete_item.SHAPE, delete_item.check, delete_item.make_delete),
 }
 _log = Logger("trinamo.gateway")
-_SIZES_CACHED: Final = 4_096  # a lookup costs a third of the arithmetic
-_read_units: Final = lru_cache(_SIZES_CACHED)(
-    lambda size, consistent: read_units(size, consistent=consistent)
-)
-_write_units: Final = lru_cache(_SIZES_CACHED)(write_units)
 
 
 class _MustWait(Exception):
@@ -214,8 +208,9 @@ class FastPath:
         written = to_written(table, self._view, result)
         if table.indexes is None and written.condition_met:
             old_size, new_size = written.old_size, written.new_size
-            units = _write_units(old_size if old_size > new_size else new_size)
-            self._meter.count_item(table, operation, units, write.key)
+            self._meter.count_write(
+                table, operation, old_size if old_size > new_size else new_size, write.key
+            )
             return write_answer(request, table, written, None)
         if written.old is not None and has_many_values(written.old):
             raise _MustWait(written.old, partial(self._charge, operation, request, table, write, written))
@@ -249,8 +244,7 @@ class FastPath:
             return None  # it may take long to decode and to send
         else:
             item, size = item_of(stored), size_of(stored)
-        units = _read_units(size, request.get("ConsistentRead", False))
-        self._meter.count_item(table, "GetItem", units, key)
+        self._meter.count_get(table, request.get("ConsistentRead", False), size, key)
         return get_item.render(request, expressions, item, size)
 
 

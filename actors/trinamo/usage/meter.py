@@ -10,7 +10,9 @@ from bisect import bisect_right
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Sequence
 from typing import Final, Protocol
 
+from trinamo.model.requests.capacity import read_units, write_units
 from trinamo.model.requests.errors import ApiError
+from trinamo.model.requests.limits import READ_UNIT_SIZE, WRITE_UNIT_SIZE
 from trinamo.model.tables.specs import TableAddress, TableSpec
 from trinamo.usage.charges import (
     CONFLICTS,
@@ -82,7 +84,7 @@ class Meter:
         self._counts: Sums = {}
         self._keyed: list[Charge] = []
         self.unfolded = 0
-        """The number of keys that wait. Callers of `count_item` add theirs, which is cheaper for several at once."""
+        """The number of keys that wait. Callers of `count_get` and `count_write` add theirs, which is cheaper for several at once."""
         self._exact = EXACT_KEYS
         self._skipped = 0
 
@@ -92,22 +94,29 @@ class Meter:
     # -- counting ---------------------------------------------------------------------------------------------
 
     def tick(self, now: float) -> None:
-        """Say what time it is, before `count_item`."""
+        """Say what time it is, before `count_get` and `count_write`."""
         if not 0 <= now - self._second < 1:
             self.fold()
             self._second, self._exact = int(now), EXACT_KEYS
         elif self.unfolded > UNFOLDED_MAX:
             self.fold()
 
-    def count_item(self, table: KnownTable, operation: str, units: float, key: bytes) -> None:
-        """Count a request for one item that succeeded and used no index."""
+    def count_get(self, table: KnownTable, consistent: bool, size: int, key: bytes) -> None:
+        """Count a GetItem that succeeded."""
+        name = table.table_id, consistent, (size - 1) // READ_UNIT_SIZE
         try:
-            self._keys[table.table_id, operation, units].append(key)
+            self._keys[name].append(key)
         except KeyError:
-            charge = Charge(
-                Resource(table.address), _measure_of(operation), units, [key], (table.spec.keys.partition,)
-            )
-            self._begin_list((table.table_id, operation, units), operation, charge)
+            units = read_units(size, consistent=consistent)
+            self._begin_list(name, "GetItem", _item_charge(table, READ_UNITS, units, key))
+
+    def count_write(self, table: KnownTable, operation: str, size: int, key: bytes) -> None:
+        """Count a write of one item that succeeded, in a table without indexes. `size` is as for `write_units`."""
+        name = table.table_id, operation, (size - 1) // WRITE_UNIT_SIZE
+        try:
+            self._keys[name].append(key)
+        except KeyError:
+            self._begin_list(name, operation, _item_charge(table, WRITE_UNITS, write_units(size), key))
 
     def _begin_list(self, name: Hashable, operation: str, charge: Charge) -> None:
         keys = self._keys[name] = list(charge.keys)
@@ -188,9 +197,15 @@ class Meter:
 
     def fold(self) -> None:
         """Add what was counted to the sums."""
+        self.unfolded = 0
+        if not (self._lists or self._counts):
+            return
         for operation, first, keys in self._lists:
             self._add(Charge(first.resource, REQUESTS, len(keys)), operation)
-            self._add(first._replace(amount=first.amount * len(keys), keys=keys, shares=None), operation)
+            self._add(
+                Charge(first.resource, first.measure, first.amount * len(keys), keys, first.attributes),
+                operation,
+            )
         counts, keyed = self._counts, self._keyed
         self._keys, self._lists, self._counts, self._keyed, self.unfolded = {}, [], {}, [], 0
         tallies = self._tally, *self._recordings.values()
@@ -271,8 +286,8 @@ class Meter:
         self._recordings.pop(name, None)
 
 
-def _measure_of(operation: str) -> str:
-    return WRITE_UNITS if operation in WRITES else READ_UNITS
+def _item_charge(table: KnownTable, measure: str, units: float, key: bytes) -> Charge:
+    return Charge(Resource(table.address), measure, units, (key,), (table.spec.keys.partition,))
 
 
 def selector(
