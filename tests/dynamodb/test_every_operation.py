@@ -72,6 +72,8 @@ TRUE_ERRORS = {
     "DescribeGlobalTable": "GlobalTableNotFoundException",
     "DescribeGlobalTableSettings": "GlobalTableNotFoundException",
     "DescribeImport": "ImportNotFoundException",
+    "DescribeTableReplicaAutoScaling": "ResourceNotFoundException",
+    "UpdateTableReplicaAutoScaling": "ResourceNotFoundException",
     "DisableKinesisStreamingDestination": "ValidationException",
     "EnableKinesisStreamingDestination": "ValidationException",
     "ExportTableToPointInTime": "PointInTimeRecoveryUnavailableException",

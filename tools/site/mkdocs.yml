@@ -51,6 +51,7 @@ nav:
       - Usage and cost: usage.md
       - Faults: faults.md
       - Capacity and throttling: capacity.md
+      - Auto scaling: auto-scaling.md
       - Transactions: transactions.md
       - Backups: backups.md
       - The async client: client.md

@@ -19,7 +19,7 @@ from trinamo.model.scaling.descriptions import alarm_name
 from trinamo.model.scaling.schedules import last_time
 from trinamo.model.scaling.targets import Activity, ScalableTarget, TargetKey, throughput_of, units_of
 from trinamo.model.tables.specs import TableSpec
-from trinamo.model.tables.update_table import updated_table
+from trinamo.model.tables.update_table import TimeLimits, updated_table
 
 MINUTE_S: Final = 60
 HIGH_MINUTES: Final = 2  # DynamoDB's alarms
@@ -152,7 +152,7 @@ def _set(
         request = {"GlobalSecondaryIndexUpdates": [{"Update": {"IndexName": target.index, **request}}]}
     activity = Activity(0, now, f"{target.capacity.lower()} capacity units to {units}", cause, units)
     try:
-        update = updated_table(spec, request, now)
+        update = updated_table(spec, request, now, TimeLimits(of_indexes=True))
     except ApiError as error:
         last = target.activities[-1] if target.activities else None
         if last is not None and last.failure is not None and last.cause == cause:
