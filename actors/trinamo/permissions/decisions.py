@@ -1,0 +1,209 @@
+"""Decides whether a principal may perform an action on a resource, and explains it.
+
+1. A Deny that applies refuses, in whichever policy.
+2. Within an account, an Allow in the caller's policy or the resource's is enough. One that names the whole account leaves it to
+   the account's own policies. Across accounts both must allow. A boundary must always allow.
+3. If a statement may or may not apply, and the result depends on it, the request is refused.
+"""
+
+from typing import Final, NamedTuple
+
+import attrs
+
+from trinamo.base import frozen
+from trinamo.model.requests.errors import ApiError
+from trinamo.permissions.condition_keys import PARTITION_KEYS
+from trinamo.permissions.conditions import FOR_ALL, Condition
+from trinamo.permissions.errors import Undecided
+from trinamo.permissions.needs import ON_POLICIES, Call, Need
+from trinamo.permissions.patterns import Values, in_namespace_of, is_like
+from trinamo.permissions.policies import Policy, Statement
+from trinamo.permissions.principals import Principal
+from trinamo.permissions.request_values import RequestValues, Resource
+
+DENIED: Final = "AccessDeniedException"
+_IDENTITY: Final = "identity-based policy"
+_RESOURCE: Final = "resource-based policy"
+_BOUNDARY: Final = "permissions boundary"
+_SHOWN_MAX: Final = 120  # characters of the values of a key
+
+
+class Decision(NamedTuple):
+    """`error` is None if the action is allowed. `note` says why, for people."""
+
+    error: ApiError | None
+    note: str
+
+
+@attrs.define
+class _Findings:
+    """What the statements of one policy say. A doubt is a statement that may apply, with the reason."""
+
+    kind: str
+    allow: Statement | None = None
+    deny: Statement | None = None
+    allow_doubt: tuple[Statement, Undecided] | None = None
+    deny_doubt: tuple[Statement, Undecided] | None = None
+    miss: str = ""
+    """Why an Allow for this action does not apply."""
+
+
+@frozen
+class Case:
+    """One need of a request, with all that decides it. If it is `shared`, accounts and Regions have the same tables."""
+
+    call: Call
+    need: Need
+    principal: Principal
+    resource: Resource
+    now: float
+    shared: bool = False
+
+    @property
+    def is_foreign(self) -> bool:
+        table = self.need.table
+        return not self.shared and table is not None and table.account != self.principal.account
+
+    def decide(self) -> Decision:
+        need, principal = self.need, self.principal
+        if principal.kind == "root" and not self.is_foreign and self.call.operation in ON_POLICIES:
+            return Decision(None, "")  # or an account could lock itself out
+        if self.is_foreign and any(map(need.named, ("backup", "export", "import"))):
+            return Decision(_denied("Access is denied"), f"{need.action} denied: it belongs to another account")
+        values = RequestValues(self.call, need, principal, self.resource, self.now)
+        identity = self._findings(_IDENTITY, principal.policy, values)
+        resource = self._findings(_RESOURCE, self.resource.policy, values)
+        boundary = self._findings(_BOUNDARY, principal.boundary, values)
+        for each in (identity, resource, boundary):
+            if each.deny is not None:
+                article = "an" if each is identity else "a"
+                ending = f"with an explicit deny in {article} {each.kind}"
+                return self._refusal(ending, f" by {each.deny.label} in the {each.kind}")
+        required = []  # of each list, one policy must allow
+        if principal.policy is not None:
+            required.append([identity] if self.is_foreign else [identity, resource])
+        required += [[resource]] * self.is_foreign + [[boundary]] * (principal.boundary is not None)
+        return self._without_deny(required, [identity, resource, boundary], values)
+
+    def _without_deny(self, required: list[list[_Findings]], found: list[_Findings], values: Values) -> Decision:
+        action = self.need.action
+        unmet = [either for either in required if not any(each.allow for each in either)]
+        for either in unmet:
+            if not any(each.allow_doubt for each in either):
+                miss = next((each.miss for each in either if each.miss), "")
+                kind = either[0].kind
+                ending = f"because no {kind} allows the {action} action"
+                return self._refusal(ending, f": {miss or f'no statement in the {kind} allows it'}")
+        doubts = [(each.kind, each.allow_doubt) for either in unmet for each in either]
+        for kind, doubt in [*doubts, *((each.kind, each.deny_doubt) for each in found)]:
+            if doubt is not None:
+                return self._undecided(kind, *doubt)
+        if self.is_foreign and self.resource.has_managed_key:
+            ending = "because its table is encrypted with an AWS managed key"
+            return self._refusal(ending, ": other accounts cannot use the key aws/dynamodb")
+        allowing = [next(each for each in either if each.allow) for either in required]
+        by = [f"{each.allow.label} in the {each.kind}{_warning(each.allow, values)}" for each in allowing if each.allow]
+        return Decision(None, f"{action} allowed by {' and '.join(by)}" if by else "")
+
+    def _undecided(self, kind: str, statement: Statement, why: Undecided) -> Decision:
+        reason = f"{statement.label} in the {kind} cannot be evaluated: {why}"
+        if why.error is not None:
+            return Decision(why.error, f"{self.need.action} not performed: {reason}")
+        return self._refusal(f"({reason})", f": {reason}")
+
+    def _refusal(self, ending: str, why: str) -> Decision:
+        need = self.need
+        text = f"User: {self.principal.signer} is not authorized to perform: {need.action} on resource: {need.resource}"
+        return Decision(_denied(f"{text} {ending}"), f"{need.action} on {short_name(need.resource)} denied{why}")
+
+    # -- statements ---------------------------------------------------------------------------------------------
+
+    def _findings(self, kind: str, policy: Policy | None, values: Values) -> _Findings:
+        found = _Findings(kind)
+        for statement in () if policy is None else policy.statements:
+            if not statement.has_action(self.need.action) or not self._has_principal(statement):
+                continue
+            try:
+                miss = self._miss(statement, values)
+            except Undecided as why:
+                if statement.denies:
+                    found.deny_doubt = found.deny_doubt or (statement, why)
+                else:
+                    found.allow_doubt = found.allow_doubt or (statement, why)
+                continue
+            if miss is None and statement.denies:
+                found.deny = statement
+                break
+            if miss is None:
+                found.allow = found.allow or statement
+            elif not statement.denies and (not found.miss or miss != _OTHER_RESOURCES):
+                found.miss = f"{statement.label} in the {kind} {miss}"
+        return found
+
+    def _has_principal(self, statement: Statement) -> bool:
+        if statement.principals is None:
+            return True
+        principal = self.principal
+        names = "*", principal.arn, principal.signer, principal.account
+        root = f":iam::{principal.account}:root"
+        return any(each in names or each.endswith(root) for each in statement.principals) != statement.not_principal
+
+    def _miss(self, statement: Statement, values: Values) -> str | None:
+        """Return why a statement does not apply, None if it does. Raises `Undecided`."""
+        if not self._has_resource(statement, values):
+            return _OTHER_RESOURCES
+        if self._only_delegates(statement):
+            return "names the whole account, which leaves it to the caller's own policy"
+        doubt = None
+        for condition in statement.conditions:
+            try:
+                if not condition.holds(values, denies=statement.denies):
+                    assert isinstance(condition, Condition)
+                    return _unmet(condition, values)
+            except Undecided as why:
+                doubt = doubt or why
+        if doubt is not None:
+            raise doubt
+        return None
+
+    def _only_delegates(self, statement: Statement) -> bool:
+        if statement.denies or statement.principals is None or statement.not_principal or self.is_foreign:
+            return False
+        return statement.principals.isdisjoint(("*", self.principal.arn, self.principal.signer))
+
+    def _has_resource(self, statement: Statement, values: Values) -> bool:
+        arn = self.need.resource
+        patterns = [each for text in statement.resources if (each := text.filled(values, as_pattern=True))]
+        if self.shared:
+            patterns = [in_namespace_of(arn, each) for each in patterns]
+        return any(is_like(arn, each) for each in patterns) != statement.not_resource
+
+
+_OTHER_RESOURCES: Final = "is for other resources"
+
+
+def _unmet(condition: Condition, values: Values) -> str:
+    found = ", ".join(map(repr, values(condition.key.lower())))
+    shown = found if len(found) <= _SHOWN_MAX else found[:_SHOWN_MAX] + "…"
+    unset = [key for key in condition.keys[1:] if not values(key.lower())]
+    hint = f", and ${{{unset[0]}}} has no value" if unset else ""
+    return f"does not apply, since {condition.key} is {shown or 'missing'}{hint}"
+
+
+def _warning(statement: Statement, values: Values) -> str:
+    """Return a remark if a condition on keys holds only because the request has none, as for a Scan."""
+    for each in statement.conditions:
+        if not isinstance(each, Condition) or each.key.lower() not in PARTITION_KEYS:
+            continue
+        if each.quantifier == FOR_ALL and not values(each.key.lower()):
+            return f" (the request has no {each.key}, so {FOR_ALL} does not limit it)"
+    return ""
+
+
+def short_name(arn: str) -> str:
+    """Return the end of an ARN: `table/orders`."""
+    return arn.split(":", 5)[-1]
+
+
+def _denied(text: str) -> ApiError:
+    return ApiError(DENIED, members={"Message": text})
