@@ -218,7 +218,9 @@ def result(work: Callable[[], Any]) -> str:
         (policy("dynamodb:*Item", principal={"AWS": f"arn:aws:iam::{TWO}:user/somebody"}), DENIED, DENIED),
         (policy("dynamodb:*Item", resource="arn:aws:dynamodb:*:table/other"), DENIED, DENIED),
         (policy("dynamodb:*Item", resource=f"arn:aws:dynamodb:us-east-1:{ONE}:table/*"), "", ""),
-        (policy("dynamodb:*", Condition={"Bool": {"aws:SecureTransport": "true"}}), DENIED, DENIED),
+        (policy("dynamodb:*", Condition={"Bool": {"aws:SecureTransport": "true"}}), "", ""),
+        (policy("dynamodb:*", Condition={"StringEquals": {"dynamodb:LeadingKeys": "b"}}), DENIED, DENIED),
+        (policy("dynamodb:*", Condition={"StringEquals": {"aws:PrincipalOrgID": "o-1"}}), DENIED, DENIED),
     ],
 )
 def test_a_policy_allows_another_account_some_operations(
@@ -288,7 +290,8 @@ def test_policies_have_actions_for_partiql(accounts: tuple[Any, Any], shared: st
             assert (codes[1] == "AccessDenied") == (action == denied)
     exists = statements.request(f"EXISTS(SELECT * FROM TABLE {key} AND x = 1)", table)
     one.put_resource_policy(ResourceArn=shared, Policy=policy("dynamodb:PartiQLSelect", effect="Deny"))
-    assert is_denied("ExecuteTransaction", {"TransactStatements": [exists]})
+    cancelled = refusal(one, "ExecuteTransaction", {"TransactStatements": [exists]}).response
+    assert [each["Code"] for each in cancelled["CancellationReasons"]] == ["AccessDenied"]
 
 
 @fact("integrations.48")

@@ -36,6 +36,7 @@ MAY_IMPORT: dict[str, set[str]] = {
     "model": {"base", "wire"},
     "expressions": {"base", "wire", "model"},
     "partiql": {"base", "wire", "model", "expressions"},
+    "permissions": {"base", "wire", "model", "expressions", "partiql"},
     "ring": {"base", "wire"},
     "faults": {"base", "wire", "model"},
     "triggers": {"base"},
@@ -47,7 +48,9 @@ MAY_IMPORT: dict[str, set[str]] = {
     "cluster": RUNTIME | PURE_ACTORS | {"partition"},
     "throttling": RUNTIME | PURE_ACTORS | {"partition", "cluster"},
     "supervisor": RUNTIME | PURE_ACTORS | {"partition", "cluster", "throttling", "formats", "s3"},
-    "gateway": RUNTIME | PURE_ACTORS | {"usage", "partition", "cluster", "throttling", "formats"},
+    "gateway": RUNTIME
+    | PURE_ACTORS
+    | {"usage", "partition", "cluster", "throttling", "formats", "permissions"},
     "console": {"gateway"},
     "migration": {"base", "world", "trinamo.lsm.formats", "trinamo.lsm.rocks"},  # no live record or layout
     "node": RUNTIME
@@ -58,6 +61,7 @@ MAY_IMPORT: dict[str, set[str]] = {
         "cluster",
         "throttling",
         "supervisor",
+        "permissions",
         "gateway",
         "client",
         "formats",
@@ -73,6 +77,7 @@ MAY_IMPORT: dict[str, set[str]] = {
         "gateway",
         "usage",
         "advice",
+        "permissions",
         "console",
         "node",
         "client",
@@ -102,7 +107,7 @@ EXCEPTIONS: dict[str, set[str]] = {
     "trinamo.server.service.directory": {"migration"},
 }
 
-PURE = {"base", "wire", "raft", "advice", "usage", *PURE_ACTORS}
+PURE = {"base", "permissions", "wire", "raft", "advice", "usage", *PURE_ACTORS}
 IMPURE_FILES = {"trinamo.raft.storage"}
 IMPURE_MODULES = {
     "asyncio", "multiprocessing", "os", "random", "secrets", "select", "selectors", "signal", "socket",

@@ -233,6 +233,7 @@ LIES: dict[str, Sequence[Lie]] = {
     "batch": (batch_lacks_one, nothing_there),
     "copy": (no_records,),
     "counter": (one_less, nothing_there),
+    "tenants": (invented,),
     "disturbed": (batch_lacks_one, one_twice),
     "eventual": (nothing_there,),
     "funds": (money_missing,),

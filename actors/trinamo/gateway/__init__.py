@@ -1,4 +1,4 @@
 """The gateway of a node: the HTTP and TCP ports, and DynamoDB's operations, which it turns into requests to partitions.
 
-It may import `throttling`, `cluster`, `partition`, `formats`, `usage` and the packages below them.
+It may import `throttling`, `cluster`, `partition`, `formats`, `usage`, `permissions` and the packages below them.
 """

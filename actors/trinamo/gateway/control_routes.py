@@ -34,6 +34,12 @@
 | POST   /_trinamo/nodes        | `Control.add_node(body)`: `{}` |
 | DELETE /_trinamo/nodes/n4     | `Control.remove_node("n4")`, when nothing is left on it |
 | POST   /_trinamo/clock        | `Control.advance_clock(body)`: `{"advance": "3d"}` |
+| POST   /_trinamo/credentials  | `Permissions.issue(body)`: `{"policy": {...}}` |
+| POST   /_trinamo/acting       | `Permissions.act_as(body)`: the same |
+| DELETE /_trinamo/acting       | `Permissions.stop_acting` |
+| GET    /_trinamo/policy       | `Permissions.least_policy(query)` |
+| DELETE /_trinamo/policy       | `Permissions.forget_seen` |
+| GET    /_trinamo/permissions  | `Permissions.show(query)` |
 
 Every other answer is JSON; that of an error is `{"error": "one line"}`. The server runs on machines with browsers. Any web page
 can send requests to it, and can make its own domain resolve to 127.0.0.1. Therefore (docs/design/clients.md, rule 9):
@@ -45,7 +51,8 @@ can send requests to it, and can make its own domain resolve to 127.0.0.1. There
 3. The Host of a change must be a loopback name or a configured one. So a web page cannot use a domain of its own that
    resolves to 127.0.0.1. For the same reason, the Host of a GET request must be a name that no web page can own.
 4. If other machines can reach the listener, a change needs the token: `Authorization: Bearer <token>`.
-5. With `--auth` every request except `health` needs a valid signature or the token, from this machine too.
+5. With `--auth` every request except `health` needs a valid signature or the token, from this machine too. A key with a
+   policy is refused, since the control API would let it do more than its policy allows.
 
 A request with the token or a valid signature may name any Host, since a web page knows neither.
 
@@ -66,6 +73,7 @@ import trio
 from trinamo.gateway.caller import Caller
 from trinamo.gateway.connections import ServerStatistics
 from trinamo.gateway.http.durations import Histograms, add_up
+from trinamo.gateway.http.keyring import KeyHolder
 from trinamo.gateway.http.protocol import CONTROL_PREFIX, JSON, json_type
 from trinamo.gateway.http.request_log import RequestLog
 from trinamo.gateway.http.requests import HttpRequest
@@ -149,6 +157,9 @@ class ControlPolicy:
     authenticate: Callable[[HttpRequest], Caller | ApiError] | None = None
 
 
+SIGNER: Final = "signer"
+"""The member of a body in which changes of permissions get the account that has signed them, with `--auth`."""
+_OF_SIGNER: Final = (b"credentials", b"acting", b"policy")
 _ONE_FAULT: Final = b"faults/"
 _ONE_REQUEST: Final = b"requests/"
 _AFTER: Final = b"after="
@@ -240,7 +251,10 @@ class ControlRouter:
             return refusal or await self._answer("GET", name, b"")
         if request.method not in change:
             return _method_not_allowed(b", ".join([*([b"GET"] if view is not None else []), *change]))
-        return self._refuse_change(request) or await self._answer(request.method.decode(), name, request.body)
+        signer = {SIGNER: self._visible_account(request)} if name in _OF_SIGNER else None
+        return self._refuse_change(request) or await self._answer(
+            request.method.decode(), name, request.body, signer
+        )
 
     async def _answer_query(self, name: bytes, request: HttpRequest) -> Answer:
         if request.method not in (b"GET", b"HEAD"):
@@ -307,7 +321,9 @@ class ControlRouter:
                 return result
         return await self.perform(method, name, body)
 
-    async def _answer(self, method: str, name: bytes, body: bytes) -> Answer:
+    async def _answer(
+        self, method: str, name: bytes, body: bytes, added: dict[str, Any] | None = None
+    ) -> Answer:
         try:
             tree = orjson.loads(body or b"{}")
         except orjson.JSONDecodeError as error:
@@ -315,7 +331,9 @@ class ControlRouter:
         if not isinstance(tree, dict):
             return _error(400, "the body must be a JSON object")
         try:
-            return _tree(200, await self.perform_anywhere(method, name.decode("latin-1"), tree))
+            return _tree(
+                200, await self.perform_anywhere(method, name.decode("latin-1"), tree | (added or {}))
+            )
         except BadControlRequest as error:
             return _error(400, str(error))
 
@@ -401,6 +419,8 @@ def _make_remove_handler(
 def _refuse_signature(caller: Caller | ApiError) -> Answer | None:
     if isinstance(caller, ApiError):
         return _error(401, f"with --auth, requests need a valid signature: {caller}")
+    if isinstance(caller, KeyHolder) and caller.is_restricted:
+        return _error(403, "a key with a policy cannot use the control API")
     return None
 
 

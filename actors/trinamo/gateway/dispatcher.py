@@ -11,9 +11,11 @@ import orjson
 from trinamo.base import WireError
 from trinamo.base.log import Logger
 from trinamo.gateway.caller import Caller
+from trinamo.gateway.http.keyring import KeyHolder
 from trinamo.gateway.http.protocol import (
     DEFAULT_REGION,
     ApiRequest,
+    Entrance,
     Handle,
     ReplyDropped,
     caller_of,
@@ -38,7 +40,9 @@ class Dispatcher:
         *,
         region: str = DEFAULT_REGION,
         request_log: RequestLog | None = None,
+        entrance: Entrance | None = None,
     ) -> None:
+        self._entrance = entrance or Entrance()
         self.region = region
         """The region for callers that give none."""
         self.failures = 0
@@ -52,7 +56,7 @@ class Dispatcher:
         caller = caller_of(key, region or self.region)
         if caller is None:
             raise WireError("that is not the name of a region")
-        return caller
+        return self._entrance.keyring.identify(key, caller)
 
     async def perform(self, operation: str, body: bytes, caller: Caller) -> tuple[int, bytes]:
         """Perform an operation and return the HTTP status and body of its answer. Raises `ReplyDropped`."""
@@ -85,7 +89,17 @@ class Dispatcher:
             return errors.serialization()
         if type(parameters) is not dict:
             return errors.serialization()
-        request = ApiRequest(operation, service, parameters, caller.account, caller.region, large)
+        if large:
+            await run_in_turn(partial(self._entrance.seen.add, operation, caller, parameters))
+        else:
+            self._entrance.seen.add(operation, caller, parameters)
+        request: ApiRequest | ApiError
+        if type(caller) is KeyHolder:
+            request = self._entrance.admit(operation, service, parameters, caller, large)
+            if isinstance(request, ApiError):
+                return request
+        else:
+            request = ApiRequest(operation, service, parameters, caller.account, caller.region, large)
         handle = self._handle
         if self._request_log is not None:
             handle = partial(self._request_log.perform, handle, body)

@@ -1,100 +1,45 @@
 """Isolation of accounts, for `--auth`: an account reaches its own tables and streams, although an ARN can name any.
 
-A resource policy can allow other accounts to use a table or stream, and can deny operations to its owner. The owner can always
-read and change the policy. Operations find tables and streams by their address. So each call to the database is checked for
-addresses among its arguments, whatever the operation.
+Operations find tables and streams by their address. So each call to the database is checked for addresses among its arguments,
+whatever the operation. The tables of others pass only if policies have granted them (`trinamo.gateway.authorization`).
 """
 
-from collections.abc import Callable, Iterable, Iterator
-from contextlib import suppress
-from typing import Any, Final, cast
+from collections.abc import Callable
+from typing import Any, cast
 
 from trinamo.gateway.database import Database
-from trinamo.gateway.http.protocol import ApiRequest
-from trinamo.model.requests.errors import ApiError, access_denied, explicitly_denied
-from trinamo.model.tables.resource_policies import Effect, effect_of, policy_of
-from trinamo.model.tables.specs import TableAddress, table_address
+from trinamo.gateway.http.protocol import ApiRequest, JudgedRequest
+from trinamo.model.requests.errors import ApiError
+from trinamo.model.tables.specs import TableAddress
 from trinamo.model.tables.streams import StreamName
-
-_ON_POLICIES: Final = frozenset({"PutResourcePolicy", "GetResourcePolicy", "DeleteResourcePolicy"})
-_IN_TRANSACTIONS: Final = {
-    "TransactGetItems": {"Get": "GetItem"},
-    "TransactWriteItems": {
-        "ConditionCheck": "ConditionCheckItem",
-        "Delete": "DeleteItem",
-        "Put": "PutItem",
-        "Update": "UpdateItem",
-    },
-}
-"""The actions that policies allow and deny in transactions, by the members of an element."""
 
 
 def isolated(database: Database, request: ApiRequest) -> Database:
     """Return the database as the account of a request may use it. Addresses that it may not use raise an `ApiError`."""
-    account = request.account
+    granted = request.granted if isinstance(request, JudgedRequest) else ()
 
     def check(argument: object) -> None:
-        if isinstance(argument, StreamName):
-            address, stream = argument
-            arn = f"{address.arn}/stream/{stream}"
-        elif isinstance(argument, TableAddress):
-            address, stream, arn = argument, None, argument.arn
-        else:
-            return
-        owned = address.account == account
-        if owned and request.operation in _ON_POLICIES:
-            return
-        spec = database.tables.known_spec(address)
-        policy = None if spec is None else policy_of(spec, stream)
-        if owned and policy is None:
-            return
-        for action in _actions(request, address):
-            effect = None if policy is None else effect_of(policy, account, action, arn)
-            if effect is Effect.DENY:
-                raise explicitly_denied(account, action, arn)
-            if not owned and effect is None:
-                raise access_denied(account, action, address.arn, policy="resource-based")
+        address = argument.address if isinstance(argument, StreamName) else argument
+        if (
+            isinstance(address, TableAddress)
+            and address.account != request.account
+            and address.arn not in granted
+        ):
+            raise _refusal(request, address)
 
     return cast(Database, _CheckedDatabase(database, check))
 
 
-def _actions(request: ApiRequest, address: TableAddress) -> Iterable[str]:
-    """Return the actions that a valid request performs on a table: those of its parts, or the operation itself."""
-    found = dict.fromkeys(
-        action
-        for table, action in _parts(request)
-        if table_address(table, request.account, request.region) == address
+def _refusal(request: ApiRequest, address: TableAddress) -> ApiError:
+    from trinamo.permissions.decisions import foreign_refusal
+    from trinamo.permissions.needs import Call, Need, needs_of
+    from trinamo.permissions.principals import root_of
+
+    needs = needs_of(Call(request.operation, request.parameters, request.account, request.region))
+    on_table = (need for need in needs if isinstance(need, Need) and need.table == address)
+    return foreign_refusal(
+        root_of(request.account), next(on_table, Need(f"dynamodb:{request.operation}", address))
     )
-    return found or (request.operation,)
-
-
-def _parts(request: ApiRequest) -> Iterator[tuple[str, str]]:
-    """Yield the table and the action of each element of a transaction, and of each PartiQL statement."""
-    operation, parameters = request.operation, request.parameters
-    match operation:
-        case "TransactGetItems" | "TransactWriteItems":
-            for element in parameters["TransactItems"]:
-                for member, action in _IN_TRANSACTIONS[operation].items():
-                    if element.get(member) is not None:
-                        yield element[member]["TableName"], action
-        case "ExecuteStatement":
-            yield _part_of(parameters["Statement"])
-        case "ExecuteTransaction":
-            yield from (_part_of(each["Statement"]) for each in parameters["TransactStatements"])
-        case "BatchExecuteStatement":
-            for each in parameters["Statements"]:
-                with suppress(ApiError):  # an invalid statement has no effect, and the others are performed
-                    yield _part_of(each["Statement"])
-
-
-def _part_of(statement: str) -> tuple[str, str]:
-    from trinamo.partiql import parse
-    from trinamo.partiql.syntax import Exists
-
-    body = parse(statement).body
-    if isinstance(body, Exists):
-        body = body.select
-    return body.source.table, f"PartiQL{type(body).__name__}"
 
 
 class _CheckedDatabase:

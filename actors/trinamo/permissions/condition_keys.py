@@ -62,7 +62,9 @@ _ORIGINS: Final = {
 def origin_of(key: str) -> Origin | None:
     """Return where the value of a key comes from, None for a key that is not known here."""
     provider, _, claim = key.partition(":")
-    if claim and ("." in provider or provider == "saml"):  # of an identity provider: `accounts.google.com:sub`
+    if claim and (
+        "." in provider or provider == "saml"
+    ):  # of an identity provider: `accounts.google.com:sub`
         return Origin.ACCOUNT
     kind, slash, tag = key.partition("/")
     return None if slash and not tag else _ORIGINS.get(kind + slash)

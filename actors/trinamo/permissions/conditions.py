@@ -112,7 +112,9 @@ class Condition:
         filled = [text.filled(values, as_pattern=kind.has_wildcards) for text in self.wanted]
         wanted = [each for each in filled if each is not None]
         results = (_matches(kind, value, wanted) != kind.negated for value in found)
-        return any(results) if self.quantifier == FOR_ANY or (denies and not self.quantifier) else all(results)
+        return (
+            any(results) if self.quantifier == FOR_ANY or (denies and not self.quantifier) else all(results)
+        )
 
 
 @frozen
@@ -159,7 +161,9 @@ def _read_values(name: str, key: str, given: Any, *, variables: bool) -> tuple[T
             _OPERATORS[name].read(text)
         except (ValueError, OverflowError):
             raise BadPolicy(f"{name} cannot compare {key} with {text!r}") from None
-    return tuple(read_text(text, variables=variables and name.startswith(("String", "Arn"))) for text in texts)
+    return tuple(
+        read_text(text, variables=variables and name.startswith(("String", "Arn"))) for text in texts
+    )
 
 
 def texts_of(given: Any) -> list[str] | None:

@@ -11,7 +11,7 @@ from typing import Final, NamedTuple
 import attrs
 
 from trinamo.base import frozen
-from trinamo.model.requests.errors import ApiError
+from trinamo.model.requests.errors import ApiError, foreign_resource
 from trinamo.permissions.condition_keys import PARTITION_KEYS
 from trinamo.permissions.conditions import FOR_ALL, Condition
 from trinamo.permissions.errors import Undecided
@@ -69,7 +69,9 @@ class Case:
         if principal.kind == "root" and not self.is_foreign and self.call.operation in ON_POLICIES:
             return Decision(None, "")  # or an account could lock itself out
         if self.is_foreign and any(map(need.named, ("backup", "export", "import"))):
-            return Decision(_denied("Access is denied"), f"{need.action} denied: it belongs to another account")
+            return Decision(
+                foreign_refusal(principal, need), f"{need.action} denied: it belongs to another account"
+            )
         values = RequestValues(self.call, need, principal, self.resource, self.now)
         identity = self._findings(_IDENTITY, principal.policy, values)
         resource = self._findings(_RESOURCE, self.resource.policy, values)
@@ -85,15 +87,23 @@ class Case:
         required += [[resource]] * self.is_foreign + [[boundary]] * (principal.boundary is not None)
         return self._without_deny(required, [identity, resource, boundary], values)
 
-    def _without_deny(self, required: list[list[_Findings]], found: list[_Findings], values: Values) -> Decision:
+    def _without_deny(
+        self, required: list[list[_Findings]], found: list[_Findings], values: Values
+    ) -> Decision:
         action = self.need.action
         unmet = [either for either in required if not any(each.allow for each in either)]
         for either in unmet:
             if not any(each.allow_doubt for each in either):
                 miss = next((each.miss for each in either if each.miss), "")
                 kind = either[0].kind
-                ending = f"because no {kind} allows the {action} action"
-                return self._refusal(ending, f": {miss or f'no statement in the {kind} allows it'}")
+                refusal = self._refusal(
+                    _not_allowed(kind, action), f": {miss or f'no statement in the {kind} allows it'}"
+                )
+                return (
+                    refusal._replace(error=foreign_refusal(self.principal, self.need))
+                    if kind == _RESOURCE
+                    else refusal
+                )
         doubts = [(each.kind, each.allow_doubt) for either in unmet for each in either]
         for kind, doubt in [*doubts, *((each.kind, each.deny_doubt) for each in found)]:
             if doubt is not None:
@@ -102,7 +112,11 @@ class Case:
             ending = "because its table is encrypted with an AWS managed key"
             return self._refusal(ending, ": other accounts cannot use the key aws/dynamodb")
         allowing = [next(each for each in either if each.allow) for either in required]
-        by = [f"{each.allow.label} in the {each.kind}{_warning(each.allow, values)}" for each in allowing if each.allow]
+        by = [
+            f"{each.allow.label} in the {each.kind}{_warning(each.allow, values)}"
+            for each in allowing
+            if each.allow
+        ]
         return Decision(None, f"{action} allowed by {' and '.join(by)}" if by else "")
 
     def _undecided(self, kind: str, statement: Statement, why: Undecided) -> Decision:
@@ -113,8 +127,10 @@ class Case:
 
     def _refusal(self, ending: str, why: str) -> Decision:
         need = self.need
-        text = f"User: {self.principal.signer} is not authorized to perform: {need.action} on resource: {need.resource}"
-        return Decision(_denied(f"{text} {ending}"), f"{need.action} on {short_name(need.resource)} denied{why}")
+        return Decision(
+            _not_authorized(self.principal, need, ending),
+            f"{need.action} on {short_name(need.resource)} denied{why}",
+        )
 
     # -- statements ---------------------------------------------------------------------------------------------
 
@@ -146,7 +162,10 @@ class Case:
         principal = self.principal
         names = "*", principal.arn, principal.signer, principal.account
         root = f":iam::{principal.account}:root"
-        return any(each in names or each.endswith(root) for each in statement.principals) != statement.not_principal
+        return (
+            any(each in names or each.endswith(root) for each in statement.principals)
+            != statement.not_principal
+        )
 
     def _miss(self, statement: Statement, values: Values) -> str | None:
         """Return why a statement does not apply, None if it does. Raises `Undecided`."""
@@ -203,6 +222,23 @@ def _warning(statement: Statement, values: Values) -> str:
 def short_name(arn: str) -> str:
     """Return the end of an ARN: `table/orders`."""
     return arn.split(":", 5)[-1]
+
+
+def foreign_refusal(principal: Principal, need: Need) -> ApiError:
+    """Return the error for a resource of another account that no policy of its own allows."""
+    if need.is_on_data:
+        return _not_authorized(principal, need, _not_allowed(_RESOURCE, need.action))
+    return foreign_resource()
+
+
+def _not_allowed(kind: str, action: str) -> str:
+    return f"because no {kind} allows the {action} action"
+
+
+def _not_authorized(principal: Principal, need: Need, ending: str) -> ApiError:
+    return _denied(
+        f"User: {principal.signer} is not authorized to perform: {need.action} on resource: {need.resource} {ending}"
+    )
 
 
 def _denied(text: str) -> ApiError:

@@ -8,6 +8,7 @@ import attrs
 import orjson
 
 from trinamo.base import frozen
+from trinamo.model.requests.errors import invalid_parameters
 from trinamo.permissions.conditions import Condition, Unevaluable, check_keys, read_conditions
 from trinamo.permissions.errors import BadPolicy
 from trinamo.permissions.patterns import Text, is_like, pattern_of, read_text
@@ -38,7 +39,7 @@ class Statement:
     @property
     def keys(self) -> list[str]:
         """The condition keys that it uses, as they are written."""
-        return [key for part in (*self.conditions, *self.resources) for key in part.keys]  # type: ignore[attr-defined]  # all have keys
+        return [key for part in (*self.conditions, *self.resources) for key in part.keys]
 
     def has_action(self, action: str) -> bool:
         lower = action.lower()
@@ -70,6 +71,14 @@ def read_policy(given: Any, *, of_resource: bool = False) -> Policy:
             except BadPolicy as error:
                 raise BadPolicy(f"{label}: {error}") from None
     return _policy_of(statements)
+
+
+def check_resource_policy(text: str) -> None:
+    """Check that the policy of a table or stream can be evaluated. Raises `ApiError`."""
+    try:
+        read_policy(text, of_resource=True)
+    except BadPolicy as error:
+        raise invalid_parameters(f"Invalid policy document: {error}") from None
 
 
 def _tree_of(document: Any) -> dict[str, Any]:
@@ -190,8 +199,12 @@ def _stored_statement(label: str, tree: dict[str, Any], document: Mapping[str, A
     except BadPolicy as error:
         unknown = (Unevaluable(str(error)),)
     try:
-        statement = _without_conditions(label, known, variables=document.get("Version") == VERSION, of_resource=True)
+        statement = _without_conditions(
+            label, known, variables=document.get("Version") == VERSION, of_resource=True
+        )
     except BadPolicy:
         anything = read_text("*", variables=False)
-        statement = Statement(label, tree.get("Effect") != "Allow", ("*",), (anything,), principals=frozenset("*"))
+        statement = Statement(
+            label, tree.get("Effect") != "Allow", ("*",), (anything,), principals=frozenset("*")
+        )
     return attrs.evolve(statement, conditions=unknown)

@@ -4,6 +4,7 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
+import attrs
 import orjson
 
 from trinamo.base import frozen
@@ -16,7 +17,9 @@ MEMBERS: Final = ("policy", "boundary", "context", "principal", "account")
 SIZE_MAX: Final = 80 * 1024  # IAM: a role has 10 KB of its own policies, and ten managed ones of 6 KB
 _SESSION: Final = "trinamo"
 _ACCOUNT: Final = re.compile(r"[0-9]{12}")
-_NAME: Final = re.compile(r"(?:arn:(aws[a-z-]*):iam::([0-9]{12}):)?(?:(role|user)/)?((?:[\w+=,.@-]+/)*[\w+=,.@-]+)")
+_NAME: Final = re.compile(
+    r"(?:arn:(aws[a-z-]*):iam::([0-9]{12}):)?(?:(role|user)/)?((?:[\w+=,.@-]+/)*[\w+=,.@-]+)"
+)
 
 
 @frozen
@@ -48,6 +51,10 @@ class Principal:
     @property
     def is_restricted(self) -> bool:
         return self.policy is not None or self.boundary is not None
+
+    def in_account(self, account: str) -> "Principal":
+        """Return the principal of the same name in an account."""
+        return attrs.evolve(self, account=account, arn=self.arn.replace(self.account, account, 1))
 
     def values(self, key: str) -> Sequence[str]:
         """Return the values of a condition key that is about the caller. Raises `Undecided`."""

@@ -14,7 +14,7 @@ import attrs
 
 from trinamo.base import frozen
 from trinamo.expressions import ExpressionError
-from trinamo.expressions.limits import EXPRESSION_SIZE_MAX
+from trinamo.expressions.limits import SIZE_MAX
 from trinamo.expressions.parser import parse_condition_text, parse_projection_text, parse_update_text
 from trinamo.expressions.syntax import Comparison, Node, Not, Or, Path, Value, nodes
 from trinamo.model.requests.errors import ApiError, resource_not_found, validation
@@ -162,6 +162,7 @@ class RequestValues:
         if position >= len(names):
             return []
         name = names[position]
+        values: Sequence[Any]
         if self._need.statement is not None:
             values = self._statement.values_of(name)
             if self._action == "PartiQLSelect" and not values:
@@ -198,7 +199,9 @@ class RequestValues:
         for node in self._nodes("KeyConditionExpression"):
             match node:
                 case Or() | Not():
-                    raise validation(f"Invalid operator used in KeyConditionExpression: {type(node).__name__.upper()}")
+                    raise validation(
+                        f"Invalid operator used in KeyConditionExpression: {type(node).__name__.upper()}"
+                    )
                 case Comparison(Path((_,)) as path, "=", Value(value)) | Comparison(
                     Value(value), "=", Path((_,)) as path
                 ) if self._top_level(path) == name:
@@ -221,7 +224,7 @@ class RequestValues:
         if isinstance(self._need.part, dict) and self._need.part.get(name) is None:
             return []
         text = member(self._need.part, name, str)
-        if not text or len(text) > EXPRESSION_SIZE_MAX:
+        if not text or len(text) > SIZE_MAX:
             raise validation(f"Invalid {name}: The expression is empty or too long")
         try:
             return nodes(_PARSERS.get(name, parse_condition_text)(text))
@@ -241,7 +244,9 @@ class RequestValues:
         if self._need.statement is not None:
             has_projection = self._statement.has_columns
         else:
-            has_projection = bool(self._nodes("ProjectionExpression") or member(part, "AttributesToGet", list, []))
+            has_projection = bool(
+                self._nodes("ProjectionExpression") or member(part, "AttributesToGet", list, [])
+            )
         if has_projection:
             implied = "SPECIFIC_ATTRIBUTES"
         else:

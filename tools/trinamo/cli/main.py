@@ -22,6 +22,11 @@ _COMMANDS: Final = {
     "bench": ("trinamo.bench.cli", "bench", "Measure how fast Trinamo is, beside other servers."),
     "clock": ("trinamo.cli.admin.fault", "clock", "Show or advance the clock of a running cluster."),
     "copy": ("trinamo.cli.data.copy", "copy", "Copy tables from one endpoint to another, and verify them."),
+    "credentials": (
+        "trinamo.cli.admin.permissions",
+        "credentials",
+        "Make an access key that has an IAM policy.",
+    ),
     "dev": ("trinamo.cli.serve.dev", "dev", "Run a cluster on this machine until Ctrl-C."),
     "export": ("trinamo.cli.data.import_export", "export", "Write all items of a table into files."),
     "fault": ("trinamo.cli.admin.fault", "fault", "Inject faults into a running cluster, and end them."),
@@ -29,6 +34,11 @@ _COMMANDS: Final = {
     "item": ("trinamo.cli.data.item", "item", "Read and write items."),
     "node": ("trinamo.cli.serve.node", "node", "Run one node of a cluster until Ctrl-C."),
     "nodes": ("trinamo.cli.admin.nodes", "nodes", "List, add and remove the nodes of a running cluster."),
+    "policy": (
+        "trinamo.cli.admin.permissions",
+        "policy",
+        "Print the smallest IAM policy that allows what was seen.",
+    ),
     "query": ("trinamo.cli.data.query", "query", "Show the items that match a condition on the key."),
     "replay": ("trinamo.cli.serve.replay", "replay", "Repeat a difference that --compare has found."),
     "reset": ("trinamo.cli.admin.snapshots", "reset", "Remove all tables."),

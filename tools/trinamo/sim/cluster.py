@@ -20,7 +20,7 @@ from trinamo.cluster.topology import NodeRefused
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.connections import ServerStatistics
 from trinamo.gateway.control_routes import BadControlRequest, ControlPolicy
-from trinamo.gateway.http.protocol import FAST_OPERATIONS, ApiRequest
+from trinamo.gateway.http.protocol import FAST_OPERATIONS, ApiRequest, JudgedRequest
 from trinamo.lsm import Kind
 from trinamo.model.requests.errors import ApiError, internal_server_error
 from trinamo.model.requests.operations import service_of
@@ -36,7 +36,7 @@ from trinamo.sim.invariants import Member
 from trinamo.sim.kinesis import SimulatedKinesis
 from trinamo.sim.knobs import Knobs
 from trinamo.sim.machine import Machine, SimulatedDisk
-from trinamo.sim.workloads.requests import BUCKET, REGION
+from trinamo.sim.workloads.requests import ACCESS_KEY, BUCKET, REGION
 from trinamo.usage.charges import FAILED_READ_UNITS, FAILED_WRITE_UNITS, READ_UNITS, WRITE_UNITS
 from trinamo.world import Crashed, World
 
@@ -276,8 +276,17 @@ class SimulatedCluster:
         gateway = None if node == self.live[0] else self.node(node)
         self._requests += 1
         with _unknown_after_crash():
+            answer: bytes | ApiError | None
             is_fast = self._requests % 2 == 0 and operation in FAST_OPERATIONS
-            answer = await self._try_fast_path(request, gateway) if is_fast else None
+            if ACCESS_KEY in parameters:
+                request = JudgedRequest(
+                    operation, service, parameters, DEFAULT_ACCOUNT, region, key=parameters[ACCESS_KEY]
+                )
+                answer = await self._cluster.permissions.answer(
+                    partial(self._cluster.router.answer, gateway=gateway), request
+                )
+            else:
+                answer = await self._try_fast_path(request, gateway) if is_fast else None
             answer = answer or await self._cluster.router.answer(request, gateway)
         if isinstance(answer, ApiError):
             raise answer

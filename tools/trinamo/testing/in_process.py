@@ -28,6 +28,7 @@ from trinamo.server.triggers.triggers import Handler
 from trinamo.testing.deprecated import add_deprecated_names
 from trinamo.testing.frozen_time import FreezableClock
 from trinamo.testing.moto_s3 import choose_store
+from trinamo.testing.permissions import AsyncPermissionMethods
 from trinamo.testing.virtual_time import skip_idle_time, virtual_clock
 from trinamo.triggers import BadMapping, Settings, mapping_of
 from trinamo.world.listener import LOOPBACK_HOSTS, TcpListener, listen_on, open_listener
@@ -52,7 +53,7 @@ class TestClock:
         return await self._cluster.wall_clock.advance(parse_duration(by))
 
 
-class TrioCluster:
+class TrioCluster(AsyncPermissionMethods):
     """A running cluster. Other code and other processes reach it at `url` and `tcp_url`."""
 
     def __init__(
@@ -98,7 +99,7 @@ class TrioCluster:
         from trinamo.testing.loading import load_tables
 
         cluster = self._cluster
-        loader = InitialLoader(cluster.handle, cluster.clock, cluster.config.region)
+        loader = InitialLoader(cluster.layers.engine, cluster.clock, cluster.config.region)
         await load_tables(loader, tables, parameters, shared=cluster.config.shared)
 
     async def trigger(
@@ -204,6 +205,9 @@ class TrioCluster:
         """Return the nodes, tables, partitions and replicas, as `GET /_trinamo/cluster` does."""
         return cluster_status(self._cluster)
 
+    async def _control_request(self, method: str, name: str, body: dict[str, Any]) -> dict[str, Any]:
+        return await self._cluster.routes[method, name](body)
+
     async def transactions(self) -> dict[str, Any]:
         """Return the transactions in doubt, as `GET /_trinamo/transactions` does."""
         return await transactions_in_doubt(self._cluster)
@@ -256,7 +260,7 @@ async def serving(config: Config, address: socket | None) -> AsyncIterator[tuple
     clock = virtual_clock()
     running = open_cluster(config, clock=clock or FreezableClock())
     server: HttpServer
-    admission = Admission(running.clock, region=running.config.region)
+    admission = Admission(running.clock, region=running.config.region, entrance=running.permissions.entrance)
     control = make_router(running, ControlPolicy(), lambda: server.statistics())
     server = HttpServer(
         running.clock,
@@ -266,7 +270,9 @@ async def serving(config: Config, address: socket | None) -> AsyncIterator[tuple
         control.answer,
         start_fast=running.start_fast,
     )
-    dispatcher = Dispatcher(running.handle, region=running.config.region)
+    dispatcher = Dispatcher(
+        running.handle, entrance=running.permissions.entrance, region=running.config.region
+    )
     calls = CallServer(running.clock, running.random, dispatcher)
     listeners: list[TcpListener] = []
     try:

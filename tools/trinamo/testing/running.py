@@ -19,6 +19,7 @@ from trinamo.model.requests.errors import ApiError
 from trinamo.model.requests.operations import DYNAMODB, SERVICES
 from trinamo.model.requests.signing import Credentials, sign, stamp
 from trinamo.testing.environment import KEY
+from trinamo.testing.permissions import PermissionMethods
 
 if TYPE_CHECKING:
     from trinamo.server.init.declarations import Declared
@@ -31,7 +32,7 @@ class ControlRefused(RuntimeError):
     """The server has not performed a control request."""
 
 
-class RunningCluster:
+class RunningCluster(PermissionMethods):
     """Its methods raise `ControlRefused`, and `ConnectionError` if the server does not answer."""
 
     def __init__(self, url: str, account: str | None, region: str) -> None:
@@ -165,6 +166,9 @@ class RunningCluster:
 
     def describe(self) -> dict[str, Any]:
         return self.control("GET", "cluster")
+
+    def _control_request(self, method: str, name: str, body: dict[str, Any]) -> dict[str, Any]:
+        return self.control(method, name, **body)
 
     def transactions(self) -> dict[str, Any]:
         return self.control("GET", "transactions")

@@ -26,6 +26,7 @@ from trinamo.testing.frozen_time import UnfrozenClock
 from trinamo.testing.in_process import Mode, TrioCluster, serving
 from trinamo.testing.memory_connections import ConnectionPool
 from trinamo.testing.moto_s3 import choose_store
+from trinamo.testing.permissions import PermissionMethods
 from trinamo.triggers import Settings
 
 if TYPE_CHECKING:
@@ -208,7 +209,7 @@ class ThreadTrigger:
         self._thread.call(self._thread.cluster.remove_trigger, self._trigger)
 
 
-class ThreadCluster:
+class ThreadCluster(PermissionMethods):
     """A cluster that runs in a thread. `url` is its HTTP endpoint, and `tcp_url` is for `trinamo.client`."""
 
     def __init__(self, thread: _Thread) -> None:
@@ -315,6 +316,9 @@ class ThreadCluster:
     def describe(self) -> dict[str, Any]:
         """Return the nodes, tables, partitions and replicas, as `GET /_trinamo/cluster` does."""
         return self._thread.wait(self._thread.cluster.describe)
+
+    def _control_request(self, method: str, name: str, body: dict[str, Any]) -> dict[str, Any]:
+        return self._thread.wait(self._thread.cluster._control_request, method, name, body)
 
     def transactions(self) -> dict[str, Any]:
         """Return the transactions in doubt, as `GET /_trinamo/transactions` does."""

@@ -5,6 +5,7 @@ import { control } from "./api.js";
 import { showCode } from "./code.js";
 import { checkbox, open } from "./dialogs.js";
 import { Grid } from "./grid.js";
+import { showPermissions } from "./permissions.js";
 import { History, latency, milliseconds, throughput } from "./plots.js";
 import { toJson } from "./values.js";
 
@@ -61,6 +62,7 @@ class RequestsPage {
       checkbox("Only errors", false, set("onlyErrors")),
       checkbox("Pause", false, set("isPaused")),
       h("button", { onclick: () => set("rows")([]) }, "Clear"),
+      h("button", { onclick: showPermissions }, "Permissions"),
       this.shown,
     );
   }

@@ -86,6 +86,7 @@ class ClusterTables:
         self._replicas = replicas
         self._served: dict[TableAddress, Table] = {}
         self._served_from = self._view.tables  # every change of the view replaces this dict
+        self._searched_for_policies: tuple[Records | None, bool] = None, False
         self._isolated = isolated  # accounts do not learn which tables others have
 
     def __repr__(self) -> str:
@@ -170,6 +171,20 @@ class ClusterTables:
         records = same_namespace(owner, self._view.tables)
         names = sorted(record.spec.name for record in records if not self._records.is_gone(record))
         return [name for name in names if after is None or name > after][:count_max]
+
+    async def current_spec(self, address: TableAddress) -> TableSpec | None:
+        """Return the settings that a request would meet now, without waiting for the table. Raises `ApiError`."""
+        if self._must_refresh() or self._records.known(address) is None:
+            await self._records.refresh()
+        return self.known_spec(address)
+
+    def may_have_policies(self) -> bool:
+        """Whether some table or stream has a resource policy, or this node's view is too old to tell."""
+        tables = self._view.tables
+        if self._searched_for_policies[0] is not tables:
+            found = any(each.spec.resource_policy or each.spec.stream_policy for each in tables.values())
+            self._searched_for_policies = tables, found
+        return self._searched_for_policies[1] or self._must_refresh()
 
     def known_spec(self, address: TableAddress) -> TableSpec | None:
         record = self._records.known(address)

@@ -18,8 +18,9 @@ signature, so the account and region of the rest are cached.
 """
 
 import re
-from collections.abc import Awaitable, Callable, Iterable
+from collections.abc import Awaitable, Callable, Iterable, Sequence
 from typing import Any, Final, NamedTuple
+from weakref import WeakSet
 
 import attrs
 import orjson
@@ -28,8 +29,11 @@ from trinamo.base.collector import pause_collector, resume_collector
 from trinamo.gateway import large_requests
 from trinamo.gateway.caller import DEFAULT_ACCOUNT, Caller
 from trinamo.gateway.http import compression, sigv4
+from trinamo.gateway.http.keyring import KeyHolder, Keyring, unknown_key
 from trinamo.gateway.http.requests import HttpRequest
 from trinamo.gateway.http.responses import Answer
+from trinamo.gateway.http.web_pages import is_own_page
+from trinamo.gateway.seen_actions import SeenActions
 from trinamo.model.requests import errors
 from trinamo.model.requests.arns import aws_domain
 from trinamo.model.requests.errors import ApiError
@@ -96,6 +100,34 @@ class ApiRequest:
     """Whether the console, a trigger or `--init` sent it by itself, so that it is neither counted nor throttled."""
     notes: tuple[str, ...] = ()
     """What layers did to the request, for the request log (`trinamo.gateway.layers`)."""
+
+
+@attrs.define(eq=False)
+class JudgedRequest(ApiRequest):
+    """A request that policies decide. It is a class of its own, so that other requests do not pay for its members."""
+
+    key: str = ""
+    """The access key, if that has a principal."""
+    granted: Sequence[str] = ()
+    """The ARNs of the tables of other accounts that policies have allowed it (`trinamo.gateway.isolation`)."""
+
+
+class Entrance:
+    """What the ports of a process share with its permissions."""
+
+    def __init__(self) -> None:
+        self.keyring = Keyring()
+        self.seen = SeenActions()
+        self.admitted: WeakSet[JudgedRequest] = WeakSet()
+        """The requests that are on their way to be judged."""
+
+    def admit(
+        self, operation: str, service: str, parameters: dict[str, Any], holder: KeyHolder, large: bool
+    ) -> JudgedRequest | ApiError:
+        """Return the request of a key that has a principal, or the error if it has been forgotten."""
+        request = JudgedRequest(operation, service, parameters, *holder, large, key=holder.key)
+        self.admitted.add(request)  # first, since a worker thread may run this during a reset
+        return request if holder.key in self.keyring.secrets else unknown_key()
 
 
 Handle = Callable[[ApiRequest], Awaitable[bytes | ApiError]]
@@ -170,7 +202,7 @@ _JSON_TYPES: Final = {JSON_1_0: JSON_1_0, JSON: JSON}
 class Admission:
     """Checks HTTP requests up to the operation. `region` is for requests that name none."""
 
-    __slots__ = ("_callers", "_clock", "_credentials", "_find_page", "_region")
+    __slots__ = ("_callers", "_clock", "_credentials", "_entrance", "_find_page", "_forms", "_region")
 
     def __init__(
         self,
@@ -179,7 +211,10 @@ class Admission:
         region: str = DEFAULT_REGION,
         credentials: sigv4.Credentials | None = None,
         find_page: FindPage = _no_page,
+        entrance: Entrance | None = None,
     ) -> None:
+        self._entrance = entrance or Entrance()
+        self._forms = self._entrance.seen.forms
         self._find_page = find_page
         self._clock = clock
         self._region = region
@@ -210,15 +245,19 @@ class Admission:
         if operation is None:
             return errors.unknown_operation()
         caller = self._caller(request)
-        if type(caller) is not Caller:
-            assert isinstance(caller, ApiError)
+        if type(caller) is not Caller and isinstance(caller, ApiError):
             return caller
         if type(parameters) is not dict:
             return errors.serialization()
         if operation is _DESCRIBE_ENDPOINTS and (host := request.header(b"host")):
             parameters = {HOST: host.decode("latin-1")}
         large = len(body) > large_requests.LARGE_SIZE
-        return ApiRequest(operation.name, operation.service, parameters, caller.account, caller.region, large)
+        name, table = operation.name, parameters.get("TableName")
+        if (type(table) is not str or (name, caller, table) not in self._forms) and not is_own_page(request):
+            self._entrance.seen.add(name, caller, parameters)
+        if type(caller) is KeyHolder:
+            return self._entrance.admit(name, operation.service, parameters, caller, large)
+        return ApiRequest(name, operation.service, parameters, caller.account, caller.region, large)
 
     # -- the caller -------------------------------------------------------------------------------------------
 
@@ -256,7 +295,7 @@ class Admission:
         caller = caller_of(scope.access_key, scope.region or self._region)
         if caller is None:
             return ApiError("InvalidSignatureException", "Credential should be scoped to a valid region.")
-        return caller
+        return self._entrance.keyring.identify(scope.access_key, caller)
 
     # -- other requests ---------------------------------------------------------------------------------------
 

@@ -187,7 +187,10 @@ class RequestLog:
 
 def subject_of(request: ApiRequest) -> Subject:
     """Return what a request is about. Its parameters have not been checked."""
-    return _subject(request.account, request.operation, tables_of(request.parameters))
+    table = request.parameters.get("TableName")
+    if type(table) is not str or len(table) > _NAME_SIZE_MAX:
+        table = tables_of(request.parameters)
+    return _subject(request.account, request.operation, table)
 
 
 def refused_subject(request: HttpRequest) -> Subject:

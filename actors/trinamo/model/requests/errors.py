@@ -206,27 +206,6 @@ def tagged_resource_not_found(arn: str) -> ApiError:
     )
 
 
-def access_denied(account: str, operation: str, resource: str, *, policy: str = "identity-based") -> ApiError:
-    """The account may not perform the operation; this layer of the service answers `Message`, with a capital letter.
-
-    `policy` is the kind of policy that could allow it.
-    """
-    text = (
-        f"User: arn:aws:iam::{account}:root is not authorized to perform: dynamodb:{operation}"
-        f" on resource: {resource} because no {policy} policy allows the dynamodb:{operation} action"
-    )
-    return ApiError("AccessDeniedException", members={"Message": text})
-
-
-def explicitly_denied(account: str, operation: str, resource: str) -> ApiError:
-    """A resource-based policy denies the operation."""
-    text = (
-        f"User: arn:aws:iam::{account}:root is not authorized to perform: dynamodb:{operation}"
-        f" on resource: {resource} with an explicit deny in a resource-based policy"
-    )
-    return ApiError("AccessDeniedException", members={"Message": text})
-
-
 def foreign_resource() -> ApiError:
     """A control operation on a resource of another account, without permission."""
     return ApiError("AccessDeniedException", members={"Message": "Access is denied"})

@@ -1,20 +1,11 @@
-"""Resource-based policies of tables and streams: how they change, and whom they allow what.
-
-A policy is a JSON document with statements. Only plain statements are evaluated: those with `Principal`, `Action` and
-`Resource`. Statements with a `Condition`, or with `NotPrincipal` and the like, have no effect here, so they neither allow nor
-deny anything. Principals are accounts, since users of an account cannot be told apart.
+"""Resource-based policies of tables and streams: how they change. `trinamo.permissions` evaluates them.
 
 Every change gives a policy a new revision, a time in milliseconds. Revisions of a policy grow.
 """
 
-import enum
-import re
-from collections.abc import Sequence
-from functools import lru_cache
-from typing import Any, Final, NamedTuple
+from typing import Final
 
 import attrs
-import orjson
 
 from trinamo.model.requests.errors import ApiError, changed_too_soon, in_use
 from trinamo.model.tables.policy_documents import is_same_document
@@ -25,25 +16,6 @@ NO_POLICY: Final = "NO_POLICY"
 
 CHANGE_S: Final = 2  # observed: a change is in progress for so long
 CHANGE_INTERVAL_S: Final = 15  # observed: between two changes
-
-_PARSED_MAX: Final = 256  # cached policies
-
-
-class Effect(enum.Enum):
-    """The effect of a statement. DENY is stronger."""
-
-    ALLOW = "Allow"
-    DENY = "Deny"
-
-
-class _Statement(NamedTuple):
-    effect: Effect
-    principals: frozenset[str]
-    actions: re.Pattern[str]
-    resources: re.Pattern[str]
-
-
-# --- reading and changing
 
 
 def policy_of(spec: TableSpec, stream: str | None = None) -> ResourcePolicy | None:
@@ -125,52 +97,3 @@ def _check_revision(table: str, current: ResourcePolicy | None, expected: str | 
             f"Requested update for policy with revision id {expected},"
             f" but the policy associated to target table {table} has revision id {current.revision}.",
         )
-
-
-# --- the documents
-
-
-def effect_of(policy: ResourcePolicy, account: str, operation: str, arn: str) -> Effect | None:
-    """Return what a policy says about an operation that an account performs on a resource, None for nothing."""
-    effects = [
-        statement.effect
-        for statement in _statements(policy.document)
-        if statement.principals & {"*", account, f"arn:aws:iam::{account}:root"}
-        and statement.actions.fullmatch(f"dynamodb:{operation}")
-        and statement.resources.fullmatch(arn)
-    ]
-    return Effect.DENY if Effect.DENY in effects else next(iter(effects), None)
-
-
-@lru_cache(_PARSED_MAX)
-def _statements(document: str) -> Sequence[_Statement]:
-    """Return the plain statements of a checked policy."""
-    plain = [
-        each
-        for each in _listed(orjson.loads(document)["Statement"])
-        if not each.keys() & {"Condition", "NotPrincipal", "NotAction", "NotResource"}
-    ]
-    return [
-        _Statement(
-            Effect(each["Effect"]),
-            _principals(each["Principal"]),
-            _wildcards(each["Action"], re.IGNORECASE),
-            _wildcards(each["Resource"]),
-        )
-        for each in plain
-    ]
-
-
-def _listed(value: Any) -> list[Any]:
-    return value if isinstance(value, list) else [value]
-
-
-def _principals(given: str | dict[str, Any]) -> frozenset[str]:
-    accounts = _listed(given if isinstance(given, str) else given.get("AWS", []))
-    return frozenset(each for each in accounts if isinstance(each, str))
-
-
-def _wildcards(texts: str | list[str], flags: int = 0) -> re.Pattern[str]:
-    """Return a pattern for texts with the wildcards `*` and `?`."""
-    patterns = (re.escape(text).replace(r"\*", ".*").replace(r"\?", ".") for text in _listed(texts))
-    return re.compile("|".join(patterns), flags)

@@ -4,6 +4,7 @@
     aws_access_key_id = AKIAIOSFODNN7EXAMPLE
     aws_secret_access_key = wJalrXUtnFEMI/K7MDENG+bPxRfiCYEXAMPLEKEY
     aws_session_token = …          only for a temporary key
+    policy = orders.json           only for a key with a policy: see `_with_principal`
 
 The CSV file that IAM offers for a new key is read too. The names of profiles and all other settings are ignored. A profile with only an id or only a secret is an error, and so
 is a file without keys. As for botocore, quotes and a comment after a value are part of the value.
@@ -12,17 +13,36 @@ No error text contains the content of a line, which may be a secret.
 
 import configparser
 import csv
+import difflib
+import json
+import re
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 from trinamo.base.text import NotText, decode_text
+from trinamo.gateway.http.keyring import PrincipalSecret
+from trinamo.gateway.http.protocol import DEFAULT_REGION, caller_of
 from trinamo.gateway.http.sigv4 import Credentials, Secret
 
 _ID: Final = "aws_access_key_id"
 _KEY: Final = "aws_secret_access_key"
 _TOKEN: Final = "aws_session_token"
-_COLUMNS: Final = {"access key id": _ID, "secret access key": _KEY, "session token": _TOKEN}
+_COLUMNS: Final = {
+    "access key id": _ID,
+    "secret access key": _KEY,
+    "session token": _TOKEN,
+    "policy": "policy",
+}
+_OF_PRINCIPAL: Final = ("policy", "context", "principal")
+_MEMBERS: Final = {
+    "role": "role",
+    "boundary": "boundary",
+    "principal": "principal",
+    "aws_account_id": "account",
+}
+_ROW: Final = "in line"  # the name of a profile in a CSV file begins so
+_EVERYTHING: Final = {"Statement": {"Effect": "Allow", "Action": "*", "Resource": "*"}}
 _NO_DEFAULTS: Final = "\0"  # no section can have this name, so [DEFAULT] is a profile like any other
 
 
@@ -31,19 +51,66 @@ def read_credentials(path: Path) -> Credentials:
     found: dict[str, Secret] = {}
     for profile, settings in _profiles(path):
         given = [settings.get(name, "") for name in (_ID, _KEY)]
-        if not any(given):
+        _check_spelling(path, profile, settings)
+        has_principal = any(settings.get(name) for name in _OF_PRINCIPAL)
+        if not any(given) and not has_principal:
             continue
         if not all(given):
             missing = _KEY if given[0] else _ID
             raise ValueError(f"{path}: profile {profile} has no {missing}")
         secret = Secret(given[1], settings.get(_TOKEN) or None)
+        if has_principal:
+            try:
+                secret = _with_principal(secret, given[0], settings, path.parent)
+            except ValueError as error:
+                raise ValueError(f"{path}: profile {profile}: {error}") from None
         if found.setdefault(given[0], secret) != secret:
             raise ValueError(
-                f"{path}: profile {profile} has the same access key as another profile, but another secret"
+                f"{path}: profile {profile} has the same access key as another profile, but another secret or policy"
             )
     if not found:
         raise ValueError(f"{path}: no profile has {_ID} and {_KEY}")
     return found
+
+
+def _check_spelling(path: Path, profile: str, settings: Mapping[str, str]) -> None:
+    """Refuse what may be meant as a policy. Ignoring it would leave a key that may do everything."""
+    for name, value in settings.items():
+        if name != "policy" and ("polic" in name or difflib.get_close_matches(name, ["policy"], cutoff=0.8)):
+            raise ValueError(f"{path}: profile {profile} has {name}; the setting is named policy")
+        if name == "policy" and not value and not profile.startswith(_ROW):
+            raise ValueError(f"{path}: profile {profile} has an empty policy")
+        if name != "policy" and re.search(r"^policy\s*[=:]", value, re.MULTILINE | re.IGNORECASE):
+            raise ValueError(f"{path}: profile {profile}: its policy is indented, and so a part of {name}")
+
+
+def _with_principal(secret: Secret, key: str, settings: Mapping[str, str], directory: Path) -> Secret:
+    """`policy` and `boundary` are JSON, or files relative to `directory`. `context` and `parameters` are JSON."""
+    from trinamo.permissions.principals import read_principal
+    from trinamo.server.init.policy_files import describe_principal
+
+    def located(text: str) -> str | Path:
+        return text if text.startswith(("{", "[")) else directory / Path(text.strip("\"'")).expanduser()
+
+    more: dict[str, Any] = {member: settings[name] for name, member in _MEMBERS.items() if settings.get(name)}
+    for name in ("context", "parameters"):
+        try:
+            more |= {name: dict(json.loads(settings[name]))} if settings.get(name) else {}
+        except (ValueError, TypeError):
+            raise ValueError(f"its {name} must be a JSON object") from None
+    if "boundary" in more:
+        more["boundary"] = located(more["boundary"])
+    caller = caller_of(key, DEFAULT_REGION)
+    assert caller is not None
+    if caller.account == key:
+        more.setdefault("account", key)
+    policy = located(settings["policy"]) if settings.get("policy") else _EVERYTHING
+    described = describe_principal(policy, **more)
+    if policy is _EVERYTHING:
+        del described["policy"]
+    return PrincipalSecret(
+        secret.key, secret.session_token, principal=read_principal(described, caller.account)
+    )
 
 
 def _profiles(path: Path) -> list[tuple[str, Mapping[str, str]]]:
@@ -68,14 +135,16 @@ def _downloaded_keys(lines: list[str]) -> list[tuple[str, Mapping[str, str]]] | 
         if line.lstrip().startswith("["):
             break
         for delimiter in ",;\t":
-            header = [_COLUMNS.get(name.strip(' "').lower(), "") for name in line.split(delimiter)]
+            header = [
+                _COLUMNS.get(name, name)
+                for name in (each.strip(' "').lower() for each in line.split(delimiter))
+            ]
             if _ID in header:
                 rows = enumerate(
                     csv.reader(lines[number + 1 :], delimiter=delimiter, skipinitialspace=True), number + 2
                 )
                 return [
-                    (f"in line {at}", dict(zip(header, map(str.strip, row), strict=False)))
-                    for at, row in rows
+                    (f"{_ROW} {at}", dict(zip(header, map(str.strip, row), strict=False))) for at, row in rows
                 ]
     return None
 

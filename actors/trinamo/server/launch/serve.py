@@ -142,8 +142,15 @@ async def _run(
         import_all_operations()
         load_structlog()
     cluster = open_cluster(config, single=service.single)
+    entrance = cluster.permissions.entrance
+    if credentials is not None:
+        credentials = cluster.permissions.with_keys(credentials)
     admission = Admission(
-        cluster.clock, region=config.region, credentials=credentials, find_page=console_page
+        cluster.clock,
+        region=config.region,
+        credentials=credentials,
+        find_page=console_page,
+        entrance=entrance,
     )
     if credentials is not None:
         policy = attrs.evolve(policy, authenticate=admission.authenticate)
@@ -168,6 +175,7 @@ async def _run(
         cluster.handle,
         region=config.region,
         request_log=request_log,
+        entrance=entrance,
     )
     calls = CallServer(
         cluster.clock,
@@ -182,6 +190,8 @@ async def _run(
         process.start_soon(_stop_on_signal, signals, (server, calls), serving, process.cancel_scope)
         process.start_soon(_stop_when_removed, cluster, (server, calls))
         await _start(cluster, process)
+        if service.single is not None and service.single.restarted:
+            await cluster.permissions.catch_up()
         if service.tables:
             await _load(service.tables, cluster)
         if config.advice:

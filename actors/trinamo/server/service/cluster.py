@@ -26,6 +26,7 @@ from trinamo.node.node import Node, NodeConfig
 from trinamo.partition.replica.bounds import Bounds
 from trinamo.s3.choice import open_store
 from trinamo.server.control.live_cluster import everywhere, live_node
+from trinamo.server.control.permissions import Permissions
 from trinamo.server.control.request_barrier import RequestBarrier
 from trinamo.server.control.snapshots import Snapshots, reset_catalog
 from trinamo.server.control.usage import ClusterUsage
@@ -123,6 +124,10 @@ class Cluster:
         """The control requests of features (`Routes`)."""
         self.routes |= usage_routes(self.usage, shared=config.shared)
         self.advising = Advising(self)
+        self.permissions = Permissions(
+            self, authenticates=config.auth is not None, older_wording=config.wording == "older"
+        )
+        self.routes |= self.permissions.routes
         self._nursery: trio.Nursery | None = None
 
     def _deploy(self, single: SingleNode | None, machines: Machines | None) -> Deployment:
@@ -291,6 +296,7 @@ class Cluster:
         await self.usage.clear(account, region)
         if everything:
             await everywhere(self, "reset triggers")
+            await self.permissions.reset(keep_keys=snapshot is not None)
         if snapshot is not None:
             await self.snapshots.restore(snapshot)
 

@@ -89,6 +89,8 @@ class ClusterControl:
             await self._cluster.reset(snapshot=body["snapshot"])
         else:
             await self._cluster.reset(*_namespace("reset", body))
+            if not body:  # of a test run that was killed
+                await self._cluster.permissions.stop_acting({})
         return {}
 
     async def take_snapshot(self, body: dict[str, Any]) -> dict[str, Any]:

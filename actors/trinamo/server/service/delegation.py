@@ -10,7 +10,7 @@ import attrs
 import orjson
 
 from trinamo.base import OperatingError, Stopped
-from trinamo.gateway.http.protocol import ApiRequest, ReplyDropped
+from trinamo.gateway.http.protocol import ApiRequest, JudgedRequest, ReplyDropped
 from trinamo.model.requests.errors import ApiError, internal_server_error
 from trinamo.server.rpc import Processes
 from trinamo.server.service.request_router import RequestRouter
@@ -38,7 +38,8 @@ async def perform_for_another(router: RequestRouter, parameters: dict[str, Any])
     if not router.can_perform:
         raise Stopped("the node of this process has no contact to a quorum")
     try:
-        return _answer_tree(await router.answer(ApiRequest(**parameters)))
+        kind = JudgedRequest if "granted" in parameters else ApiRequest
+        return _answer_tree(await router.answer(kind(**parameters)))
     except ReplyDropped as dropped:
         return _answer_tree(dropped)
 

@@ -23,6 +23,7 @@ from trinamo.sim.workloads.scan import Scan
 from trinamo.sim.workloads.stock import Stock
 from trinamo.sim.workloads.stream import Stream
 from trinamo.sim.workloads.tables import Tables
+from trinamo.sim.workloads.tenants import Tenants
 from trinamo.sim.workloads.throttling import Throttling
 from trinamo.sim.workloads.transact import Transact
 from trinamo.sim.workloads.trigger import Trigger
@@ -56,4 +57,5 @@ WORKLOADS: Final[Mapping[str, type[Workload]]] = {
     "disturbed": Disturbed,
     "regions": Regions,
     "scaling": Scaling,
+    "tenants": Tenants,
 }

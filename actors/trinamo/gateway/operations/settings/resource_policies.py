@@ -16,6 +16,7 @@ from trinamo.model.tables.policy_documents import canonical_document, shown_docu
 from trinamo.model.tables.resource_policies import policy_not_found, policy_of, with_policy
 from trinamo.model.tables.specs import ResourcePolicy, TableAddress, TableSpec, table_address
 from trinamo.model.tables.streams import read_stream_arn
+from trinamo.permissions.policies import check_resource_policy
 
 _ARN: Final = Member("ResourceArn", String(1, 1283), required=True)  # API model
 _EXPECTED: Final = Member("ExpectedRevisionId", String(1, 255))
@@ -43,6 +44,7 @@ class _Resource(NamedTuple):
 async def _put(database: Database, caller: Caller, request: Request) -> bytes:
     resource = _resource(database, caller, request)
     document = canonical_document(request["Policy"], aws_partition(resource.table.region))
+    check_resource_policy(document)
     _, new = await _change(database, resource, request, document)
     return _revision(new)
 

@@ -19,6 +19,10 @@ from trinamo.model.tables.replica_updates import MODE, check_settings_mode
 
 async def _perform(database: Database, caller: Caller, request: Request) -> bytes:
     spec = table_spec(request, aws_partition(caller.region))
+    if spec.resource_policy is not None:
+        from trinamo.permissions.policies import check_resource_policy
+
+        check_resource_policy(spec.resource_policy.document)
     address = await control_address(database, caller, request["TableName"])
     if MODE in request:
         spec = attrs.evolve(spec, settings_replication=check_settings_mode(request[MODE]))

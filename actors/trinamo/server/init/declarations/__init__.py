@@ -35,6 +35,7 @@ __all__ = [
     "DeclaredTrigger",
     "Given",
     "Source",
+    "guarded",
     "read_declaration",
 ]
 
@@ -44,11 +45,11 @@ def read_declaration(declared: Declared, given: Given) -> Declaration:
     reading = Reading(given)
     name = "the declaration" if isinstance(declared, Mapping) else str(declared)
     if isinstance(declared, Mapping):  # operations change their requests
-        _guarded(name, lambda: read_tree(reading, Source(name), deepcopy(dict(declared))))
+        guarded(name, lambda: read_tree(reading, Source(name), deepcopy(dict(declared))))
     elif Path(declared).is_dir():
-        _guarded(name, lambda: _read_directory(reading, Path(declared)))
+        guarded(name, lambda: _read_directory(reading, Path(declared)))
     else:
-        _guarded(name, lambda: read_file(reading, Path(declared)))
+        guarded(name, lambda: read_file(reading, Path(declared)))
     found = reading.found
     if len(found.tables) > TABLES_MAX:
         raise Unbounded(f"{name}: this declares more than {TABLES_MAX:,} tables")
@@ -57,7 +58,7 @@ def read_declaration(declared: Declared, given: Given) -> Declaration:
     return found
 
 
-def _guarded(name: str, read: Callable[[], None]) -> None:
+def guarded(name: str, read: Callable[[], None]) -> None:
     """Turn what a file with a wrong structure causes in a reader into one line. Readers check only what users get wrong."""
     try:
         read()
@@ -77,7 +78,7 @@ def _read_directory(whole: Reading, directory: Path) -> None:
     for path, read in parts_of(directory):
         reading = Reading(whole.given)
         try:
-            _guarded(str(path), lambda: read(reading))  # noqa: B023 - called at once
+            guarded(str(path), lambda: read(reading))  # noqa: B023 - called at once
             outcomes.append((path, reading.found))
         except Unbounded:
             raise

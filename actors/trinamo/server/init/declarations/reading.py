@@ -73,6 +73,8 @@ class Declaration:
     scaling: list[DeclaredScaling] = attrs.field(factory=list)
     notes: list[str] = attrs.field(factory=list)
     skipped: list[str] = attrs.field(factory=list)
+    stacks: list[Any] = attrs.field(factory=list, eq=False, repr=False)
+    """The `Template` of each stack, from which roles can be read."""
 
     def extend(self, other: "Declaration") -> None:
         """Add all that another one has."""

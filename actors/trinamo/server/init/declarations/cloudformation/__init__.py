@@ -32,6 +32,7 @@ _MAY_MAKE_TABLES: Final = re.compile(
 def read_stack(template: Template) -> None:
     """Read the resources of a stack, and of the stacks in it. Raises `ValueError`."""
     reading = template.reading
+    reading.found.stacks.append(template)
     for logical_id, member in template.resources.items():
         found: list[tuple[Node, Any]] = []
         with reading.part():  # in a service, a variable may stand for a resource

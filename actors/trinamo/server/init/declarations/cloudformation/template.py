@@ -239,6 +239,8 @@ class Template:
     stack_name: Callable[[], str] = lambda: _STACK_NAME
     resource: Node | None = None
     invented_names: dict[str, "Template"] = attrs.field(factory=dict)  # of all stacks, with their owners
+    functions: Callable[[], dict[str, Callable[[], dict[str, Any]]]] = dict
+    """Returns the functions that are no resources, each with what reads its role."""
     _nested: dict[str, "Template"] = attrs.field(factory=dict, init=False)
     _conditions: dict[str, bool] = attrs.field(factory=dict, init=False)
 

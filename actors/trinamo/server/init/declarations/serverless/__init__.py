@@ -3,7 +3,8 @@
 Of its sibling packages it may import `cloudformation`.
 """
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
+from functools import partial
 from typing import Any, Final
 
 import attrs
@@ -80,6 +81,7 @@ def read_service(reading: Reading, source: Source, tree: Request, resources: Any
             found += _objects(variables, part.written.get(name), part.source.at(name))
     merged = {name: _Merged(found) for name, found in sections.items()}
     template = Template(reading, place, merged, region, stack_name)
+    template.functions = partial(_functions, template, variables, source, tree)
     read_stack(template)
     for name in merged["extensions"]:
         if name in template.resources:  # the others are resources that the framework makes
@@ -99,6 +101,19 @@ def read_service(reading: Reading, source: Source, tree: Request, resources: Any
                 reading.note(
                     f"{place}: these items are left out: `trinamo import TABLE FILE --plain` reads them"
                 )
+
+
+def _functions(
+    template: Template, variables: Variables, source: Source, tree: Request
+) -> dict[str, Callable[[], Request]]:
+    from trinamo.server.init.declarations.serverless.roles import read_function_role
+
+    parts = _objects(variables, tree.get("functions"), source.at("functions"), of_tables=False)
+    return {
+        str(name): partial(read_function_role, template, variables, source, functions, name)
+        for functions in parts
+        for name in functions
+    }
 
 
 def _objects(

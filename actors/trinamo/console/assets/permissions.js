@@ -1,0 +1,48 @@
+// The panel Permissions of the page Requests: why requests were refused, who has a policy, and the least policy.
+
+import { h, poll, render, table } from "./dom.js";
+import { control } from "./api.js";
+import { open } from "./dialogs.js";
+
+const REFRESH = 1000;
+const ROWS_MAX = 20;
+
+export function showPermissions() {
+  const element = h("div.request");
+  const failed = (error) => render(element, h("p.problem", error.message));
+  const clear = () => control("DELETE", "policy", {}).then(refresh, failed);
+  const read = async () => {
+    const [shown, policy] = await Promise.all([control("GET", "permissions"), control("GET", "policy")]);
+    render(element, refusals(shown), keys(shown), leastPolicy(policy), h("footer", h("button", { onclick: clear }, "Clear")));
+  };
+  open("Permissions", () => element, { side: true });
+  const refresh = poll(element, REFRESH, read, failed);
+}
+
+function refusals({ refusals }) {
+  const row = ({ at, principal, why }) =>
+    h("tr", h("td", new Date(at * 1000).toLocaleTimeString("en-GB")), h("td", name(principal)), h("td", why));
+  return section(
+    "Refusals",
+    refusals.length ? table("table", ["Time", "Caller", "Why"], refusals.toReversed().slice(0, ROWS_MAX).map(row)) : null,
+    "No policy has refused a request.",
+  );
+}
+
+function keys({ keys, acting }) {
+  const rows = [...acting.map((principal) => ({ id: "all other keys", principal })), ...keys.toReversed()];
+  const row = ({ id, principal }) => h("tr", h("td", id), h("td", principal));
+  return section(
+    "Keys with a policy",
+    rows.length ? table("table", ["Access key", "Principal"], rows.slice(0, ROWS_MAX).map(row)) : null,
+    ["None. ", h("code", "trinamo credentials policy.json"), " makes one."],
+  );
+}
+
+function leastPolicy(policy) {
+  const text = policy.Statement.length ? h("pre.code", { tabindex: 0 }, JSON.stringify(policy, null, 2)) : null;
+  return section("The smallest policy for the requests so far", text, "Your program has sent no request yet.");
+}
+
+const name = (arn) => arn.slice(arn.lastIndexOf(":") + 1);
+const section = (title, content, otherwise) => h("section", h("h3", title), content ?? h("p.faint", otherwise));

@@ -1,0 +1,169 @@
+"""The layer that judges requests by policies (`trinamo.permissions`).
+
+A request is passed on only if everything that it needs is allowed. One whose needs cannot be told is answered here, so that
+no engine can read it in another way.
+"""
+
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from typing import Any, Final, Protocol, TypeVar
+
+import attrs
+import orjson
+
+from trinamo.gateway.http.protocol import ApiRequest, Handle, JudgedRequest
+from trinamo.gateway.large_requests import run_in_turn
+from trinamo.model.requests.errors import ApiError, transaction_canceled
+from trinamo.model.requests.limits import RESOURCE_POLICY_SIZE_MAX
+from trinamo.model.requests.shapes import read_request
+from trinamo.permissions.decisions import DENIED, Case, Decision
+from trinamo.permissions.errors import BadPolicy, Undecided
+from trinamo.permissions.needs import Call, Need, needs_of
+from trinamo.permissions.policies import read_policy
+from trinamo.permissions.principals import Principal
+from trinamo.permissions.request_values import Resource
+
+T = TypeVar("T")
+
+NOTES_MAX: Final = 4  # of one request
+
+
+class FindResource(Protocol):
+    """Returns what decisions use of the resource of a need. `keys` are the condition keys of the caller's policies."""
+
+    async def __call__(self, need: Need, keys: frozenset[str], /) -> Resource: ...
+
+
+@attrs.frozen
+class Authorization:
+    """Judges one request. `refused` is called with the explanation of each refusal."""
+
+    request: ApiRequest
+    principal: Principal
+    find: FindResource
+    now: float
+    shared: bool
+    refused: Callable[[str], None]
+
+    async def answer(self, following: Handle) -> bytes | ApiError:
+        request = self.request
+        call = Call(request.operation, request.parameters, request.account, request.region)
+        needs = await self._in_turn(lambda: needs_of(call))
+        cases = await self._cases(call, needs)
+        decisions = await self._in_turn(lambda: [_decide(each) for each in cases])
+        refusals = [each for each in decisions if each.error is not None]
+        notes = list(dict.fromkeys(each.note for each in refusals or decisions if each.note))[:NOTES_MAX]
+        request.notes += tuple(notes)
+        granted = tuple(
+            case.need.table.arn
+            for case, decision in zip(cases, decisions, strict=True)
+            if isinstance(case, Case) and case.need.table and case.is_foreign and decision.error is None
+        )
+        if not refusals:
+            return await self._pass_on(following, granted)
+        for note in notes:
+            self.refused(note)
+        await self._in_turn(self._check_shape)
+        if request.operation == "BatchExecuteStatement":
+            return await self._answer_batch(following, granted, needs, decisions)
+        error = refusals[0].error
+        assert error is not None
+        if request.operation == "ExecuteTransaction" and error.code == DENIED:
+            return transaction_canceled([each.error and _as_part(each.error) for each in decisions])
+        return error
+
+    async def _in_turn(self, work: Callable[[], T]) -> T:
+        return await run_in_turn(work) if self.request.large else work()
+
+    async def _cases(self, call: Call, needs: Sequence[Need | Undecided]) -> list[Case | Undecided]:
+        principal = self.principal
+        keys = frozenset(key for each in (principal.policy, principal.boundary) if each for key in each.keys)
+        resources: dict[str, Resource] = {}
+        for need in needs:
+            if isinstance(need, Need) and need.resource not in resources:
+                resources[need.resource] = Resource() if need.table is None else await self.find(need, keys)
+        return [
+            Case(call, need, principal, resources[need.resource], self.now, self.shared)
+            if isinstance(need, Need)
+            else need
+            for need in needs
+        ]
+
+    def _check_shape(self) -> None:
+        """Raise the service's own error for members of a wrong type or size, which comes before any other."""
+        from trinamo.gateway.operations.registry import OPERATIONS
+
+        if (operation := OPERATIONS.get(self.request.operation)) is not None:
+            read_request(operation.shape, self.request.parameters)
+
+    async def _pass_on(self, following: Handle, granted: tuple[str, ...]) -> bytes | ApiError:
+        request = self.request
+        if not granted:
+            return await following(request)
+        judged = JudgedRequest(**attrs.asdict(request, recurse=False) | {"granted": granted})
+        try:
+            return await following(judged)
+        finally:
+            request.notes = judged.notes
+
+    async def _answer_batch(
+        self,
+        following: Handle,
+        granted: tuple[str, ...],
+        needs: Sequence[Need | Undecided],
+        decisions: Sequence[Decision],
+    ) -> bytes | ApiError:
+        """Perform the statements that are allowed. Each of the others has its own error."""
+        parameters = self.request.parameters
+        pairs = zip(parameters["Statements"], decisions, strict=True)
+        parameters["Statements"] = [statement for statement, decision in pairs if decision.error is None]
+        answer = await self._pass_on(following, granted) if parameters["Statements"] else b'{"Responses":[]}'
+        if isinstance(answer, ApiError):
+            return answer
+        tree = orjson.loads(answer)
+        performed = iter(tree["Responses"])
+        tree["Responses"] = [
+            next(performed) if decision.error is None else _response(need, decision.error)
+            for need, decision in zip(needs, decisions, strict=True)
+        ]
+        return orjson.dumps(tree)
+
+
+def _decide(case: Case | Undecided) -> Decision:
+    if isinstance(case, Undecided):
+        assert case.error is not None, "only an invalid request has needs that cannot be told"
+        return Decision(case.error, "")
+    decision = case.decide()
+    return _check_lockout(case) or decision if decision.error is None else decision
+
+
+def _check_lockout(case: Case) -> Decision | None:
+    """Refuse a policy that denies its author the next change, unless that is confirmed."""
+    parameters, text = case.call.parameters, case.call.parameters.get("Policy")
+    if (
+        case.call.operation != "PutResourcePolicy"
+        or parameters.get("ConfirmRemoveSelfResourceAccess") is True
+    ):
+        return None
+    with suppress(BadPolicy):  # the operation refuses it
+        if isinstance(text, str) and len(text) <= RESOURCE_POLICY_SIZE_MAX:
+            resource = attrs.evolve(case.resource, policy=read_policy(text, of_resource=True))
+            if attrs.evolve(case, resource=resource).decide().error is not None:
+                message = (
+                    "The new resource policy will not allow you to update the resource policy in the future."
+                )
+                note = "dynamodb:PutResourcePolicy denied: this policy needs ConfirmRemoveSelfResourceAccess"
+                return Decision(ApiError(DENIED, members={"Message": message}), note)
+    return None
+
+
+def _as_part(error: ApiError) -> ApiError:
+    """Return an error with its text where batches and transactions look for it."""
+    return ApiError(error.code, error.message or (error.members or {}).get("Message"))
+
+
+def _response(need: Need | Undecided, error: ApiError) -> dict[str, Any]:
+    response: dict[str, Any] = {"Error": {"Code": error.short_code, "Message": _as_part(error).message}}
+    if isinstance(need, Need) and need.table is not None and error.short_code != "ValidationError":
+        response["TableName"] = need.table.name
+    return response

@@ -1,0 +1,91 @@
+"""What policies need to know of a table: from the catalog of a node, or by asking an engine."""
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+import orjson
+
+from trinamo.gateway.http.protocol import DYNAMODB, Handle, JudgedRequest
+from trinamo.model.requests.errors import ApiError
+from trinamo.model.tables.resource_policies import policy_of
+from trinamo.model.tables.specs import TableSpec
+from trinamo.model.tables.tags import tags_of
+from trinamo.permissions.condition_keys import RESOURCE_TAG
+from trinamo.permissions.needs import Need
+from trinamo.permissions.policies import stored_policy
+from trinamo.permissions.request_values import Resource
+
+_ABSENT: Final = ("ResourceNotFoundException", "PolicyNotFoundException", "UnknownOperationException")
+
+
+def resource_of(spec: TableSpec | None, need: Need) -> Resource:
+    """Return the resource of a need, given its table. An index has the policy and the tags of that."""
+    if spec is None or not _is_of_table(need):
+        return Resource()
+    stream, index = need.named("stream"), need.named("index")
+    keys = {
+        each.name: [key.name for key in each.partition]
+        for each in (*spec.local_indexes, *spec.global_indexes)
+    }
+    stored, encryption = policy_of(spec, stream), spec.encryption
+    return Resource(
+        None if stored is None else stored_policy(stored.document),
+        [spec.keys.partition.name] if index is None else keys.get(index),
+        {tag.key: tag.value for tag in tags_of(spec, stream)},
+        has_managed_key=encryption is not None
+        and encryption.enabled
+        and encryption.key in (None, "alias/aws/dynamodb"),
+        table_exists=True,
+    )
+
+
+def _is_of_table(need: Need) -> bool:
+    """Backups, exports and imports have no policy."""
+    return not need.suffix or bool(need.named("index") or need.named("stream"))
+
+
+async def ask_for_resource(engine: Handle, need: Need, keys: frozenset[str]) -> Resource:
+    """Return the resource of a need as an engine describes it now. Raises `ApiError` if it does not say."""
+    table = need.table
+    assert table is not None
+
+    async def ask(operation: str, **parameters: Any) -> Mapping[str, Any]:
+        request = JudgedRequest(operation, DYNAMODB, parameters, table.account, table.region, background=True)
+        try:
+            answer = await engine(request)
+            if isinstance(answer, ApiError):
+                raise answer
+        except ApiError as error:
+            if error.code in _ABSENT:
+                return {}
+            raise
+        tree: Mapping[str, Any] = orjson.loads(answer)
+        return tree
+
+    described = (
+        (await ask("DescribeTable", TableName=table.name)).get("Table") if _is_of_table(need) else None
+    )
+    if described is None:
+        return Resource()
+    arn = described.get("TableArn", table.arn) + (need.suffix if need.named("stream") else "")
+    document = (await ask("GetResourcePolicy", ResourceArn=arn)).get("Policy")
+    policy = None if document is None else stored_policy(document)
+    tags: dict[str, str] = {}
+    more: dict[str, str] | None = {}
+    while more is not None and any(
+        key.startswith(RESOURCE_TAG) for key in keys | (policy.keys if policy else keys)
+    ):
+        page = await ask("ListTagsOfResource", ResourceArn=arn, **more)
+        tags |= {tag["Key"]: tag["Value"] for tag in page.get("Tags", ())}
+        more = {"NextToken": page["NextToken"]} if page.get("NextToken") else None
+    return Resource(policy, _partition_key(described, need.named("index")), tags, table_exists=True)
+
+
+def _partition_key(table: Mapping[str, Any], index: str | None) -> list[str] | None:
+    indexes = (*table.get("LocalSecondaryIndexes", ()), *table.get("GlobalSecondaryIndexes", ()))
+    found = table if index is None else next((each for each in indexes if each["IndexName"] == index), None)
+    return (
+        None
+        if found is None
+        else [key["AttributeName"] for key in found["KeySchema"] if key["KeyType"] == "HASH"]
+    )

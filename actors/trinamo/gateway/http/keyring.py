@@ -1,0 +1,61 @@
+"""The access keys that have a principal of their own: those that were issued, and those of `--auth` with a policy.
+
+An issued key is known by its form. So one that was forgotten, by a reset or a restart, is refused, and never taken for a key
+without a policy.
+"""
+
+import re
+from typing import TYPE_CHECKING, Final
+
+import attrs
+
+from trinamo.gateway.caller import Caller
+from trinamo.gateway.http.sigv4 import Secret
+from trinamo.model.requests.errors import ApiError
+
+if TYPE_CHECKING:
+    from trinamo.permissions.principals import Principal
+
+ISSUED_PREFIX: Final = "TRINAMOKEY"  # not AWS's AKIA, which scanners for secrets would report
+_ISSUED: Final = re.compile(ISSUED_PREFIX + "[A-Z2-7]{10}")
+
+
+@attrs.frozen
+class PrincipalSecret(Secret):
+    """The secret of a key that has a principal."""
+
+    principal: "Principal" = attrs.field(kw_only=True)
+
+
+class KeyHolder(Caller):
+    """A caller whose key has a principal, or had one."""
+
+    key: str
+    is_restricted: bool
+
+
+class Keyring:
+    """The keys with principals. `secrets` is changed in place."""
+
+    def __init__(self) -> None:
+        self.secrets: dict[str, PrincipalSecret] = {}
+
+    def __repr__(self) -> str:
+        return f"<Keyring {len(self.secrets)} keys>"
+
+    def identify(self, key: str, caller: Caller) -> Caller:
+        """Return a `KeyHolder` for a key that has or had a principal, and otherwise `caller`."""
+        secret = self.secrets.get(key)
+        if secret is None and not _ISSUED.fullmatch(key):
+            return caller
+        holder = KeyHolder(caller.account if secret is None else secret.principal.account, caller.region)
+        holder.key, holder.is_restricted = key, secret is None or secret.principal.is_restricted
+        return holder
+
+
+def unknown_key() -> ApiError:
+    """The key was issued, and is no longer known."""
+    return ApiError(
+        "UnrecognizedClientException",
+        "The security token included in the request is invalid. (issued keys end with a reset or a restart)",
+    )

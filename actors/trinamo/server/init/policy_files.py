@@ -1,0 +1,123 @@
+"""The policies that users give: as objects, as files, or as a role or function of a template."""
+
+import os
+from collections.abc import Callable, Mapping, Sequence
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+import orjson
+
+from trinamo.gateway.caller import DEFAULT_ACCOUNT
+from trinamo.permissions.principals import read_principal
+from trinamo.server.init.declarations import Declared, Given, guarded, read_declaration
+from trinamo.server.init.declarations.cloudformation.roles import FUNCTIONS, ROLE, read_role, resources_of
+from trinamo.server.init.declarations.documents import parse, read_source
+
+Tree = dict[str, Any]
+GivenPolicy = Declared | Sequence[Declared]
+"""A policy or a template, as an object, a JSON text or a path; or a list of policies."""
+
+
+def describe_principal(
+    policy: GivenPolicy, *, role: str | None = None, parameters: Mapping[str, str] | None = None, **more: Any
+) -> Tree:
+    """Return the body of `POST /_trinamo/credentials`. `more` are its other members. Raises `ValueError` with one line."""
+    documents = _documents(policy)
+    if documents is None:
+        described = _of_template(_parsed(policy), role, parameters or {})
+        if (account := more.get("account")) is not None:
+            described = orjson.loads(
+                orjson.dumps(described).replace(f":{DEFAULT_ACCOUNT}:".encode(), f":{account}:".encode())
+            )
+    elif role is not None:
+        raise ValueError(f"{_name(policy)} is no template, so it has no role {role}")
+    else:
+        described = {"policy": documents}
+    if (boundary := more.pop("boundary", None)) is not None:
+        described["boundary"] = _documents([boundary] if not isinstance(boundary, list | tuple) else boundary)
+    described |= {name: value for name, value in more.items() if value is not None}
+    try:
+        read_principal(described, DEFAULT_ACCOUNT)
+    except ValueError as error:
+        raise ValueError(f"{policy}: {error}" if _is_path(policy) else str(error)) from None
+    return described
+
+
+def _is_path(given: object) -> bool:
+    return isinstance(given, os.PathLike) or (
+        isinstance(given, str) and not given.lstrip().startswith(("{", "["))
+    )
+
+
+def _name(given: object) -> str:
+    return str(given) if _is_path(given) else "the policy"
+
+
+def _parsed(given: Any) -> Any:
+    """Return the tree of a JSON text, and anything else as it is."""
+    if not isinstance(given, str) or _is_path(given):
+        return given
+    try:
+        return orjson.loads(given)
+    except orjson.JSONDecodeError as error:
+        raise ValueError(f"the policy is not JSON: {error}") from None
+
+
+def _documents(given: Any, *, in_list: bool = False) -> list[Any] | None:
+    """Return the policies that are given, None for a template."""
+    tree = _parsed(given)
+    if _is_path(given):
+        tree = {"Resources": {}} if Path(given).is_dir() else parse(read_source(Path(given)))
+    if isinstance(tree, list | tuple) and not in_list:
+        if _is_path(given) and not all(isinstance(each, dict) for each in tree):
+            raise ValueError(f"{given}: this is no policy")
+        return [document for each in tree for document in _documents(each, in_list=True) or ()]
+    match tree:
+        case {"PolicyDocument": document} | {"PolicyVersion": {"Document": document}}:  # of `aws iam get-…`
+            return [document]
+        case {"Statement": _}:
+            return [dict(tree)]
+        case {"Resources": _} | {"service": _} | {"functions": _} if not in_list:
+            return None
+    kinds = "a policy, which has a Statement" + (
+        "" if in_list else ", nor a template of CloudFormation, SAM or Serverless"
+    )
+    raise ValueError(f"{_name(given)}: this is not {kinds}")
+
+
+def _of_template(template: Declared, wanted: str | None, parameters: Mapping[str, str]) -> Tree:
+    name = str(template) if _is_path(template) else "the template"
+    found = read_declaration(template, Given(parameters, os.environ))
+    described: Tree = {}
+
+    def read() -> None:
+        functions: dict[str, Callable[[], Tree]] = {}
+        roles: dict[str, Callable[[], Tree]] = {}
+        for stack in found.stacks:
+            functions |= stack.functions()
+            for logical_id, resource in resources_of(stack, ROLE, *FUNCTIONS):
+                (roles if resource["Type"].value == ROLE else functions)[logical_id] = partial(
+                    read_role, logical_id, resource
+                )
+        described.update((roles | functions)[_chosen(name, wanted, list(functions), list(roles))]())
+
+    guarded(name, read)
+    return described
+
+
+def _chosen(template: str, wanted: str | None, functions: list[str], roles: list[str]) -> str:
+    """Return the logical id that is meant. CDK appends eight characters to the ids that its users write."""
+    known = [*functions, *roles]
+    meant = functions or roles if wanted is None else [each for each in known if each == wanted]
+    meant = meant or [each for each in known if each[:-8] == wanted]
+    if len(meant) == 1:
+        return meant[0]
+    if not known:
+        raise ValueError(f"{template} has no function and no role")
+    problem = (
+        "has several functions or roles: choose one"
+        if wanted is None
+        else f"has no function or role {wanted}"
+    )
+    raise ValueError(f"{template} {problem}; there are {', '.join(known)}")

@@ -1,0 +1,186 @@
+"""Policies in users' files: documents, templates, and the file of `--auth`."""
+
+import json
+
+import pytest
+
+from permissions.requests import ARN, DENIED, Caller, allow, get, policy, put, query
+from trinamo.server.init.policy_files import describe_principal
+from trinamo.server.launch.credentials import read_credentials
+
+SAM = """
+Transform: AWS::Serverless-2016-10-31
+Parameters: {Name: {Type: String, Default: docs}}
+Resources:
+  Docs:
+    Type: AWS::Serverless::SimpleTable
+    Properties: {TableName: !Ref Name}
+  Reader:
+    Type: AWS::Serverless::Function
+    Properties:
+      Policies:
+        - AWSLambdaBasicExecutionRole
+        - S3ReadPolicy: {BucketName: !ImportValue unknown}
+        - DynamoDBReadPolicy: {TableName: !Ref Docs}
+  Crud:
+    Type: AWS::Serverless::Function
+    Properties: {Policies: {DynamoDBCrudPolicy: {TableName: docs}}}
+  Connected:
+    Type: AWS::Serverless::Function
+    Connectors:
+      ToDocs: {Properties: {Destination: {Id: Docs}, Permissions: [Read]}}
+    Properties:
+      Events:
+        Changes: {Type: DynamoDB, Properties: {Stream: !GetAtt Docs.StreamArn}}
+  Bounded:
+    Type: AWS::Serverless::Function
+    Properties: {Policies: AmazonDynamoDBFullAccess, PermissionsBoundary: !Ref Puts}
+  Plain0A1B2C3D:
+    Type: AWS::Lambda::Function
+    Properties: {Role: !GetAtt Role.Arn}
+  Role:
+    Type: AWS::IAM::Role
+    Properties:
+      ManagedPolicyArns: [!Ref Puts, !Sub "arn:${AWS::Partition}:iam::aws:policy/AmazonS3FullAccess"]
+      Policies:
+        - PolicyDocument:
+            Version: 2012-10-17
+            Statement:
+              - {Effect: Allow, Action: "s3:*", Resource: !ImportValue unknown}
+              - Effect: Allow
+                Action: dynamodb:GetItem
+                Resource: !GetAtt Docs.Arn
+                Condition: {StringEquals: {dynamodb:LeadingKeys: "${aws:PrincipalTag/tenant}"}}
+  Puts:
+    Type: AWS::IAM::ManagedPolicy
+    Properties:
+      PolicyDocument: {Statement: {Effect: Allow, Action: "dynamodb:PutItem", Resource: !GetAtt Docs.Arn}}
+  Streams:
+    Type: AWS::IAM::Policy
+    Properties:
+      Roles: [!Ref Role, !Ref CrudRole]
+      PolicyDocument: {Statement: [{Effect: Allow, Action: "dynamodb:DescribeStream", Resource: !GetAtt Docs.StreamArn}]}
+"""
+SERVERLESS = """
+service: shop
+custom: {table: docs}
+provider:
+  iam:
+    role:
+      statements:
+        - {Effect: Allow, Action: [dynamodb:GetItem], Resource: "arn:aws:dynamodb:${aws:region}:*:table/${self:custom.table}"}
+functions:
+  shared: {handler: a}
+  own:
+    iamRoleStatements: [{Effect: Allow, Action: dynamodb:PutItem, Resource: "*"}]
+"""
+
+
+@pytest.mark.parametrize(
+    ("text", "role", "allowed"),
+    [
+        (SAM, "Reader", "GetItem Query"),
+        (SAM, "Crud", "GetItem PutItem Query DescribeStream"),
+        (SAM, "Connected", "GetItem Query ExecuteStatement DescribeStream"),
+        (SAM, "Bounded", "PutItem"),
+        (SAM, "Plain", "GetItem PutItem DescribeStream"),
+        (SAM, "Role", "GetItem PutItem DescribeStream"),
+        (SERVERLESS, "shared", "GetItem"),
+        (SERVERLESS, "own", "PutItem"),
+    ],
+    ids=lambda value: value if len(value) < 10 else "",
+)
+def test_a_function_of_a_template_may_do_what_its_role_allows(cluster, tmp_path, text, role, allowed):
+    (tmp_path / "template.yaml").write_text(text)
+    requests = {
+        "GetItem": get("ann"),
+        "PutItem": put("ann"),
+        "Query": query("note", "kind", IndexName="kinds"),
+        "ExecuteStatement": {"Statement": "SELECT * FROM docs"},
+        "DescribeStream": {
+            "StreamArn": cluster.request("DescribeTable", {"TableName": "docs"})["Table"]["LatestStreamArn"]
+        },
+    }
+    with cluster.acting_as(tmp_path / "template.yaml", role=role, context={"aws:PrincipalTag/tenant": "ann"}):
+        codes = {
+            operation: Caller(cluster).code(operation, parameters)
+            for operation, parameters in requests.items()
+        }
+    assert codes == {operation: "" if operation in allowed.split() else DENIED for operation in requests}
+
+
+def test_the_parameters_of_a_template_name_its_tables(tmp_path):
+    (tmp_path / "template.yaml").write_text(SAM)
+    [document] = describe_principal(tmp_path, role="Reader", parameters={"Name": "other"})["policy"]
+    assert document["Statement"][0]["Resource"] == [ARN + "other", ARN + "other/index/*"]
+
+
+@pytest.mark.parametrize(
+    ("text", "role", "line"),
+    [
+        (SAM, None, "has several functions or roles: choose one; there are Reader, Crud,"),
+        (SAM, "Writer", "has no function or role Writer"),
+        (
+            SAM.replace("DynamoDBReadPolicy", "DynamoDbReadPolicy"),
+            "Reader",
+            "f:14: SAM has no policy template DynamoDbRead",
+        ),
+        (
+            SAM.replace("!GetAtt Role.Arn", "arn:aws:iam::1:role/x"),
+            "Plain",
+            "the role x is not in this template",
+        ),
+        (
+            SAM.replace("[!Ref Puts,", '["arn:aws:iam::111111111111:policy/x",'),
+            "Role",
+            "are only known on AWS",
+        ),
+        (json.dumps(policy(allow())), "Role", "is no template"),
+        ('{"Statements": []}', None, "this is not a policy"),
+        ('{"Statement": [', None, "not JSON"),
+        (json.dumps(policy(allow(resource="docs"))), None, 'statement 1: a Resource is "\\*" or an ARN'),
+    ],
+    ids=range(9),
+)
+def test_a_file_without_the_policy_is_one_line(tmp_path, text, role, line):
+    (tmp_path / "f").write_text(text)
+    with pytest.raises(ValueError, match=line):
+        describe_principal(tmp_path / "f", role=role)
+
+
+KEY = "[a]\naws_access_key_id = a\naws_secret_access_key = b\n"
+
+
+def test_a_key_of_the_auth_file_has_a_policy_in_a_file_or_in_its_place(tmp_path):
+    document = json.dumps(policy(allow("Scan")), indent=1)
+    (tmp_path / "p.json").write_text(json.dumps({"PolicyDocument": json.loads(document)}), encoding="utf-16")
+    for text in (
+        KEY + "policy = p.json",
+        KEY + 'Policy: "p.json"\nprincipal = test\ncontext = {}',
+        KEY + "policy = " + document.replace("\n", "\n "),
+        "Access key ID,Secret access key,Policy\na,b,p.json\nc,d,",
+    ):
+        (tmp_path / "keys").write_text(text)
+        [statement] = read_credentials(tmp_path / "keys")["a"].principal.policy.statements
+        assert statement.actions == ("dynamodb:scan",)
+
+
+@pytest.mark.parametrize(
+    ("text", "line"),
+    [
+        (KEY + "policy = missing.json", "profile a: .*missing.json: No such file"),
+        (KEY + "policy =", "has an empty policy"),
+        (KEY + "policy_file = p.json", "the setting is named policy"),
+        (KEY + "polcy = p.json", "the setting is named policy"),
+        (KEY + "  policy = p.json", "its policy is indented"),
+        (KEY + "[DEFAULT]\npolicy = p.json", "profile DEFAULT has no aws_access_key_id"),
+        (KEY + 'policy = {"Statement": []}\n' + KEY.replace("[a]", "[b]"), "another secret or policy"),
+        (KEY + "context = tenant", "its context must be a JSON object"),
+        ("Access key ID,Secret access key,Policies\na,b,p.json", "is named policy"),
+    ],
+    ids=range(9),
+)
+def test_a_policy_of_the_auth_file_is_never_ignored(tmp_path, text, line):
+    (tmp_path / "keys").write_text(text)
+    with pytest.raises(ValueError, match=line):
+        read_credentials(tmp_path / "keys")

@@ -1,0 +1,134 @@
+"""The methods of test clusters for permissions. Each kind of cluster only says how it performs a control request."""
+
+from collections.abc import AsyncIterator, Iterator, Mapping
+from contextlib import asynccontextmanager, contextmanager
+from functools import cached_property
+from typing import TYPE_CHECKING, Any, TypedDict, Unpack
+
+import trio
+
+if TYPE_CHECKING:
+    from trinamo.server.init.policy_files import GivenPolicy
+
+Tree = dict[str, Any]
+
+
+class PrincipalOptions(TypedDict, total=False):
+    """What a principal has besides its policy."""
+
+    context: Mapping[str, Any]
+    """The values of its condition keys and variables: `{"aws:PrincipalTag/tenant": "ann"}`."""
+    role: str
+    """The logical id of a function or role, if the policy is given as a template."""
+    parameters: Mapping[str, str]
+    """Those of the template."""
+    boundary: Any
+    """Its permissions boundary: a policy in any form but a template."""
+    principal: str
+    """The name or ARN of its role, by which policies of resources know it."""
+
+
+def _described(policy: "GivenPolicy", options: PrincipalOptions) -> Tree:
+    from trinamo.server.init.policy_files import describe_principal
+
+    return describe_principal(policy, **options)
+
+
+class _Blocks(list[Tree]):
+    """The principals of the open blocks of `acting_as`, of which the latest acts. Blocks of threads may end in any order."""
+
+    def end(self, described: Tree) -> tuple[str, str, Tree]:
+        """Remove a block, and return the control request that puts the one before it in place."""
+        self[:] = [each for each in self if each is not described]
+        return ("POST", "acting", self[-1]) if self else ("DELETE", "acting", {})
+
+
+def _is_refusal(error: BaseException) -> bool:
+    causes = error, error.__cause__, error.__context__
+    return any("not authorized" in str(each) or "AccessDenied" in str(each) for each in causes)
+
+
+def _explain(error: BaseException, shown: Tree) -> None:
+    for refusal in shown["refusals"][-1:]:
+        error.add_note(f"Trinamo's last refusal: {refusal['why']}")
+
+
+class PermissionMethods:
+    """For clusters whose methods block."""
+
+    def _control_request(self, method: str, name: str, body: Tree) -> Tree:
+        raise NotImplementedError
+
+    @cached_property
+    def _acting(self) -> _Blocks:
+        return _Blocks()
+
+    @contextmanager
+    def acting_as(self, policy: "GivenPolicy", **options: Unpack[PrincipalOptions]) -> Iterator[None]:
+        """Judge the requests of all clients by a policy in this block, whenever and wherever the clients were made.
+
+        `policy` is a document, its JSON, its file, a list of these, or a template. Keys from `credentials` keep their own
+        policy, and `request` and `load` have none. Raises `ValueError` for a policy that cannot be evaluated.
+        """
+        described = _described(policy, options)
+        self._control_request("POST", "acting", described)
+        self._acting.append(described)
+        try:
+            yield
+        except Exception as error:
+            if _is_refusal(error):
+                _explain(error, self._control_request("GET", "permissions", {}))
+            raise
+        finally:
+            self._control_request(*self._acting.end(described))
+
+    def credentials(self, policy: "GivenPolicy", **options: Unpack[PrincipalOptions]) -> dict[str, str]:
+        """Return the `AccessKeyId` and `SecretAccessKey` of a new key whose requests are judged by a policy."""
+        return self._control_request("POST", "credentials", _described(policy, options))
+
+    def least_policy(self, *, clear: bool = False) -> Tree:
+        """Return the smallest policy that allows what clients have asked for since the last reset, or the last `clear`."""
+        policy = self._control_request("GET", "policy", {})
+        if clear:
+            self._control_request("DELETE", "policy", {})
+        return policy
+
+
+class AsyncPermissionMethods:
+    """For clusters in the event loop of their test. `PermissionMethods` describes each."""
+
+    async def _control_request(self, method: str, name: str, body: Tree) -> Tree:
+        raise NotImplementedError
+
+    @cached_property
+    def _acting(self) -> _Blocks:
+        return _Blocks()
+
+    @asynccontextmanager
+    async def acting_as(
+        self, policy: "GivenPolicy", **options: Unpack[PrincipalOptions]
+    ) -> AsyncIterator[None]:
+        """Judge the requests of all clients by a policy in this block."""
+        described = _described(policy, options)
+        await self._control_request("POST", "acting", described)
+        self._acting.append(described)
+        try:
+            yield
+        except Exception as error:
+            if _is_refusal(error):
+                _explain(error, await self._control_request("GET", "permissions", {}))
+            raise
+        finally:
+            with trio.CancelScope(shield=True):
+                await self._control_request(*self._acting.end(described))
+
+    async def credentials(self, policy: "GivenPolicy", **options: Unpack[PrincipalOptions]) -> dict[str, str]:
+        """Return a new key whose requests are judged by a policy."""
+        return await self._control_request("POST", "credentials", _described(policy, options))
+
+    async def least_policy(self, *, clear: bool = False) -> Tree:
+        """Return the smallest policy that allows what clients have asked for."""
+        policy = await self._control_request("GET", "policy", {})
+        if clear:
+            await self._control_request("DELETE", "policy", {})
+        return policy
