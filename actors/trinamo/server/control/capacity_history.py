@@ -6,7 +6,7 @@ from functools import partial
 from typing import Final
 
 from trinamo.cluster.records import TableRecord
-from trinamo.model.tables.specs import BillingMode, Throughput
+from trinamo.model.tables.specs import BillingMode, IndexSpec, TableSpec, Throughput
 from trinamo.node.node import Node
 from trinamo.usage.charges import Resource
 from trinamo.usage.report import Capacity, Settings
@@ -61,5 +61,6 @@ def _throughputs(record: TableRecord) -> Iterator[tuple[str, Throughput, Through
     """Yield the name, the provisioned units and the limit on demand, of the table and of each global index."""
     spec, none = record.spec, Throughput()
     provisioned = spec.billing_mode is BillingMode.PROVISIONED
-    for name, each in (("", spec), *((index.name, index) for index in spec.global_indexes)):
+    owners: dict[str, TableSpec | IndexSpec] = {"": spec, **{each.name: each for each in spec.global_indexes}}
+    for name, each in owners.items():
         yield name, (each.throughput or none) if provisioned else none, each.on_demand or none

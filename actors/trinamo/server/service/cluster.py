@@ -98,7 +98,7 @@ class Cluster:
             consumed=lambda since: self.usage.consumed(since),
         )
         self.wall_clock = WallClock(self, settled=self.node_config.settled)
-        self.usage = ClusterUsage(self, self.wall_clock, config.prices)
+        self.usage: ClusterUsage = ClusterUsage(self, self.wall_clock, config.prices)
         self.meter = self.usage.meter
         self.snapshots = Snapshots(self, config.data)
         self.barrier = RequestBarrier()
