@@ -2,6 +2,7 @@
 
 from contextlib import asynccontextmanager
 
+import attrs
 import pytest
 import trio
 
@@ -112,6 +113,19 @@ class Regions:
     async def shown(self):
         (table,) = (await self.cluster.regions(NAME))["tables"]
         return table
+
+    @property
+    def node(self):
+        return self.cluster._cluster.nodes[0]
+
+    def record(self, region):
+        return self.node.view.tables["000000000000", region, NAME]
+
+    def shorten(self, **bounds):
+        self.node.host.bounds = attrs.evolve(self.node.host.bounds, **bounds)
+
+    async def reset(self, region):
+        await self.cluster._cluster.reset(region=region)
 
     def cut(self, *regions):
         return self.faults.partition_regions(*([region] for region in regions or (US, EU, AP)))

@@ -7,7 +7,7 @@ from dynamodb.facts import fact
 from dynamodb.regions import AP, EU, INDEXED, NAME, US, global_table, item, key
 
 
-@fact("regions.20", "regions.21", "regions.36")
+@fact("regions.13", "regions.14", "regions.31")
 async def test_a_new_replica_has_the_items_and_every_region_takes_writes(autojump_clock):
     async with global_table(settings=INDEXED, nodes=3, partitions=2) as table:
         expected = {f"k{number}": "old" for number in range(120)}
@@ -35,7 +35,7 @@ async def test_in_settled_mode_an_update_builds_on_that_of_another_region(autoju
         assert (await table.shown())["lost_writes"] == 0
 
 
-@fact("regions.21", "regions.26")
+@fact("regions.14", "regions.19")
 async def test_in_realistic_mode_writes_arrive_within_a_second_and_partitions_overtake_each_other(
     autojump_clock,
 ):
@@ -50,7 +50,7 @@ async def test_in_realistic_mode_writes_arrive_within_a_second_and_partitions_ov
         assert arrived != keys == sorted(arrived, key=keys.index)
 
 
-@fact("regions.22", "regions.23", "regions.24")
+@fact("regions.15", "regions.16", "regions.17")
 async def test_the_last_writer_wins_the_whole_item_and_the_lost_write_is_listed(autojump_clock):
     async with global_table(EU) as table:
         cut = table.cut()
@@ -129,7 +129,7 @@ async def test_a_write_that_was_seen_is_not_lost_although_it_comes_by_another_wa
         assert (await table.get(US, "a"), (await table.shown())["lost_writes"]) == (AP, 0)
 
 
-@fact("regions.25")
+@fact("regions.18")
 async def test_another_region_may_see_a_part_of_a_transaction(autojump_clock):
     async with global_table(EU, mode="realistic", partitions=4) as table:
         await transact(
@@ -142,7 +142,7 @@ async def test_another_region_may_see_a_part_of_a_transaction(autojump_clock):
         assert {0, 12} < seen
 
 
-@fact("regions.28")
+@fact("regions.21")
 async def test_streams_have_the_writes_of_all_regions_once_and_do_not_say_from_where(autojump_clock):
     async with global_table(EU, AP) as table:
         await table.put(US, "a", "1")
@@ -157,7 +157,7 @@ async def test_streams_have_the_writes_of_all_regions_once_and_do_not_say_from_w
         assert [link["writes"] for link in (await table.shown())["links"]] == [1] * 6
 
 
-@fact("regions.30")
+@fact("regions.23")
 async def test_an_expiry_is_a_replicated_delete(autojump_clock):
     async with global_table(EU) as table:
         await table.call(
@@ -181,6 +181,7 @@ async def test_an_expiry_is_a_replicated_delete(autojump_clock):
         assert (await table.shown())["links"][0]["write_units"] == 2
 
 
+@fact("regions.25")
 async def test_a_lag_delays_one_direction_of_one_table(autojump_clock):
     async with global_table(EU) as table:
         table.faults.replication_lag(table="other", lag_ms=9000)
@@ -198,7 +199,7 @@ async def test_a_lag_delays_one_direction_of_one_table(autojump_clock):
         assert (await table.shown())["links"][0]["last_latency_ms"] >= 2000
 
 
-@fact("regions.23")
+@fact("regions.16")
 async def test_a_region_with_an_outage_answers_nothing_and_catches_up_afterwards(autojump_clock):
     async with global_table(EU, AP) as table:
         table.faults.replication_lag(from_=US, to=AP, lag_ms=60_000)
@@ -214,10 +215,32 @@ async def test_a_region_with_an_outage_answers_nothing_and_catches_up_afterwards
         assert await table.get(US, "b") == "meanwhile"
 
 
-@fact("regions.31")
+@fact("regions.24")
 async def test_replicated_writes_use_capacity_and_are_not_throttled_themselves(autojump_clock):
     limit = {"OnDemandThroughput": {"MaxWriteRequestUnits": 10}}
     async with global_table(EU, settings=limit, throttling=True) as table:
         await table.put(US, "large", "x" * 100_000)
         assert await table.get(EU, "large")
         assert (await table.refusal(EU, "PutItem", Item=item("a", "v")))[0] == "ThrottlingException"
+
+
+@fact("regions.20")
+async def test_a_region_that_lags_too_much_is_detached_and_gets_only_the_results(autojump_clock):
+    async with global_table(EU) as table:
+        table.shorten(peer_backlog_share=0.0005)  # ten entries
+        await table.put(US, "deleted", "1")
+        assert await table.get(EU, "deleted") == "1"
+        table.cut()
+        await table.delete(US, "deleted")
+        for number in range(33):
+            await table.put(US, "a", str(number))
+        state = table.node.host.replicas[table.record(US).partitions[0].partition].state
+        assert state.applied.index - min(map(state.feed.position, state.settings.required)) <= 12
+        table.faults.clear()
+        assert await table.scan(EU) == {"a": "32"}
+        values = [
+            each["dynamodb"]["NewImage"]["v"]["S"]
+            for each in await table.records(EU)
+            if "NewImage" in each["dynamodb"]
+        ]
+        assert values == ["1", "32"]

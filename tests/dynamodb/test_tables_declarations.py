@@ -441,15 +441,9 @@ SOURCE = "arn:aws:dynamodb:eu-west-1:000000000000:table/source"
     ("name", "changes"),
     [
         pytest.param(
-            "GlobalTableSettingsReplicationMode",
-            {"GlobalTableSettingsReplicationMode": "ENABLED"},
-            marks=fact("tables.152"),
-            id="replication mode",
-        ),
-        pytest.param(
             "GlobalTableSourceArn",
             {"GlobalTableSourceArn": SOURCE, "KeySchema": None, "AttributeDefinitions": None},
-            marks=fact("tables.84"),
+            marks=fact("tables.84", "tables.152"),
             id="inherited keys",
         ),
     ],

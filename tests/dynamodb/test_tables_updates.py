@@ -319,30 +319,6 @@ VECTOR = {
 }
 
 
-@pytest.mark.parametrize(
-    ("member", "value"),
-    [
-        pytest.param("ReplicaUpdates", [{"Create": REGION}], marks=fact("tables.152")),
-        pytest.param("GlobalTableWitnessUpdates", [{"Create": REGION}], marks=fact("tables.152")),
-        pytest.param("GlobalTableSettingsReplicationMode", "ENABLED", marks=fact("tables.152")),
-        pytest.param("DisassociationProtectionEnabled", False, marks=fact("tables.152")),
-    ],
-)
-def test_updates_that_are_not_in_this_version_are_refused(
-    client: Any, table: str, member: str, value: Any
-) -> None:
-    before = client.describe_table(TableName=table)["Table"]
-    x = {"AttributeName": "x", "AttributeType": "S"}
-    request = {
-        "TableName": table,
-        member: value,
-        "AttributeDefinitions": [x],
-    }
-    reported = f"{member} of UpdateTable is not in this version of Trinamo"
-    assert code_and_text(refusal(client, "UpdateTable", request)) == ("UnknownOperationException", reported)
-    assert client.describe_table(TableName=table)["Table"] == before
-
-
 CONSTRAINT = "failed to satisfy constraint: Member must"
 
 

@@ -67,27 +67,6 @@ async def _fill(client: Client, count: int, **attributes: Any) -> list[dict[str,
     return items
 
 
-async def test_an_unsupported_operation_is_named_in_the_error(client: Client) -> None:
-    refusal = await client.refusal("CreateGlobalTable")
-    assert refusal.code == "UnknownOperationException"
-    assert refusal.message == "CreateGlobalTable is not in this version of Trinamo"
-
-
-@pytest.mark.parametrize(
-    ("name", "value"),
-    [
-        ("GlobalTableSettingsReplicationMode", "ENABLED"),
-    ],
-)
-async def test_a_table_with_unsupported_settings_is_not_created(
-    client: Client, name: str, value: Any
-) -> None:
-    refusal = await client.refusal("CreateTable", **{**TABLE, name: value})
-    assert refusal.code == "UnknownOperationException"
-    assert refusal.message == f"{name} of CreateTable is not in this version of Trinamo"
-    assert await client.call("ListTables") == {"TableNames": []}
-
-
 async def test_a_table_is_created_described_and_deleted(client: Client) -> None:
     created = await client.call("CreateTable", **TABLE)
     assert created["TableDescription"]["TableStatus"] == "CREATING"

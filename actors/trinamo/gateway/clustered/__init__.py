@@ -39,7 +39,7 @@ class ClusterDatabase:
     ) -> None:
         records = TableRecords(clock, catalog, settled=settled, shared=shared, shared_account=shared_account)
         self.records = records
-        self.replicas = replicas = Replicas(records, router, region_faults)
+        self.replicas = replicas = Replicas(clock, records, router, region_faults)
         self.items = ClusterItems(clock, catalog.view, router, settled=settled, is_delayed=is_delayed)
         self.tables = ClusterTables(
             clock, catalog, records, router, self.items, replicas, isolated=isolated, throttling=throttling

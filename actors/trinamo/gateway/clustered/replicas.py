@@ -17,17 +17,21 @@ from trinamo.cluster.tasks import for_each
 from trinamo.faults.regions import RegionFaults
 from trinamo.gateway.clustered.records import Conflict, TableRecords
 from trinamo.gateway.database import Table
+from trinamo.model.requests.errors import validation
 from trinamo.model.tables.replica_description import GlobalTable, RegionalReplica
 from trinamo.model.tables.replica_errors import recent_source, replica_in_use, stream_is_needed
 from trinamo.model.tables.specs import TableAddress, TableStatus
 from trinamo.model.tables.throughput import DAY_S
+from trinamo.partition.reads.feed_progress import INDEX_WAIT_MAX_S
+from trinamo.world import Clock, move_on_at
 
 
 class Replicas:
     """Waits for the writes of other Regions, and describes their replicas."""
 
-    def __init__(self, records: TableRecords, router: Router, faults: RegionFaults) -> None:
+    def __init__(self, clock: Clock, records: TableRecords, router: Router, faults: RegionFaults) -> None:
         self.faults = faults
+        self._clock = clock
         self._records = records
         self._view = records.view
         self._router = router
@@ -47,11 +51,15 @@ class Replicas:
 
     async def receive(self, table: Table | TableRecord | None) -> None:
         """In settled mode, wait until a table has the writes of the other Regions."""
-        while table is not None and not self.has_received(table.table_id):
+        if table is not None and not self.has_received(table.table_id):
+            await move_on_at(
+                self._clock, self._clock.monotonic() + INDEX_WAIT_MAX_S, lambda: self._wait(table.table_id)
+            )
+
+    async def _wait(self, table_id: str) -> None:
+        while True:
             try:
-                await for_each(
-                    self._incoming(table.table_id), lambda pair: wait_replicated(self._router, *pair)
-                )
+                await for_each(self._incoming(table_id), lambda pair: wait_replicated(self._router, *pair))
             except WrongEpoch:
                 continue  # a partition was split, and the view shows that by now
             except OperatingError:
@@ -112,12 +120,13 @@ class Replicas:
         before, after = old.target_spec, new.target_spec
         if after.stream_view is None:
             raise stream_is_needed()
-        if new.next_spec is not None and old.next_spec is None:
+        if before.settings_replication != after.settings_replication:
+            raise validation("GlobalTableSettingsReplicationMode of a table with replicas cannot be changed")
+        if before.time_to_live != after.time_to_live:
             self.check_members_are_stable(old)
-            if any(peer.status is TableStatus.UPDATING for peer in peers_of(old, self._view.tables)):
-                raise Conflict(replica_in_use(after.name), temporary=True)
-        elif before.time_to_live != after.time_to_live:
-            self.check_members_are_stable(old)
+        is_spreading = any(peer.status is TableStatus.UPDATING for peer in peers_of(old, self._view.tables))
+        if is_spreading and new.next_spec is not None and old.next_spec is None:
+            raise Conflict(replica_in_use(after.name), temporary=True)
 
     async def wait_for_settings(self, address: TableAddress) -> None:
         """In settled mode, wait until the other replicas of a table use its time to live."""

@@ -251,6 +251,7 @@ class ClusterTables:
     async def update(self, address: TableAddress, alter: UpdateSpec, request: Request | None = None) -> Table:
         def begin(record: TableRecord, now: float) -> TableRecord:
             _check_not_filling(record)
+            self._replicas.check_members_are_stable(record)
             self._check_may_update(record, request)
             spec, target = alter(record.spec, now)
             if record.next_spec is not None:
