@@ -19,7 +19,7 @@ Operations that are not supported (—) answer `UnknownOperationException` with 
 
 * *stored*: the setting is stored and returned. It has no effect here.
 * *with `--s3`*: jobs need [buckets](export-import.md).
-* *none exist*: there are no global tables here, and the answer says so.
+* *none exist*: as on AWS today, no global table of version 2017.11.29 can be created. UpdateTable adds replicas.
 
 Resource policies are enforced with `--auth`. Statements with a `Condition` have no effect here, and principals are whole accounts.
 
@@ -35,6 +35,7 @@ BULK_OPERATIONS: Final = {
 """These are newer than the botocore that aiobotocore allows, so tests that need its model leave them out."""
 # Operations with a limit, and its name on the page.
 _LIMITED: Final = {
+    "CreateGlobalTable": "none exist",
     "DescribeContributorInsights": "stored",
     "DescribeGlobalTable": "none exist",
     "DescribeGlobalTableSettings": "none exist",

@@ -69,6 +69,7 @@ TRUE_ERRORS = {
     "DeleteBackup": "BackupNotFoundException",
     "DescribeBackup": "BackupNotFoundException",
     "DescribeExport": "ExportNotFoundException",
+    "CreateGlobalTable": "ValidationException",
     "DescribeGlobalTable": "GlobalTableNotFoundException",
     "DescribeGlobalTableSettings": "GlobalTableNotFoundException",
     "DescribeImport": "ImportNotFoundException",

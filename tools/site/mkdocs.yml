@@ -91,6 +91,7 @@ nav:
       - Processes: design/processes.md
       - Change feed: design/change-feed.md
       - Backups: design/backups.md
+      - Regions: design/regions.md
       - Time: design/time.md
       - Simulation: design/simulation.md
   - Contributing: contributing.md
