@@ -48,7 +48,8 @@ from trinamo.cli.main import run
 assert not hasattr(select, "epoll")
 for folder in "runtime", "actors", "client", "tools":
     for file in pathlib.Path(folder, "trinamo").rglob("[!_]*.py"):
-        importlib.import_module(".".join(file.with_suffix("").parts[1:]))
+        if file.name != "containers.py":  # it needs an extra that the tests do not have
+            importlib.import_module(".".join(file.with_suffix("").parts[1:]))
 assert run(["--help"]) == run(["bench", "--help"]) == 0
 """
 

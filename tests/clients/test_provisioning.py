@@ -19,8 +19,8 @@ TABLE: dict[str, Any] = {
         {"AttributeName": "departure", "KeyType": "RANGE"},
     ],
     "AttributeDefinitions": [
-        {"AttributeName": "route", "AttributeType": "S"},
         {"AttributeName": "departure", "AttributeType": "N"},
+        {"AttributeName": "route", "AttributeType": "S"},
     ],
 }
 ON_DEMAND: dict[str, Any] = {**TABLE, "BillingMode": "PAY_PER_REQUEST"}

@@ -121,6 +121,7 @@ def test_a_table_describes_its_local_indexes(client: Any, indexed: str) -> None:
     described = call(client, "DescribeTable", {"TableName": indexed})["Table"]
     declared = declaration(LOCAL)["LocalSecondaryIndexes"]
     for found, given in zip(described["LocalSecondaryIndexes"], declared, strict=True):
+        given["Projection"].get("NonKeyAttributes", []).sort()
         assert {name: found[name] for name in given} == given
         assert found["IndexArn"] == f"{described['TableArn']}/index/{given['IndexName']}"
 

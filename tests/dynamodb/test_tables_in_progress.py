@@ -210,6 +210,20 @@ async def test_a_refusal_names_the_running_change(autojump_clock, settings, runn
         await db.DeleteTable(TableName="tab")
 
 
+@fact("tables.245")
+async def test_a_table_with_replicas_has_one_text_for_its_refusals(autojump_clock):
+    stream = {"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"}
+    async with realistic() as db:
+        await db.create(StreamSpecification=stream)
+        await update(db, {"ReplicaUpdates": [{"Create": {"RegionName": "eu-west-1"}}]})
+        await trio.sleep(10)
+        await update(db, CLASS)
+        assert await refused_update(db, LIMITS) == (
+            IN_USE,
+            "The resource which you are attempting to change is in use.",
+        )
+
+
 def without_times(table):
     return re.sub(r"\d{10}\.\d+|\d{4}-[\d-]+T[\d:.]+|'TableId': '[^']*'", "", str(table))
 

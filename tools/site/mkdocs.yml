@@ -53,6 +53,7 @@ nav:
       - Capacity and throttling: capacity.md
       - Auto scaling: auto-scaling.md
       - Transactions: transactions.md
+      - Tables and their settings: tables.md
       - Backups: backups.md
       - The async client: client.md
       - Templates: templates.md

@@ -285,7 +285,7 @@ class ClusterTables:
         def delete(record: TableRecord, now: float) -> TableRecord:
             self._replicas.check_may_leave(record, now)
             if record.status in _SERVED:
-                _refuse(refusal_of_deletion(_progress(record)))
+                _refuse(record, refusal_of_deletion(_progress(record)))
             _check_no_change_pending(record)
             check_recent_changes(record.spec, now)
             if record.spec.deletion_protection:
@@ -333,7 +333,7 @@ class ClusterTables:
         In settled mode it waits for any other update, so that its answer does not depend on how fast that is.
         """
         if request is not None and record.status in _SERVED:
-            _refuse(refusal_of_update(_progress(record), request))
+            _refuse(record, refusal_of_update(_progress(record), request))
             if not self.settled:
                 return
         _check_no_change_pending(record)
@@ -369,9 +369,14 @@ def _check_no_change_pending(record: TableRecord) -> None:
         raise Conflict(table_in_use(record.spec.name, participle), temporary=temporary)
 
 
-def _refuse(error: ApiError | None) -> None:
-    if error is not None:
-        raise Conflict(error, temporary=True)
+def _refuse(record: TableRecord, error: ApiError | None) -> None:
+    if error is None:
+        return
+    if (
+        record.peers and error.code == "ResourceInUseException"
+    ):  # observed: one text for a table with replicas
+        error = ApiError(error.code, "The resource which you are attempting to change is in use.")
+    raise Conflict(error, temporary=True)
 
 
 def _progress(record: TableRecord) -> Progress:

@@ -38,7 +38,7 @@ IN_FLIGHT_S: Final = 1.0  # a request whose outcome is unknown has taken effect 
 PATIENCE_S: Final = 30.0
 SETTLED_WITHIN_S: Final = 25.0
 
-KINDS: Final = ("restore", "reset", "delete", "stream", "time to live", "index")
+KINDS: Final = ("restore", "reset", "delete", "stream", "time to live", "index", "encryption")
 """The changes by an operator, besides creating tables and taking snapshots."""
 
 
@@ -50,6 +50,7 @@ class TableState:
     indexes: frozenset[str] = frozenset()
     stream: bool = False
     time_to_live: bool = False
+    encrypted: bool = False
 
     def is_like(self, wanted: "TableState") -> bool:
         """True if this is the wanted table."""
@@ -207,6 +208,11 @@ class Tables(Workload):
                 return self._enable_stream(name, state)
             case "time to live":
                 return self._enable_time_to_live(name, state)
+            case "encryption":
+                changed = attrs.evolve(state, encrypted=not state.encrypted)
+                return self._update(
+                    name, changed, "UpdateTable", {"SSESpecification": {"Enabled": changed.encrypted}}
+                )
             case _:
                 return self._update_index(name, state, rng.choice(list(INDEXES)))
 
@@ -329,7 +335,8 @@ class Tables(Workload):
                         if each["IndexStatus"] != "DELETING"
                     ),
                     "StreamSpecification" in table,
-                    expiry.answer["TimeToLiveDescription"]["TimeToLiveStatus"] in ("ENABLED", "ENABLING"),
+                    expiry.answer["TimeToLiveDescription"]["TimeToLiveStatus"] == "ENABLED",
+                    _is_encrypted(table.get("SSEDescription", {})),
                 )
         return states
 
@@ -407,9 +414,16 @@ def _are_like(found: States, wanted: States) -> bool:
     return found.keys() == wanted.keys() and all(found[name].is_like(wanted[name]) for name in found)
 
 
+def _is_encrypted(described: Mapping[str, Any]) -> bool:
+    """Whether a table has a KMS key after the change in progress, which always is one to or from the default key."""
+    return ("KMSMasterKeyArn" in described) != (described.get("Status") == "UPDATING")
+
+
 def _unsettled(table: Mapping[str, Any]) -> Iterator[str]:
     if table["TableStatus"] != "ACTIVE":
         yield f"{table['TableName']} is {table['TableStatus']}"
+    if table.get("SSEDescription", {}).get("Status") == "UPDATING":
+        yield f"the encryption of {table['TableName']} is UPDATING"
     for index in table.get("GlobalSecondaryIndexes", ()):
         if index["IndexStatus"] != "ACTIVE":
             yield f"{index['IndexName']} of {table['TableName']} is {index['IndexStatus']}"
