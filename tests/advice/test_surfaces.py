@@ -66,7 +66,11 @@ def test_pytest_ends_with_the_line_of_each_mistake_of_the_code_under_test(tmp_pa
 
 
 def test_the_examples_get_no_wrong_advice(tmp_path):
-    folder = shutil.copytree(Path(__file__).resolve().parents[2] / "docs" / "examples", tmp_path / "examples")
+    folder = shutil.copytree(
+        Path(__file__).resolve().parents[2] / "docs" / "examples",
+        tmp_path / "examples",
+        ignore=shutil.ignore_patterns("test_least_policy.py"),
+    )
     output = pytest_run(folder, "-o", "trio_mode=false", "--dynamodb-advice", "-W", "ignore")
     blamed = re.findall(r"^  at: +(\w+)\.py", output, re.MULTILINE)
     assert set(blamed) == {"library_faulty"}, output

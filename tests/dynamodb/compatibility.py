@@ -21,7 +21,7 @@ Operations that are not supported (—) answer `UnknownOperationException` with 
 * *with `--s3`*: jobs need [buckets](export-import.md).
 * *none exist*: as on AWS today, no global table of version 2017.11.29 can be created. UpdateTable adds replicas.
 
-Resource policies are enforced with `--auth`. Statements with a `Condition` have no effect here, and principals are whole accounts.
+Resource policies are enforced for callers with a policy, and with `--auth` for all: see [permissions](permissions.md).
 
 | operation | supported |
 |---|---|

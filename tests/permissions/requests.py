@@ -5,7 +5,10 @@ from typing import Any
 
 import attrs
 
+from trinamo.model.requests.errors import ApiError
 from trinamo.model.requests.operations import SERVICES
+from trinamo.model.requests.signing import Credentials
+from trinamo.testing.running import RunningCluster
 
 ACCOUNT = "000000000000"
 ARN = f"arn:aws:dynamodb:us-east-1:{ACCOUNT}:table/"
@@ -91,3 +94,18 @@ class Caller:
 
 def caller_with(cluster, *statements, **options):
     return Caller(cluster, cluster.credentials(policy(*statements), **options)["AccessKeyId"])
+
+
+def signed(server, key, secret="test"):
+    """Each of its requests has a connection of its own, so they reach all processes."""
+    client = RunningCluster(server.url, key, "us-east-1")
+    client._credentials = Credentials(key, secret)
+    return client
+
+
+def code(client, operation, parameters):
+    try:
+        client.request(operation, parameters)
+    except ApiError as error:
+        return error.code
+    return ""

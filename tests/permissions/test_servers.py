@@ -9,30 +9,13 @@ import pytest
 from cli.calls import error_of, output_of
 from cli.conftest import use_server
 from dynamodb.server import serving, wait_until
-from permissions.requests import ARN, DENIED, DOCS, allow, deny, get, only, policy, put
-from trinamo.model.requests.errors import ApiError
-from trinamo.model.requests.signing import Credentials
-from trinamo.testing.running import ControlRefused, RunningCluster
+from permissions.requests import ARN, DENIED, DOCS, allow, code, deny, get, only, policy, put, signed
+from trinamo.testing.running import ControlRefused
 
 pytestmark = pytest.mark.slow
 
 ONE, TWO = "1" * 12, "2" * 12
 OF_ANN = policy(allow(Sid="Own", Condition=only("LeadingKeys", "ann")))
-
-
-def signed(server, key, secret="test"):
-    """Each of its requests has a connection of its own, so they reach all processes."""
-    client = RunningCluster(server.url, key, "us-east-1")
-    client._credentials = Credentials(key, secret)
-    return client
-
-
-def code(client, operation, parameters):
-    try:
-        client.request(operation, parameters)
-    except ApiError as error:
-        return error.code
-    return ""
 
 
 def test_with_auth_nobody_gets_more_through_the_control_api(tmp_path):

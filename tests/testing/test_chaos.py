@@ -48,7 +48,11 @@ def blamed(folder, failure):
 
 @pytest.fixture(scope="module")
 def examples(tmp_path_factory):
-    folder = shutil.copytree(DOCS / "examples", tmp_path_factory.mktemp("chaos") / "examples")
+    folder = shutil.copytree(
+        DOCS / "examples",
+        tmp_path_factory.mktemp("chaos") / "examples",
+        ignore=shutil.ignore_patterns("test_least_policy.py"),
+    )
     return folder, *run(folder, "--dynamodb-chaos", "-W", "ignore")
 
 

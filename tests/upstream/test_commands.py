@@ -115,7 +115,9 @@ def test_a_suite_that_is_killed_and_repeated_leaves_other_tables_alone(guarded, 
 @pytest.mark.slow
 def test_the_examples_pass_through_an_upstream(guarded, tmp_path):
     url, engine = guarded
-    shutil.copytree(EXAMPLES, tmp_path, dirs_exist_ok=True)
+    shutil.copytree(
+        EXAMPLES, tmp_path, dirs_exist_ok=True, ignore=shutil.ignore_patterns("test_least_policy.py")
+    )
     output = pytest_run(tmp_path, f"--dynamodb-upstream={url}", "-rs", "-W", "default", **KEYS)
     assert " passed, 1 skipped" in output, output
     assert "failed" not in output

@@ -47,6 +47,7 @@ nav:
       - Coming from moto or DynamoDB Local: moto.md
       - Containers and CI: ci.md
       - Chaos: chaos.md
+      - Permissions: permissions.md
       - Advice: advice.md
       - Usage and cost: usage.md
       - Faults: faults.md

@@ -11,6 +11,7 @@ from trinamo.gateway.caller import Caller
 from trinamo.model.requests.errors import ApiError
 
 FORMS_MAX: Final = 4_096
+_FORM_SIZE_MAX: Final = 4_096  # characters; a form may have members that the operation ignores
 ACTIONS_MAX: Final = 20_000  # eight for each table that a Region may have
 
 
@@ -34,20 +35,23 @@ class SeenActions:
                 return
         except (LookupError, TypeError, AttributeError, ApiError):
             form = None  # the valid statements of a batch count
-        if self._add_needs(operation, caller, parameters) and form is not None:
+        if (
+            self._add_needs(operation, caller, parameters)
+            and form is not None
+            and len(repr(form)) <= _FORM_SIZE_MAX
+        ):
             if len(self.forms) >= FORMS_MAX:
                 self.forms.clear()
             self.forms.add(form)
 
     def _add_needs(self, operation: str, caller: Caller, parameters: dict[str, Any]) -> bool:
         """Return whether the request is valid enough to tell all that it needs."""
-        from trinamo.permissions.least import lasting_name
         from trinamo.permissions.needs import Call, Need, needs_of
 
         found = needs_of(Call(operation, parameters, *caller))
         needs = [each for each in found if isinstance(each, Need)]
         for need in needs:
-            action = caller.account, need.action, lasting_name(need.resource)
+            action = caller.account, need.action, need.lasting_resource
             if len(self.actions) < ACTIONS_MAX:
                 self.actions.add(action)
             elif action not in self.actions:

@@ -1,17 +1,9 @@
 """The smallest policy that allows some actions on some resources."""
 
-import re
 from collections.abc import Iterable
-from typing import Any, Final
+from typing import Any
 
 from trinamo.permissions.policies import VERSION
-
-_GENERATED: Final = re.compile(r"(:table/[^/]+/(?!index/)[^/]+/).+", re.DOTALL)
-
-
-def lasting_name(resource: str) -> str:
-    """Return an ARN without the label of a stream or the id of a backup, which are others after each deployment."""
-    return _GENERATED.sub(r"\1*", resource)
 
 
 def least_policy(used: Iterable[tuple[str, str]]) -> dict[str, Any]:

@@ -89,6 +89,7 @@ _KINDS: Final = {
 }
 """What may follow the table in the ARN of a member."""
 _PARTS_MAX: Final = 100  # of any batch or transaction
+_ARN_LENGTH_MAX: Final = 1_283  # API model
 _ITERATOR_MAX: Final = 2_048  # API model
 _NAME: Final = re.compile(r"[a-zA-Z0-9_.-]{1,255}")
 _ARN: Final = re.compile(r"(arn:[^/]+:table/[^/]+)(/.{1,1024})?", re.DOTALL)
@@ -111,6 +112,13 @@ class Need:
     @property
     def resource(self) -> str:
         return self.arn if self.table is None else self.table.arn + self.suffix
+
+    @property
+    def lasting_resource(self) -> str:
+        """Its ARN without the label of a stream or the id of a backup, which are others after each deployment."""
+        if self.table is None or not self.suffix or self.named("index"):
+            return self.resource
+        return f"{self.table.arn}/{self.suffix.split('/')[1]}/*"
 
     @property
     def is_on_data(self) -> bool:
@@ -175,10 +183,12 @@ def _on(
     given_as: str = "TableName",
 ) -> Need:
     """Return the need for a resource that is given by a name or an ARN. The address is that which the operation will use."""
+    if len(name) > _ARN_LENGTH_MAX:
+        raise malformed(f"{given_as} is too long")
     arn = _ARN.fullmatch(name)
     table, suffix = (name, "") if arn is None else (arn[1], arn[2] or "")
     if suffix and not suffix.startswith(_KINDS.get(given_as, ":")):
-        raise malformed(f"Invalid {given_as}: {name[:_ITERATOR_MAX]}")
+        raise malformed(f"Invalid {given_as}: {name}")
     address = table_address(table, call.account, call.region)
     for each in (address.name, *(() if index is None else (index,))):
         if not _NAME.fullmatch(each):
