@@ -221,6 +221,8 @@ class SharedCluster:
             self._cluster.reset()
         elif (latest := self._baselines[-1]).snapshot is None:
             latest.snapshot = self._cluster._take_baseline()
+            if self._socket is not None:  # as after a reset, the least policy is that of the test alone
+                self._cluster._control_request("DELETE", "policy", {})
         else:
             self._cluster.reset(latest.snapshot)
         return self._cluster
