@@ -110,7 +110,12 @@ def test_a_target_takes_its_policy_and_scheduled_actions_with_it(scaling, scaled
     }
     for name in ("one", "two"):
         scaling.put_scheduled_action(**action, ScheduledActionName=name)
-    for wrong in ({"Schedule": "daily"}, {"Timezone": "../etc"}, {"ScalableTargetAction": {}}):
+    for wrong in (
+        {"Schedule": "daily"},
+        {"Timezone": "../etc"},
+        {"ScalableTargetAction": {}},
+        {"StartTime": -1},
+    ):
         assert refusal(scaling.put_scheduled_action, **action | wrong, ScheduledActionName="two")[0] == VE
     scaling.delete_scheduled_action(**named(scaled), ScheduledActionName="one")
     [described] = scaling.describe_scheduled_actions(**named(scaled))["ScheduledActions"]

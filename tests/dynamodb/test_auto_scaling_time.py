@@ -5,6 +5,7 @@ import trio
 
 from dynamodb.facts import fact
 from dynamodb.scaling import creation, named, policy
+from trinamo.model.requests.errors import ApiError
 from trinamo.testing import cluster
 
 TABLE = "scaled"
@@ -145,6 +146,22 @@ async def test_a_target_outlives_its_table_but_not_a_reset(table, autojump_clock
     assert await table.units() == 2
     await table.cluster.reset()
     assert await table.policies() == 0
+
+
+async def test_a_throttled_table_takes_more_once_it_has_scaled(autojump_clock):
+    async with cluster(throttling=True, nodes=1) as running:
+        table, taken = Scaled(running), []
+        await running.load(creation(TABLE))
+        await table.track()
+        item = {"pk": {"S": "a"}, "v": {"S": "x" * 59 * 1024}}  # a minute of one unit
+        for _ in range(8):
+            taken.append(0)
+            with pytest.raises(ApiError, match="ProvisionedThroughputExceeded"):
+                for _ in range(50):
+                    await table.ask("PutItem", {"TableName": TABLE, "Item": item})
+                    taken[-1] += 1
+            await table.advance("1m")
+        assert taken[1] <= 6 < 11 <= taken[-1] <= 13, taken
 
 
 @fact("scaling.18")

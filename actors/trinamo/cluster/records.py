@@ -479,7 +479,7 @@ def table_key(address: TableAddress) -> bytes:
 
 
 def target_key(key: TargetKey) -> bytes:
-    return TARGETS_PREFIX + "/".join((*key.table, key.index, key.capacity)).encode()
+    return TARGETS_PREFIX + "/".join((*key.table, key.index_name, key.capacity)).encode()
 
 
 def node_number(node: NodeId) -> int:

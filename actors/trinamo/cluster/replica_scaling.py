@@ -28,7 +28,7 @@ def copy_of(
     """Return the target of a replica that has the shared settings of `target`."""
     key = target.key._replace(table=replica.address)
     own = view.targets.get(key) or ScalableTarget(
-        *key.table, key.index, key.capacity, draw_id(), "", now, 0, 0
+        *key.table, key.index_name, key.capacity, draw_id(), "", now, 0, 0
     )
     names = "minimum", "maximum", "limits_are_new", "scale_in_suspended", "scale_out_suspended", "policy"
     history = ("activities", "scaled_in_at", "scaled_out_at") if key.capacity == WRITE else ()
@@ -60,7 +60,7 @@ def targets_of_new_indexes(
                 policy = ScalingPolicy(key.default_policy_name, draw_id(), now, NEW_INDEX_PERCENT)
                 yield ScalableTarget(
                     *key.table,
-                    key.index,
+                    key.index_name,
                     WRITE,
                     draw_id(),
                     table.table_id,

@@ -3,8 +3,10 @@
 import pytest
 
 from dynamodb.scaling import creation, named, policy
+from dynamodb.server import serving
 from server.init.declaring import Project
-from trinamo.testing import cluster
+from trinamo.testing import cluster, cluster_in_thread
+from trinamo.testing.running import RunningCluster
 
 REGISTER, PUT_POLICY = (
     f"application-autoscaling:{name}" for name in ("RegisterScalableTarget", "PutScalingPolicy")
@@ -56,6 +58,25 @@ async def test_a_template_gives_targets_policies_and_schedules(capsys):
         table = (await running.request("DescribeTable", {"TableName": "books"}))["Table"]
         assert table["ProvisionedThroughput"]["WriteCapacityUnits"] == 7
     assert capsys.readouterr().err == ""
+
+
+@pytest.mark.slow
+def test_a_running_server_gets_the_auto_scaling_unless_another_engine_is_behind_it(tmp_path):
+    def minimums(server):
+        found = server.request(
+            "application-autoscaling:DescribeScalableTargets", {"ServiceNamespace": "dynamodb"}
+        )
+        return [each["MinCapacity"] for each in found["ScalableTargets"]]
+
+    path = Project(tmp_path, {"template.json": template()}).main
+    with cluster_in_thread(nodes=1) as engine:
+        with RunningCluster(engine.url, None, "us-east-1") as running:
+            running.load(path)
+            assert minimums(running) == [7]
+        assert minimums(engine) == []
+        with serving("--upstream", engine.url, "--init", str(path)) as front:
+            assert "the server has no auto scaling" in front.complaints()
+        assert (engine.request("ListTables", {})["TableNames"], minimums(engine)) == (["books"], [])
 
 
 @pytest.mark.parametrize(

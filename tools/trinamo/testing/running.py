@@ -16,8 +16,13 @@ from urllib.parse import quote, urlsplit
 from trinamo.faults import InvalidFault
 from trinamo.faults.verbs import VerbMethods
 from trinamo.model.requests.errors import ApiError
-from trinamo.model.requests.operations import DYNAMODB, SERVICES
-from trinamo.model.requests.signing import Credentials, sign, stamp
+from trinamo.model.requests.operations import (
+    AUTO_SCALING,
+    AUTO_SCALING_SIGNING_NAME,
+    AUTO_SCALING_TARGETS,
+    service_of,
+)
+from trinamo.model.requests.signing import SERVICE, Credentials, sign, stamp
 from trinamo.testing.environment import KEY
 from trinamo.testing.permissions import PermissionMethods
 
@@ -62,7 +67,7 @@ class RunningCluster(PermissionMethods):
         self, operation: str, parameters: Mapping[str, Any], *, region: str | None = None
     ) -> dict[str, Any]:
         """Perform an operation of the API, with its JSON parameters and result. Raises `ApiError`."""
-        target = f"{SERVICES.get(operation, DYNAMODB)}.{operation}"
+        target = AUTO_SCALING_TARGETS.get(operation) or f"{service_of(operation)}.{operation}"
         headers = {"Content-Type": "application/x-amz-json-1.0", "X-Amz-Target": target}
         status, answer = self._send("POST", "/", headers, parameters, region)
         if status == 200:
@@ -91,8 +96,17 @@ class RunningCluster(PermissionMethods):
         body = b"" if tree is None else json.dumps(tree).encode()
         if "Authorization" not in headers:
             headers, now = {**headers, "Host": parts.netloc}, stamp(time.time())
+            is_scaling = headers.get("X-Amz-Target", "").startswith(AUTO_SCALING)
+            service = AUTO_SCALING_SIGNING_NAME if is_scaling else SERVICE
             headers = sign(
-                headers, body, self._credentials, region or self._region, now, method=method, path=path
+                headers,
+                body,
+                self._credentials,
+                region or self._region,
+                now,
+                service=service,
+                method=method,
+                path=path,
             )
         kind = http.client.HTTPSConnection if parts.scheme == "https" else http.client.HTTPConnection
         try:

@@ -71,7 +71,7 @@ class ClusterScaling:
         address = self._records.resolve(
             TableAddress(caller.account, edit.region or caller.region, edit.table)
         )
-        key = TargetKey(address, edit.index, edit.capacity)
+        key = TargetKey(address, edit.index_name, edit.capacity)
         old, table = new.get(key, view.targets.get(key)), view.tables.get(address)
         found = Found(key, old, None, "", now, draw_id())
         if table is not None and table.status is not TableStatus.DELETING:

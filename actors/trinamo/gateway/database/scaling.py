@@ -11,13 +11,13 @@ if TYPE_CHECKING:
 
 
 class Edit(NamedTuple):
-    """A change of the target for the `capacity` of a table or of its `index`, which is empty for the table itself.
+    """A change of the target for the `capacity` of a table or of its index; `index_name` is empty for the table itself.
 
     The other replicas of a global table follow it, unless it names the `region` of one.
     """
 
     table: str
-    index: str
+    index_name: str
     capacity: str
     alter: "Alter"
     region: str | None = None

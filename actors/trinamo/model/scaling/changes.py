@@ -16,6 +16,7 @@ ACTIONS_MAX: Final = 200  # the same
 PERCENT_MIN: Final = 10.0  # DynamoDB's guide says 20, but CDK makes policies from 10
 PERCENT_MAX: Final = 90.0
 TARGET_TRACKING: Final = "TargetTrackingScaling"
+_YEAR_10000: Final = 253_402_300_800
 
 
 class Found(NamedTuple):
@@ -57,7 +58,7 @@ def registered(request: Request, found: Found) -> ScalableTarget:
             raise validation(
                 "Both minimum and maximum capacity are required to register a new scalable target"
             )
-        old = ScalableTarget(*key.table, key.index, key.capacity, found.new_id, "", found.now, 0, 0)
+        old = ScalableTarget(*key.table, key.index_name, key.capacity, found.new_id, "", found.now, 0, 0)
         old = tagged(old, request.get("Tags", {}))
     elif request.get("Tags"):
         raise validation(
@@ -92,7 +93,7 @@ def _check_scalable(found: Found) -> None:
     key, spec = found.key, found.spec
     if spec is None:
         raise validation(f"DynamoDB table does not exist: table/{key.table.name}")
-    if key.index and key.index not in [each.name for each in spec.global_indexes]:
+    if key.index_name and key.index_name not in [each.name for each in spec.global_indexes]:
         raise validation(f"DynamoDB index does not exist: {key.resource_id}")
     if spec.billing_mode is not BillingMode.PROVISIONED:
         raise validation(
@@ -204,6 +205,8 @@ def with_action(request: Request, found: Found) -> ScalableTarget:
     if action.minimum is None and action.maximum is None:
         raise validation("At least one of minimum capacity and maximum capacity should be provided.")
     _check_limits(action.minimum, action.maximum)
+    if not all(0 <= (moment or 0) < _YEAR_10000 for moment in (action.start_at, action.end_at)):
+        raise validation("The start time and the end time must be between the years 1970 and 9999.")
     if action.start_at is not None and action.end_at is not None and action.end_at <= action.start_at:
         raise validation("The end time must be after the start time.")
     return attrs.evolve(target, actions=(*others, action))

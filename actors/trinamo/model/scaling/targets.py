@@ -17,19 +17,23 @@ WRITE: Final = "Write"
 
 
 class TargetKey(NamedTuple):
-    """What a target scales. `index` is empty for the table itself, and `capacity` is `READ` or `WRITE`."""
+    """What a target scales. `index_name` is empty for the table itself, and `capacity` is `READ` or `WRITE`."""
 
     table: TableAddress
-    index: str
+    index_name: str
     capacity: str
 
     @property
     def resource_id(self) -> str:
-        return f"table/{self.table.name}/index/{self.index}" if self.index else f"table/{self.table.name}"
+        return (
+            f"table/{self.table.name}/index/{self.index_name}"
+            if self.index_name
+            else f"table/{self.table.name}"
+        )
 
     @property
     def dimension(self) -> str:
-        return f"dynamodb:{'index' if self.index else 'table'}:{self.capacity}CapacityUnits"
+        return f"dynamodb:{'index' if self.index_name else 'table'}:{self.capacity}CapacityUnits"
 
     @property
     def metric(self) -> str:
@@ -142,7 +146,7 @@ def throughput_of(spec: TableSpec, index: str) -> Throughput | None:
 
 def units_of(spec: TableSpec, key: TargetKey) -> int | None:
     """Return the provisioned units that a target scales, None if there are none."""
-    throughput = throughput_of(spec, key.index)
+    throughput = throughput_of(spec, key.index_name)
     if throughput is None:
         return None
     return throughput.read if key.capacity == READ else throughput.write

@@ -17,9 +17,9 @@ from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.http.protocol import ApiRequest
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.requests.limits import BATCH_WRITES_MAX
-from trinamo.model.requests.operations import service_of
+from trinamo.model.requests.operations import AUTO_SCALING, service_of
 from trinamo.server.init.declarations.settings import LATEST_STREAM
-from trinamo.server.init.initial_data import InitialTable
+from trinamo.server.init.initial_data import InitialTable, tell
 from trinamo.world import Clock
 
 Perform = Callable[[ApiRequest], Awaitable[bytes | ApiError]]
@@ -29,6 +29,7 @@ TABLE_WAIT_S: Final = 30.0  # the maximum time for a table to become ACTIVE, and
 POLL_INTERVAL_S: Final = 0.02
 
 _EXISTS: Final = "ResourceInUseException"
+_UNKNOWN: Final = "UnknownOperationException"
 
 
 @attrs.frozen(eq=False)
@@ -68,7 +69,17 @@ class InitialLoader:
             if parameters.get("ResourceArn") == LATEST_STREAM:
                 described = await self._ask("DescribeTable", {"TableName": table.name})
                 parameters["ResourceArn"] = described["Table"].get(LATEST_STREAM)
-            await self._ask(operation, parameters)
+            try:
+                await self._ask(operation, parameters)
+            except ApiError as error:
+                if error.code != _UNKNOWN or service_of(operation) != AUTO_SCALING:
+                    raise
+                tell(
+                    [
+                        f"{table.source}: the server has no auto scaling; that of table {table.name} is left out"
+                    ]
+                )
+                break  # only auto scaling follows
         return True
 
     async def _create(self, table: InitialTable) -> bool:

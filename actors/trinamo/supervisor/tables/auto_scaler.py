@@ -44,7 +44,7 @@ class _Watch:
 class AutoScaler(ControlLoop):
     """Follows limits, schedules and load, on the node that leads the system partition."""
 
-    interval_s = 15.0  # an alarm comes at most so long after the end of a minute
+    interval_s = 5.0  # an alarm comes at most so long after the end of a minute
 
     def __init__(self, context: ControlContext) -> None:
         super().__init__(context)
