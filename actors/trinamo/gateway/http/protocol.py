@@ -190,9 +190,8 @@ def json_type(content_type: bytes) -> bytes | None:
 
 def auto_scaling_type(request: HttpRequest) -> bytes | None:
     """Return the Content-Type of a request for Application Auto Scaling, which alone may be JSON 1.1."""
-    operation = TARGETS.get(request.headers.get(request.layout.amz_target, b""))
     content_type = request.headers.get(request.layout.content_type, b"").partition(b";")[0].strip().lower()
-    is_scaling = operation is not None and operation.service == AUTO_SCALING
+    is_scaling = request.headers.get(request.layout.amz_target, b"").startswith(f"{AUTO_SCALING}.".encode())
     return JSON_1_1 if is_scaling and content_type == JSON_1_1 else None
 
 
