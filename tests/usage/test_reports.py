@@ -10,6 +10,9 @@ from cluster.clusters import running
 from dynamodb.server import serving
 from trinamo.cli.main import run
 from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.http import sigv4
+from trinamo.gateway.http.requests import RequestReader
+from trinamo.model.requests.signing import Credentials, sign, stamp
 from trinamo.server.init.price_file import read_prices
 from trinamo.testing import cluster_in_thread
 from trinamo.testing.running import RunningCluster
@@ -116,6 +119,19 @@ def test_a_wrong_file_of_prices_is_refused_with_its_name(tmp_path, text, reason)
     (tmp_path / "prices.yaml").write_text(text)
     with pytest.raises(ValueError, match=f"prices.yaml: .*{reason}"):
         read_prices(tmp_path / "prices.yaml")
+
+
+def test_a_signature_covers_the_query_of_a_report():
+    keys, now = Credentials("key", "secret"), 1_798_000_000.0
+    path = "/_trinamo/usage?table=a%26b&runs=5"
+    headers = sign({"host": "localhost"}, b"", keys, "us-east-1", stamp(now), method="GET", path=path)
+    lines = "".join(f"{name}: {value}\r\n" for name, value in headers.items())
+    for sent, is_valid in (path, True), (path.replace("=5", "=6"), False):
+        reader = RequestReader()
+        reader.receive(f"GET {sent} HTTP/1.1\r\n{lines}\r\n".encode())
+        [request] = reader.requests
+        refusal = sigv4.verify(request, sigv4.read_signature(request), {"key": sigv4.Secret("secret")}, now)
+        assert (refusal is None) is is_valid
 
 
 @pytest.mark.slow

@@ -200,7 +200,7 @@ def _checked_key(schema: KeySchema, first: str, second: str | None) -> bytes:
     encoded = encode_value(partition.type, first)
     if len(encoded) > PARTITION_KEY_SIZE_MAX and content_size(partition.type, first) > PARTITION_KEY_SIZE_MAX:
         raise partition_key_too_long()
-    key = _with_hash(encoded)
+    key: bytes = md5(encoded, usedforsecurity=False).digest() + encoded  # `_with_hash`, without a call
     if sort is None or second is None:
         return key
     encoded = encode_value(sort.type, second)
