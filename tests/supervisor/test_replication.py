@@ -1,6 +1,7 @@
 """Stamps, tombstones and resyncs: Regions converge whatever happens between them."""
 
 import pytest
+import time_machine
 import trio
 
 from dynamodb.regions import AP, EU, INDEXED, NAME, US, global_table, item, key
@@ -71,6 +72,17 @@ async def test_a_write_wins_over_what_it_replaces_although_its_clock_is_behind(a
         await table.add(AP)
         await table.put(AP, "a", "later")
         assert [await table.get(region, "a") for region in (US, EU, AP)] == ["later"] * 3
+
+
+async def test_the_last_writer_wins_while_the_clock_is_frozen(autojump_clock):
+    with time_machine.travel(1_800_000_000, tick=False):
+        async with global_table(EU) as table:
+            table.cut()
+            for _ in range(20):
+                await table.put(US, "a", "earlier")
+            await table.put(EU, "a", "later")
+            table.faults.clear()
+            assert await table.get(US, "a") == "later"
 
 
 async def test_a_region_that_is_cut_off_does_not_throttle_the_others(autojump_clock, monkeypatch):

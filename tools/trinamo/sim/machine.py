@@ -21,8 +21,6 @@ T = TypeVar("T")
 DISK_DELAYS_MAX_S = (0.002, 0.002, 0.02)
 """A sync takes 0.2 ms on a good device, and a hundred times that on a busy one."""
 
-WALL_OFFSET_MAX_S = 0.1
-
 
 class SimulatedDisk(SimulatedStorage):
     """A simulated disk whose blocking work takes time. The work takes effect at some moment of that time; what it syncs
@@ -83,7 +81,7 @@ class Machine:
         *,
         durability: Durability,
         drift_max: float,
-        wall_offset_max: float = WALL_OFFSET_MAX_S,
+        wall_offset_max: float = 0.1,
         failpoints: FailpointPlan | None = None,
     ) -> "Machine":
         """Draw a machine's clock and disk from its seed."""

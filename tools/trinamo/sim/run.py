@@ -31,7 +31,7 @@ from trinamo.sim.failpoints import FailpointPlan
 from trinamo.sim.invariants import InvariantChecker, Member, ObservedCluster, Observer
 from trinamo.sim.knobs import Knobs
 from trinamo.sim.logs import logs_to
-from trinamo.sim.machine import WALL_OFFSET_MAX_S, Machine
+from trinamo.sim.machine import Machine
 from trinamo.sim.mix import FaultMix, draw_workloads, lateness_of
 from trinamo.sim.network import Hub
 from trinamo.sim.partition_invariants import PartitionInvariants
@@ -188,6 +188,9 @@ class _Run:
         self._hub = Hub(random.Random(f"{seed}/network"), self._trace, direct=direct)
         self._failpoints = FailpointPlan(seed)
         nodes = settings.nodes or random.Random(f"{seed}/nodes").choice(NODES)
+        self._names = [settings.workload] if settings.workload else draw_workloads(settings.seed)
+        kinds = [WORKLOADS[name] for name in self._names]
+        self._wall_offset_max_s = random.Random(f"{seed}/skew").choice(kinds[0].wall_offsets_s)
         machines = [
             Machine.built(
                 NodeId(f"n{number}"),
@@ -195,12 +198,11 @@ class _Run:
                 self._hub,
                 durability=durability,
                 drift_max=DRIFT_MAX,
+                wall_offset_max=self._wall_offset_max_s,
                 failpoints=self._failpoints,
             )
             for number in range(1, nodes + 1)
         ]
-        self._names = [settings.workload] if settings.workload else draw_workloads(settings.seed)
-        kinds = [WORKLOADS[name] for name in self._names]
         realistic = traits.random() < REALISTIC_RATE and all(kind.judges_realistic for kind in kinds)
         knobs = attrs.evolve(Knobs.draw(random.Random(f"{seed}/knobs")), settled=not realistic)
         knobs = attrs.evolve(knobs, partition_limit=kinds[0].partition_limit)
@@ -251,7 +253,7 @@ class _Run:
         context = WorkloadContext(
             perform=partial(self._perform, kind.region),
             perform_in=lambda region: partial(self._perform, region),
-            skew_s=lambda: WALL_OFFSET_MAX_S + trio.current_time() * DRIFT_MAX / 2,
+            skew_s=lambda: self._wall_offset_max_s + trio.current_time() * DRIFT_MAX / 2,
             control=self._control,
             live=lambda: self._cluster.gateways,
             rng=TaskRandom(f"trinamo/{settings.seed}/clients" + "+" * position),

@@ -10,7 +10,7 @@ from contextlib import suppress
 import attrs
 
 from trinamo.base import OperatingError, WrongEpoch
-from trinamo.cluster import Router, TableRecord
+from trinamo.cluster import PartitionRecord, Router, TableRecord
 from trinamo.cluster.global_tables import members_of, peers_of
 from trinamo.cluster.replication import replication_waits, wait_replicated
 from trinamo.cluster.tasks import for_each
@@ -22,6 +22,7 @@ from trinamo.model.tables.replica_description import GlobalTable, RegionalReplic
 from trinamo.model.tables.replica_errors import recent_source, replica_in_use, stream_is_needed
 from trinamo.model.tables.specs import TableAddress, TableStatus
 from trinamo.model.tables.throughput import DAY_S
+from trinamo.partition.messages.requests import WaitForIndex
 from trinamo.partition.reads.feed_progress import INDEX_WAIT_MAX_S
 from trinamo.world import Clock, move_on_at
 
@@ -35,6 +36,8 @@ class Replicas:
         self._records = records
         self._view = records.view
         self._router = router
+        self._asked: dict[str, list[tuple[PartitionRecord, WaitForIndex]]] = {}  # by the id of the table
+        self._asked_in = self._view.tables, faults.active
 
     def __repr__(self) -> str:
         return f"<Replicas {self.faults!r}>"
@@ -43,11 +46,16 @@ class Replicas:
 
     def has_received(self, table_id: str) -> bool:
         """Whether this node knows at once that `receive` need not wait."""
-        return all(
-            self._router.answer_now(route, request) is not None
-            for sender, receiver in self._incoming(table_id)
-            for route, request in replication_waits(sender, receiver)
-        )
+        if table_id not in self._view.routes or not self._view.routes[table_id].record.peers:
+            return True
+        state = self._view.tables, self.faults.active  # every change replaces one of these
+        if state[0] is not self._asked_in[0] or state[1] is not self._asked_in[1]:
+            self._asked, self._asked_in = {}, state
+        asked = self._asked.get(table_id)
+        if asked is None:
+            asked = [call for pair in self._incoming(table_id) for call in replication_waits(*pair)]
+            self._asked[table_id] = asked
+        return all(self._router.answer_now(route, request) for route, request in asked)
 
     async def receive(self, table: Table | TableRecord | None) -> None:
         """In settled mode, wait until a table has the writes of the other Regions."""

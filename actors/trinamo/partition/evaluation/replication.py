@@ -67,8 +67,10 @@ def replicate(request: Replicate, evaluation: Evaluation) -> Message:
         else:
             if held is not None and is_from(held.data, replication.origin) and not has_seen(stamp, held.data):
                 _record_loss(row, held.data, evaluation)
-            applied.append((position, max(size, evaluation.pending.size(ITEM, key))))
-            change_stamped_item(key, None if item is None else Value(size, item), stamp, evaluation)
+            old_size = change_stamped_item(
+                key, None if item is None else Value(size, item), stamp, evaluation
+            )
+            applied.append((position, max(size, old_size)))
         evaluation.propose_if_large()
     if applied and request.sender != replication.member:
         _count(request, applied, evaluation)

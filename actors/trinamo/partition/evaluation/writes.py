@@ -125,14 +125,18 @@ def write_item(key: bytes, new: Value | None, evaluation: Evaluation) -> None:
         change_stamped_item(key, new, _new_stamp(key, evaluation), evaluation)
 
 
-def change_stamped_item(key: bytes, new: Value | None, stamp: bytes, evaluation: Evaluation) -> None:
-    """Add the commands that give an item its new value and stamp. Later timestamps of the partition are greater."""
+def change_stamped_item(key: bytes, new: Value | None, stamp: bytes, evaluation: Evaluation) -> int:
+    """Add the commands that give an item its new value and stamp, and return its old size.
+
+    Later timestamps of the partition are greater than the stamp's. A missing item is deleted too, for its record in the feed.
+    """
+    current = evaluation.get(ITEM, key)
+    old_size = 0 if current is None else current.size
     evaluation.timestamp(time_of(stamp))
     evaluation.add(StampItem(key, stamp))
-    if new is None and not evaluation.pending.size(ITEM, key):
-        evaluation.add(DeleteItem(key, 0))  # for the record of the tombstone
-    else:
-        change_item(key, new, evaluation)
+    evaluation.add(DeleteItem(key, old_size) if new is None else PutItem(key, new.size, new.data, old_size))
+    change_index_entries(key, current, new, evaluation)
+    return old_size
 
 
 def stamp_write(key: bytes, evaluation: Evaluation) -> None:
@@ -146,6 +150,10 @@ def _new_stamp(key: bytes, evaluation: Evaluation) -> bytes:
     assert replication is not None, "the table is global"
     replaced = None if held is None else held.data
     time_us = evaluation.timestamp(max(replication.stable_us, 0 if replaced is None else time_of(replaced)))
+    last = evaluation.state.last_stamp
+    if time_us <= last.time_us < time_us + last.AHEAD_MAX_US:
+        time_us = evaluation.timestamp(last.time_us)
+    last.time_us = time_us
     return next_stamp(time_us, replication.origin, replication.stable_us, replaced)
 
 

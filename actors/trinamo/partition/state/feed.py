@@ -68,8 +68,9 @@ class Change(NamedTuple):
     stamp: bytes = b""
 
 
-def encode_change(change: Change) -> bytes:
-    encoded: bytes = cbor2.dumps(change if change.stamp else change[:-1])
+def encode_change(change: tuple[int, bytes, bytes | None, bytes | None, int, int, int, bytes]) -> bytes:
+    """Encode the fields of a `Change`. A plain tuple is made and encoded in half the time."""
+    encoded: bytes = cbor2.dumps(change if change[-1] else change[:-1])
     return encoded
 
 

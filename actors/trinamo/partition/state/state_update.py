@@ -15,7 +15,6 @@ from trinamo.partition.state.feed import (
     PURGED,
     STAMPED,
     TRIMMED,
-    Change,
     ChangeFeed,
     decode_position,
     encode_change,
@@ -261,7 +260,7 @@ class StateUpdate:
             if not stamp:
                 return
             old, old_size, reason = None, 0, reason if reason == BACKFILLED else STAMPED
-        record = encode_change(Change(self.timestamp, key, old, new, reason, old_size, new_size, stamp))
+        record = encode_change((self.timestamp, key, old, new, reason, old_size, new_size, stamp))
         self._batch.put(FEED, record_key(self.index, self._number), record)
         self._records[self.index, self._number] = record
         self._number += 1

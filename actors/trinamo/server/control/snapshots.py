@@ -111,6 +111,8 @@ class Snapshots:
         id_ = f"s{self._taken}"
         if self._cluster.processes is not None:
             id_ += f"-{node.world.random.getrandbits(32):08x}"
+        for record in filter(tables_of(account, region), list(node.view.tables.values())):
+            await node.database.replicas.receive(record)
         spool = Spool(self._directory)
         with ExitStack() as on_failure:
             on_failure.callback(spool.close)

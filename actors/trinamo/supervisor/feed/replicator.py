@@ -186,9 +186,9 @@ class PeerWorker(FeedWorker):
             return 0  # another leader has moved the cursor meanwhile
         is_last = changes.up_to >= progress.last
         if lag_s:
-            due_before = clock.monotonic() - lag_s
-            early = [entry for entry, _, _ in changes.changes[1:] if progress.applied_at(entry) > due_before]
-            if early and early[0] > changes.changes[0][0]:
+            now = clock.monotonic()
+            early = [entry for entry, _, _ in changes.changes if now < progress.applied_at(entry) + lag_s]
+            if early:
                 changes, is_last = changes.truncated(early[0] - 1), True
         if is_last:
             self._collecting_until = clock.monotonic() + COLLECTING_S

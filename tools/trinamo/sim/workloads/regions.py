@@ -39,6 +39,7 @@ REGIONS: Final = (REGION, SECOND, LEAVING, JOINING)
 KEY_LIFE_S: Final = 0.6  # then the next key comes into use
 OLD_KEY_RATE: Final = 0.1
 FIRST_KEYS: Final = 4  # are written before the table is global, and have no stamps
+SLOW_CLIENTS: Final = 3
 FAULT_MEAN_S: Final = 1.5
 WITHIN_S: Final = 30.0
 KINDS: Final = (
@@ -68,6 +69,7 @@ class Regions(Workload):
     judges_realistic = True
     needs_whole_cluster = True  # its faults stop whole Regions
     needs_steady_clock = True
+    wall_offsets_s = (0.1, 2.0)
 
     def __init__(self, context: WorkloadContext) -> None:
         super().__init__(context)
@@ -195,6 +197,20 @@ class Regions(Workload):
         super().start(nursery, until)
         nursery.start_soon(self._change_members, until)
         nursery.start_soon(self._inject_faults, until)
+        for number in range(SLOW_CLIENTS):
+            nursery.start_soon(self._write_slowly, f"slow{number}", until)
+
+    async def _write_slowly(self, client: str, until: float) -> None:
+        """End an item with a write that may change nothing in its Region, so late that it must win by any clock."""
+        context, rng = self.context, self.context.rng
+        with rng.for_task(client):
+            while context.now() < until:
+                key, (one, other) = f"{client}/{self._new_value()}", rng.sample(self._used, 2)
+                steps = [(other, "put"), (one, "put"), (other, "same")]
+                for region, kind in rng.choice((steps, [(one, "put"), (other, "delete")])):
+                    await context.sleep(POLL_S if kind == "put" else 2 * context.skew_s() + POLL_S)
+                    if context.now() < until and (nodes := context.live()):
+                        await self._write(client, rng.choice(nodes), region, kind, key)
 
     async def think(self) -> None:
         for _ in range(3):  # each write is made in every Region
