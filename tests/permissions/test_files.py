@@ -137,10 +137,11 @@ def test_the_parameters_of_a_template_name_its_tables(tmp_path):
         ),
         (json.dumps(policy(allow())), "Role", "is no template"),
         ('{"Statements": []}', None, "this is not a policy"),
+        (json.dumps(policy({**allow(), "Action": " dynamodb:Scan"})), None, "an action is written as"),
         ('{"Statement": [', None, "not JSON"),
         (json.dumps(policy(allow(resource="docs"))), None, 'statement 1: a Resource is "\\*" or an ARN'),
     ],
-    ids=range(9),
+    ids=range(10),
 )
 def test_a_file_without_the_policy_is_one_line(tmp_path, text, role, line):
     (tmp_path / "f").write_text(text)

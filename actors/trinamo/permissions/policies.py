@@ -1,5 +1,6 @@
 """Policy documents and their statements. What cannot be evaluated is refused, so that no policy only seems to hold."""
 
+import re
 from collections.abc import Mapping, Sequence
 from functools import lru_cache
 from typing import Any, Final
@@ -19,6 +20,8 @@ _VERSIONS: Final = (VERSION, "2008-10-17")
 _OF_DOCUMENT: Final = ("Version", "Id", "Statement")
 _OF_STATEMENT: Final = ("Sid", "Effect", "Action", "NotAction", "Resource", "NotResource", "Condition")
 _PRINCIPALS: Final = ("Principal", "NotPrincipal")
+_ACTION: Final = re.compile(r"\*|[a-z0-9*?-]+:[a-z0-9*?_-]+")
+_RESOURCE: Final = re.compile(r"\*|arn:.*\S")
 _STORED_MAX: Final = 256  # cached policies of resources
 
 
@@ -115,10 +118,10 @@ def _read_statement(label: str, tree: Any, document: Mapping[str, Any], *, of_re
         _check_members(tree, _OF_STATEMENT, "a statement of an identity-based policy")
     variables = document.get("Version") == VERSION
     statement = _without_conditions(label, tree, variables=variables, of_resource=of_resource)
-    if not statement.not_action and not any(map(is_served, statement.actions)):
-        return attrs.evolve(statement, resources=())  # it never matches, so its keys need not be known
     if not of_resource:
         _check_forms(statement)
+    if not statement.not_action and not any(map(is_served, statement.actions)):
+        return attrs.evolve(statement, resources=())  # it never matches, so its keys need not be known
     check_keys(statement.keys)
     conditions = read_conditions(tree.get("Condition", {}), variables=variables)
     return attrs.evolve(statement, conditions=tuple(conditions))
@@ -133,10 +136,10 @@ def is_served(action: str) -> bool:
 def _check_forms(statement: Statement) -> None:
     """IAM refuses these. Here they would match nothing, which in a Deny nobody would notice."""
     for action in statement.actions:
-        if action != "*" and ":" not in action:
-            raise BadPolicy(f"the action {action} needs its service, as in dynamodb:GetItem")
+        if not _ACTION.fullmatch(action):
+            raise BadPolicy(f"an action is written as dynamodb:GetItem, not {action!r}")
     for resource in statement.resources:
-        if resource.written != "*" and not resource.written.startswith("arn:"):
+        if not _RESOURCE.fullmatch(resource.written):
             raise BadPolicy(f'a Resource is "*" or an ARN, not {resource.written!r}')
 
 

@@ -240,12 +240,18 @@ class Admission:
                 return errors.serialization()
             except (compression.TooLarge, large_requests.TooManyValues):
                 return TOO_LARGE
-        operation = TARGETS.get(request.headers.get(request.layout.amz_target, b""))
+        layout, headers = request.layout, request.headers
+        operation = TARGETS.get(headers.get(layout.amz_target, b""))
         if operation is None:
             return errors.unknown_operation()
-        caller = self._caller(request)
-        if type(caller) is not Caller and isinstance(caller, ApiError):
-            return caller
+        caller = None
+        if self._callers and request.url == b"/" and layout.dated:
+            caller = self._callers.get(headers.get(layout.authorization, b"")[:-_SIGNATURE_SIZE])
+        if caller is None:
+            authenticated = self._new_caller(request)
+            if isinstance(authenticated, ApiError):
+                return authenticated
+            caller = authenticated
         if type(parameters) is not dict:
             return errors.serialization()
         if operation is _DESCRIBE_ENDPOINTS and (host := request.header(b"host")):
@@ -260,19 +266,19 @@ class Admission:
 
     # -- the caller -------------------------------------------------------------------------------------------
 
-    def _caller(self, request: HttpRequest) -> Caller | ApiError:
-        """Return the caller, from the cache if an equal Authorization header was checked before."""
-        if self._credentials is None and request.url == b"/" and request.layout.dated:
-            authorization = request.headers.get(request.layout.authorization, b"")
-            prefix = authorization[:-_SIGNATURE_SIZE]
-            caller = self._callers.get(prefix)
-            if caller is not None:
-                return caller
-            caller_or_error = self.authenticate(request)
-            if type(caller_or_error) is Caller and prefix.endswith(b"Signature="):
-                self._remember(prefix, caller_or_error)
-            return caller_or_error
-        return self.authenticate(request)
+    def _new_caller(self, request: HttpRequest) -> Caller | ApiError:
+        """Return the caller. If signatures are not verified, keep it for requests with an equal Authorization header."""
+        caller = self.authenticate(request)
+        if (
+            self._credentials is None
+            and type(caller) is Caller
+            and request.url == b"/"
+            and request.layout.dated
+        ):
+            prefix = request.headers.get(request.layout.authorization, b"")[:-_SIGNATURE_SIZE]
+            if prefix.endswith(b"Signature="):
+                self._remember(prefix, caller)
+        return caller
 
     def _remember(self, prefix: bytes, caller: Caller) -> None:
         if len(prefix) > _CACHED_SIZE_MAX:
