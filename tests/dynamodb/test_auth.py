@@ -429,7 +429,10 @@ def test_an_account_cannot_use_the_table_of_another_by_its_arn(guarded: str) -> 
             api._make_api_call(operation, parameters)
         error = caught.value.response["Error"]
         action = "PartiQLSelect" if operation == "ExecuteStatement" else operation
-        assert (error["Code"], error["Message"]) == denied("2" * 12, action, arn)
+        expected = denied("2" * 12, action, stream if operation == "DescribeStream" else arn)
+        if operation.endswith(("Table", "Resource")):
+            expected = "AccessDeniedException", "Access is denied"
+        assert (error["Code"], error["Message"]) == expected
     answer = post(guarded, TWO.sign(guarded, "Scan", json.dumps({"TableName": arn}).encode()))
     assert answer.tree == {
         "__type": f"{CORAL}AccessDeniedException",

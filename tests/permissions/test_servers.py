@@ -89,6 +89,8 @@ def test_all_processes_know_a_key_also_after_one_has_started_again(tmp_path, mon
 
         assert codes() == {("", DENIED, DENIED)}
         assert json.loads("".join(output_of("policy"))) == policy(allow("GetItem PutItem", [ARN + "docs"]))
+        with root.acting_as(policy()):
+            assert {code(root, "ListTables", {}) for _ in range(15)} == {DENIED}
         root.faults.crash("n3")  # its process now asks the others about tables
         assert codes() == {("", DENIED, DENIED)}
         root.faults.restart("n3")

@@ -95,7 +95,11 @@ class Permissions:
 
     async def act_as(self, body: Tree) -> Tree:
         """The same body. From now on that principal stands in for all keys without one, or for those of the signer's account."""
-        await self._change(acting={body.get(SIGNER) or _EVERY_ACCOUNT: self._described("acting", body)})
+        scope = body.get(SIGNER) or _EVERY_ACCOUNT
+        before = self._acting[scope][0] if scope in self._acting else None
+        if not await self._change(acting={scope: self._described("acting", body)}):
+            await self._change(acting={scope: before})
+            raise BadControlRequest("a process does not answer, and would not judge its requests: try again")
         return {}
 
     async def stop_acting(self, body: Tree) -> Tree:
@@ -178,9 +182,11 @@ class Permissions:
 
     # -- all processes ------------------------------------------------------------------------------------------
 
-    async def _change(self, **change: Any) -> None:
+    async def _change(self, **change: Any) -> bool:
+        """Return whether all processes have made the change."""
         await self._apply(change)
-        await elsewhere(self._cluster, _CHANGE, **change)
+        processes, answers = self._cluster.processes, await elsewhere(self._cluster, _CHANGE, **change)
+        return processes is None or len(answers) == len(processes.others)
 
     async def _apply(self, change: Mapping[str, Any]) -> None:
         """In `issued` and `acting`, None removes an entry."""

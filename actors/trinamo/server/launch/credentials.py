@@ -65,8 +65,9 @@ def read_credentials(path: Path) -> Credentials:
             except ValueError as error:
                 raise ValueError(f"{path}: profile {profile}: {error}") from None
         if found.setdefault(given[0], secret) != secret:
+            differs = "secret" if found[given[0]].key != secret.key else "session token or policy"
             raise ValueError(
-                f"{path}: profile {profile} has the same access key as another profile, but another secret or policy"
+                f"{path}: profile {profile} has the same access key as another profile, but another {differs}"
             )
     if not found:
         raise ValueError(f"{path}: no profile has {_ID} and {_KEY}")
