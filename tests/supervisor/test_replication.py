@@ -85,6 +85,32 @@ async def test_the_last_writer_wins_while_the_clock_is_frozen(autojump_clock):
             assert await table.get(US, "a") == "later"
 
 
+@pytest.mark.parametrize("fault", ["partition", "outage", "lag"])
+async def test_in_settled_mode_a_fault_holds_back_exactly_the_writes_after_it(autojump_clock, fault):
+    async with global_table(EU) as table:
+        for number in range(3):  # the worker collects the last ones
+            await table.put(US, "a", str(number))
+        if fault == "outage":
+            table.faults.region_outage(US)
+        else:
+            table.cut() if fault == "partition" else table.faults.replication_lag(lag_ms=5000)
+            await table.put(US, "a", "after")
+        began = trio.current_time()
+        assert (await table.get(EU, "a"), trio.current_time() - began < 0.1) == ("2", True)
+
+
+async def test_an_item_that_was_given_more_time_does_not_expire_in_another_region(autojump_clock):
+    async with global_table(EU) as table:
+        await table.call(
+            US, "UpdateTimeToLive", TimeToLiveSpecification={"Enabled": True, "AttributeName": "t"}
+        )
+        now = int((await table.describe())["CreationDateTime"])
+        for seconds in (100, 100, 1000):
+            await table.call(US, "PutItem", Item={**item("a", "v"), "t": {"N": str(now + seconds)}})
+        await table.cluster.clock.advance(200)
+        assert await table.scan(US) == await table.scan(EU) == {"a": "v"}
+
+
 async def test_a_region_that_is_cut_off_does_not_throttle_the_others(autojump_clock, monkeypatch):
     monkeypatch.setattr("trinamo.partition.reads.feed_progress.BACKLOG_ENTRIES_MAX", 3)
     async with global_table(EU) as table:

@@ -7,21 +7,26 @@ from trinamo.cluster.tasks import for_each
 from trinamo.partition.messages.requests import WaitForIndex
 
 
-def replication_waits(sender: TableRecord, receiver: str) -> list[tuple[PartitionRecord, WaitForIndex]]:
+def replication_waits(
+    sender: TableRecord, receiver: str, *, unless_held: bool
+) -> list[tuple[PartitionRecord, WaitForIndex]]:
     """Return the requests by which all partitions of a member confirm that the member `receiver` has their writes."""
     assert sender.member is not None
-    name = sender.member.replication.synced_name(receiver)
+    name = sender.member.replication.synced_name(receiver, unless_held=unless_held)
     return [(route, WaitForIndex(route.epoch, route.end, name)) for route in sender.partitions]
 
 
-async def wait_replicated(router: Router, sender: TableRecord, receiver: str) -> None:
+async def wait_replicated(
+    router: Router, sender: TableRecord, receiver: str, *, unless_held: bool = False
+) -> None:
     """Return when `receiver` has all writes that `sender` has committed by now, or later ones of the same items.
 
-    Raises operating errors, also if that takes more than two seconds.
+    With `unless_held`, it need not have those that a fault holds back. Raises operating errors, also if that takes
+    more than two seconds.
     """
 
     async def wait(call: tuple[PartitionRecord, WaitForIndex]) -> None:
         if router.answer_now(*call) is None and not (await router.call(*call)).in_time:
             raise DeadlineExceeded(f"{receiver} lacks writes of {sender.address.arn}")
 
-    await for_each(replication_waits(sender, receiver), wait)
+    await for_each(replication_waits(sender, receiver, unless_held=unless_held), wait)

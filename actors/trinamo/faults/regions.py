@@ -12,33 +12,33 @@ class RegionFaults:
 
     def __init__(self, faults: Iterable[Fault]) -> None:
         self._faults = faults
-        self.active: list[Fault] = []
+        self._active: list[Fault] = []
         self.update()
 
     def __repr__(self) -> str:
-        return f"<RegionFaults {self.active}>"
+        return f"<RegionFaults {self._active}>"
 
     def update(self) -> None:
         """Read the active faults again."""
-        self.active = [fault for fault in self._faults if fault.verb.kind is Kind.REGION]
+        self._active = [fault for fault in self._faults if fault.verb.kind is Kind.REGION]
 
     @property
     def down(self) -> list[str]:
         """The Regions that have an outage, in alphabetical order."""
-        return sorted({fault.fields["region"] for fault in self.active if fault.name == "region_outage"})
+        return sorted({fault.fields["region"] for fault in self._active if fault.name == "region_outage"})
 
     @property
     def groups(self) -> list[list[list[str]]]:
         """The groups of each fault that partitions Regions."""
-        return [fault.fields["groups"] for fault in self.active if fault.name == "partition_regions"]
+        return [fault.fields["groups"] for fault in self._active if fault.name == "partition_regions"]
 
     def outage(self, region: str) -> Fault | None:
         """Return the outage of a Region."""
-        return next((fault for fault in self.active if fault.fields.get("region") == region), None)
+        return next((fault for fault in self._active if fault.fields.get("region") == region), None)
 
     def cut(self, one: str, other: str) -> Fault | None:
         """Return a fault because of which two Regions cannot reach each other. One that is in no group reaches all."""
-        for fault in self.active:
+        for fault in self._active:
             groups = [group for group in fault.fields.get("groups", ()) if one in group or other in group]
             if len(groups) > 1 or fault.fields.get("region") in (one, other):
                 return fault
@@ -49,7 +49,7 @@ class RegionFaults:
         named = {"table": table, "from": sender, "to": receiver}
         lags = [
             fault
-            for fault in self.active
+            for fault in self._active
             if fault.name == "replication_lag"
             and all(fault.fields.get(field, value) == value for field, value in named.items())
         ]
@@ -57,7 +57,7 @@ class RegionFaults:
 
     def holds_back(self, table: str, sender: str, receiver: str) -> bool:
         """Whether a fault stops or delays such writes, so that nothing must wait for them."""
-        return bool(self.active and (self.cut(sender, receiver) or self.lag(table, sender, receiver)))
+        return bool(self._active and (self.cut(sender, receiver) or self.lag(table, sender, receiver)))
 
 
 NO_REGION_FAULTS: Final = RegionFaults(())

@@ -216,7 +216,7 @@ class Node:
         """Use new lag faults."""
         self.host.keep_history(lag_faults.history_s)
         self.supervisor.child(Indexer).notify()
-        self.supervisor.child(Replicator).notify()
+        self.supervisor.child(Replicator).faults_changed()
 
     async def wait_unused(self) -> None:
         """Return when this node has no replicas and performs no operations, or has ended. A removed node soon does."""

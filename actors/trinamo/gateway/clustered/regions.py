@@ -75,6 +75,8 @@ class ClusterRegions:
             await self._records.wait_until_stable(address)
         elif self._records.settled:
             await self._wait_until_active(address, new)
+            await self._replicas.receive(self._records.known(new))  # so that all links are up
+            await self._replicas.deliver(self._records.known(new))
         shown = table.replicas
         assert shown is not None, "it has the new replica"
         others = tuple(each for each in shown.others if each.address.region != new.region)

@@ -1,7 +1,7 @@
 """The other replicas of a global table, as the requests of one Region meet them (docs/design/regions.md).
 
 In settled mode a request first waits until its Region has the writes that the others have acknowledged. It does not wait
-for a Region that a fault holds back, nor for more than two seconds.
+for writes that a fault holds back, nor for more than two seconds.
 """
 
 from collections.abc import Iterator
@@ -37,7 +37,7 @@ class Replicas:
         self._view = records.view
         self._router = router
         self._asked: dict[str, list[tuple[PartitionRecord, WaitForIndex]]] = {}  # by the id of the table
-        self._asked_in = self._view.tables, faults.active
+        self._asked_in = self._view.tables
 
     def __repr__(self) -> str:
         return f"<Replicas {self.faults!r}>"
@@ -48,12 +48,15 @@ class Replicas:
         """Whether this node knows at once that `receive` need not wait."""
         if table_id not in self._view.routes or not self._view.routes[table_id].record.peers:
             return True
-        state = self._view.tables, self.faults.active  # every change replaces one of these
-        if state[0] is not self._asked_in[0] or state[1] is not self._asked_in[1]:
-            self._asked, self._asked_in = {}, state
+        if self._asked_in is not self._view.tables:  # every change of the view replaces this dict
+            self._asked, self._asked_in = {}, self._view.tables
         asked = self._asked.get(table_id)
         if asked is None:
-            asked = [call for pair in self._incoming(table_id) for call in replication_waits(*pair)]
+            asked = [
+                call
+                for pair in self._incoming(table_id)
+                for call in replication_waits(*pair, unless_held=True)
+            ]
             self._asked[table_id] = asked
         return all(self._router.answer_now(route, request) for route, request in asked)
 
@@ -67,7 +70,10 @@ class Replicas:
     async def _wait(self, table_id: str) -> None:
         while True:
             try:
-                await for_each(self._incoming(table_id), lambda pair: wait_replicated(self._router, *pair))
+                await for_each(
+                    self._incoming(table_id),
+                    lambda pair: wait_replicated(self._router, *pair, unless_held=True),
+                )
             except WrongEpoch:
                 continue  # a partition was split, and the view shows that by now
             except OperatingError:
@@ -75,20 +81,19 @@ class Replicas:
             return
 
     async def deliver(self, table: TableRecord | None) -> None:
-        """In settled mode, wait until the other Regions have the writes of a table that is about to go."""
+        """In settled mode, wait until the other Regions have the writes of a table."""
         if table is not None and self._records.settled:
             for peer in peers_of(table, self._view.tables):
-                if peer.member and not self.faults.holds_back(table.spec.name, table.region, peer.region):
+                if peer.member is not None:
                     with suppress(OperatingError):
-                        await wait_replicated(self._router, table, peer.member.name)
+                        await wait_replicated(self._router, table, peer.member.name, unless_held=True)
 
     def _incoming(self, table_id: str) -> Iterator[tuple[TableRecord, str]]:
         routes = self._view.routes.get(table_id) if self._records.settled else None
         if routes is not None and (member := routes.record.member) is not None:
             table = routes.record
             for peer in peers_of(table, self._view.tables):
-                is_new = peer.status is TableStatus.CREATING  # it has taken no writes
-                if not is_new and not self.faults.holds_back(table.spec.name, peer.region, table.region):
+                if peer.status is not TableStatus.CREATING:  # or it has taken no writes
                     yield peer, member.name
 
     # -- the catalog ------------------------------------------------------------------------------------------

@@ -66,9 +66,12 @@ class Replication(Message):
         """Whether a member may send writes. The table itself does when a snapshot is restored."""
         return sender == self.member or any(peer.member == sender for peer in self.peers)
 
-    def synced_name(self, peer: str) -> str:
-        """Return the name under which a peer's progress counts only after the resync of this generation (`WaitForIndex`)."""
-        return f"{peer_consumer(peer)}@{self.generation}"
+    def synced_name(self, peer: str, *, unless_held: bool = False) -> str:
+        """Return the name under which a peer's progress counts only after the resync of this generation (`WaitForIndex`).
+
+        With `unless_held`, the peer does not need the writes that a fault holds back.
+        """
+        return f"{peer_consumer(peer)}@{self.generation}{'?' * unless_held}"
 
 
 def region_of(member: str) -> str:

@@ -39,7 +39,12 @@ class WallClock:
         """Advance the clock of every node. Returns the new offset. In settled mode, also expires items and scales tables."""
         if self._settled and seconds >= RETENTION_S:  # streams will forget all changes so far
             await everywhere(self._cluster, "catch up triggers")
-        catalog = live_node(self._cluster).catalog
+        node = live_node(self._cluster)
+        catalog = node.catalog
+        for record in [each for each in node.view.tables.values() if each.peers]:
+            await node.database.replicas.receive(
+                record
+            )  # or an item expires that another Region has given more time
         try:
             offset_us = await catalog.advance_clock(seconds)
         except OperatingError as error:

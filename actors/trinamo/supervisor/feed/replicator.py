@@ -10,16 +10,19 @@ This node runs a worker for each partition that it leads and each peer of its ta
 1. The receiver compares stamps. So anything may be sent twice, in any order, and by two nodes that both believe they lead.
 2. A peer that lags too much is detached: its cursor skips the feed, in the log entry that begins a resync.
 3. A peer counts as caught up only when no resync is pending.
+4. In settled mode a fault holds back only the writes that were made after it began.
 """
 
 from collections.abc import Iterable, Sequence
+from contextlib import suppress
 from typing import Final
 
 import attrs
 
-from trinamo.base import WrongEpoch
-from trinamo.cluster.global_tables import find_peer
+from trinamo.base import OperatingError, WrongEpoch
+from trinamo.cluster.global_tables import find_peer, peers_of
 from trinamo.cluster.records import PartitionRecord, TableRecord
+from trinamo.cluster.replication import wait_replicated
 from trinamo.cluster.tasks import for_each
 from trinamo.cluster.view import Routes
 from trinamo.lsm.layout import STAMP, Kind
@@ -29,11 +32,19 @@ from trinamo.partition.reads.feed_progress import FeedProgress
 from trinamo.partition.reads.replication import read_stamped
 from trinamo.partition.state.feed import BACKFILLED, Change
 from trinamo.partition.state.replication import RESYNC, Resync, decode_row, encode_row
-from trinamo.partition.state.settings import FeedConsumer, Peer, Replication, peer_consumer, region_of
+from trinamo.partition.state.settings import (
+    NOT_NEEDED,
+    PEER,
+    FeedConsumer,
+    Peer,
+    Replication,
+    peer_consumer,
+    region_of,
+)
 from trinamo.partition.state.stamps import is_from, member_of
 from trinamo.partition.state.state_machine import StateMachine
 from trinamo.partition.state.stored import item_of, version_of
-from trinamo.supervisor.feed.feed_workers import FeedWorker, FeedWorkers, read_entries
+from trinamo.supervisor.feed.feed_workers import FeedRange, FeedWorker, FeedWorkers, read_entries
 from trinamo.supervisor.feed.indexer import CHANGES_AT_ONCE, COLLECTING_S
 from trinamo.supervisor.feed.trailing_cursor import TrailingCursor
 from trinamo.supervisor.loop.control_context import ControlContext, LedPartition
@@ -57,6 +68,12 @@ class Replicator(FeedWorkers):
 
     def make_worker(self, key: WorkerKey) -> "PeerWorker":
         return PeerWorker(self.context, key)
+
+    def faults_changed(self) -> None:
+        """Tell all workers, before the next request, that faults have begun or ended."""
+        for worker in self._workers.values():
+            assert isinstance(worker, PeerWorker)
+            worker.faults_changed()
 
 
 @attrs.frozen
@@ -85,6 +102,25 @@ class PeerWorker(FeedWorker):
         self._counted = 0  # the last entry for which a cut was counted
         share = 0.0 if context.settled else context.random.random()
         self._usual_lag_s = 0.0 if context.settled else LAG_MIN_S + share * (LAG_MAX_S - LAG_MIN_S)
+        self._is_held = self._find_held(context.find_led(key.partition))
+        self._held_after = 0  # the last entry with a write from before the present fault
+
+    def _find_held(self, led: LedPartition | None) -> bool:
+        """Whether a fault stops or delays the writes."""
+        receiver = region_of(self.key.name.removeprefix(PEER))
+        faults = self.context.region_faults
+        return led is not None and faults.holds_back(led.table.spec.name, led.table.region, receiver)
+
+    def faults_changed(self) -> None:
+        """Note where a fault begins in the feed. When it ends, make requests wait for what it has held back."""
+        led = self.context.find_led(self.key.partition)
+        was_held, self._is_held = self._is_held, self._find_held(led)
+        if led is not None and (replication := led.replica.state.settings.replication) is not None:
+            if self._is_held and not was_held and self.context.settled:
+                self._held_after = led.replica.state.feed.last_own
+            peer = self.key.name.removeprefix(PEER)
+            led.replica.feed_progress.forget(replication.synced_name(peer, unless_held=True))
+        self.notify()
 
     async def has_read(self, led: LedPartition, source: PartitionRecord, up_to: int) -> bool:
         """Do not wait for the partition that this one was split off: stamps keep the writes of an item in order."""
@@ -103,12 +139,16 @@ class PeerWorker(FeedWorker):
             await self._cursor.advance(led, self._position)
             return 0
         cut = self.context.region_faults.cut(led.table.region, link.target.region)
-        if cut is not None:
-            if max(self._position, self._counted) < led.replica.state.feed.last_own:
-                self._counted = led.replica.state.feed.last_own
-                cut.fires()
-            return cursor_due_s
         try:
+            if self._position < self._held_after:
+                changes = read_entries(led, self._position, CHANGES_AT_ONCE)
+                await self._send_changes(link, changes.truncated(min(changes.up_to, self._held_after)))
+                return 0
+            if cut is not None:
+                if max(self._position, self._counted) < led.replica.state.feed.last_own:
+                    self._counted = led.replica.state.feed.last_own
+                    cut.fires()
+                return cursor_due_s
             waits_s = cursor_due_s, await self._resync(link), await self._send_feed(link, progress)
         except WrongEpoch:  # a partition of the peer was split
             return 0
@@ -140,11 +180,16 @@ class PeerWorker(FeedWorker):
         if self._position >= feed.last_own:  # the other records came from other Regions
             self._position = max(self._position, progress.last)
         progress.index_applied(self.key.name, self._position)
-        synced = link.replication.synced_name(link.peer.member)
-        if link.resync.rest is None and self._position >= link.resync.needs:
-            progress.index_applied(synced, self._position)
-        else:
-            progress.forget(synced)
+        self._is_held = self._find_held(link.led)
+        is_synced = link.resync.rest is None and self._position >= link.resync.needs
+        for unless_held in (False, True):
+            name = link.replication.synced_name(link.peer.member, unless_held=unless_held)
+            if unless_held and self._is_held and self._position >= self._held_after:
+                progress.index_applied(name, NOT_NEEDED)
+            elif is_synced:
+                progress.index_applied(name, self._position)
+            else:
+                progress.forget(name)
 
     def _must_detach(self, link: _Link, progress: FeedProgress) -> bool:
         if self._position >= link.led.replica.state.feed.last_own:
@@ -192,15 +237,18 @@ class PeerWorker(FeedWorker):
                 changes, is_last = changes.truncated(early[0] - 1), True
         if is_last:
             self._collecting_until = clock.monotonic() + COLLECTING_S
+        await self._send_changes(link, changes)
+        return 0
+
+    async def _send_changes(self, link: _Link, changes: FeedRange) -> None:
         rows = [
             (change.key, change.new_size, change.new, change.stamp)
             for _, _, change in changes.changes
             if is_own(change, link.replication)
         ]
-        self._lag_s(link, fires=bool(rows))
+        self._lag_s(link, fires=bool(rows) and changes.up_to > self._held_after)
         if await self._send(link, rows, None):
             self._position = changes.up_to
-        return 0
 
     # -- the resync -------------------------------------------------------------------------------------------
 
@@ -211,6 +259,8 @@ class PeerWorker(FeedWorker):
             return None
         if self._resync_seen[0] != (resync.reason, resync.detached_at):
             self._resync_seen = (resync.reason, resync.detached_at), now
+            await self._receive_last_writes(link)
+            return 0
         lag_s, is_copy = self._lag_s(link), link.peer.is_filled
         read = read_stamped(state, resync.rest, link.led.replica.reads.rows_max(), all_items=is_copy)
         rows = [row for row in read.rows if is_copy or _is_responsible(link, row[3])]
@@ -227,6 +277,15 @@ class PeerWorker(FeedWorker):
             self.context.failpoints.crash_point("regions: resync sent, not saved")
             await self._save(link, attrs.evolve(resync, rest=read.rest, needs=needs))
         return 0
+
+    async def _receive_last_writes(self, link: _Link) -> None:
+        """Wait for the writes that are on their way from Regions with an outage, so that the resync passes them on."""
+        for peer in peers_of(link.led.table, self.context.view.tables):
+            if peer.region in link.down:
+                with suppress(OperatingError):
+                    await wait_replicated(
+                        self.context.router, peer, link.replication.member, unless_held=True
+                    )
 
     def _unsent_entry(self, state: StateMachine, link: _Link, row: StampedRow) -> int:
         """Return the entry that wrote a row if it has yet to be sent from the feed, else 0."""

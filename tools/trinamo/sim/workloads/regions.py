@@ -163,7 +163,25 @@ class Regions(Workload):
         with context.rng.for_task("operator"), trio.move_on_at(until):
             while self._changes:
                 await context.sleep(context.rng.random() * (until - context.now()) / len(self._changes))
+                if self._changes[0] in self.members and context.rng.random() < 0.7:
+                    await self._strand_writes(self._changes[0], until)
                 await self.until(self._change_next)
+
+    async def _strand_writes(self, region: str, until: float) -> None:
+        """Let the last writes of a Region that will leave reach only some of the others."""
+        context = self.context
+        lag = {
+            "verb": "replication_lag",
+            "from": region,
+            "to": context.rng.choice(REGIONS[:2]),
+            "lag_ms": 60_000,
+        }
+        await self.sender.control(
+            "operator", "faults", lag | {"seconds": until - context.now()}, PATIENCES_S[-1]
+        )
+        for node in context.live()[:1]:
+            await self._write("operator", node, region, "put", "last")
+        await context.sleep(1.0)
 
     async def _inject_faults(self, until: float) -> None:
         context, rng = self.context, self.context.rng
