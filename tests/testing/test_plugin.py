@@ -230,7 +230,7 @@ def test_a_mistake_in_the_mark_is_refused_with_a_hint(tmp_path: Path) -> None:
         "tables={'TableName': 'orders'}": "must be a list: tables=[ORDERS]",
         "tables=['none.yaml']": "none.yaml: No such file or directory",
         "mode='realstic'": "mode of the mark dynamodb is settled or realistic, not 'realstic'",
-        "table=[]": "takes the keywords tables, parameters, mode, throttling and partition_limit, not table",
+        "table=[]": "takes the keywords tables, parameters, mode, throttling, partition_limit and regions, not table",
         "[]": "takes the keywords tables, parameters, mode",
     }
     tests = (f"@pytest.mark.dynamodb({mark})\ndef test_{n}():\n    pass\n" for n, mark in enumerate(marks))

@@ -19,6 +19,7 @@ from trinamo.cluster import (
     CatalogView,
     Router,
     TablePlacement,
+    TableRecord,
     TransactionCoordinator,
 )
 from trinamo.cluster.records import Topology
@@ -33,6 +34,7 @@ from trinamo.lsm import GroupCommit, Store
 from trinamo.node.lag_faults import NO_LAGS, LagFaults
 from trinamo.node.network_faults import NodeClock
 from trinamo.partition import Host, Replica
+from trinamo.partition.messages.replication import Replicate, Replicated
 from trinamo.partition.replica.bounds import Bounds
 from trinamo.s3.store import NoStore, ObjectStore
 from trinamo.supervisor.feed.indexer import Indexer
@@ -66,6 +68,7 @@ class NodeConfig:
     partition_limit: int = 1_000  # DynamoDB: the write units of a partition in a second
     shared: bool = False
     shared_account: str = DEFAULT_ACCOUNT
+    one_account: bool = False
     isolated: bool = False
     """Whether accounts are refused the tables of others (`trinamo.gateway.isolation`)."""
     shard_s: float = 4 * 3600.0  # DynamoDB: a shard is open for about 4 hours
@@ -147,6 +150,7 @@ class Node:
             index_lag_s=lag_faults.index_lag_s,
             region_faults=lag_faults.regions,
             count_expired=self.meter.count_expired,
+            charge_replicated=self._charge_replicated,
         )
         self.supervisor = Supervisor(context)
         self.database = ClusterDatabase(
@@ -157,6 +161,7 @@ class Node:
             settled=config.settled,
             shared=config.shared,
             shared_account=config.shared_account,
+            one_account=config.one_account,
             isolated=config.isolated,
             throttling=config.throttling,
             is_delayed=lag_faults.delays_index,
@@ -183,6 +188,14 @@ class Node:
         return limiter, Throttling(
             self.world.clock, limiter, self.view, self.transactions, settled=self.config.settled
         )
+
+    async def _charge_replicated(
+        self, source: TableRecord, target: TableRecord, request: Replicate, answer: Replicated
+    ) -> None:
+        from trinamo.gateway.replicated_writes import charge_replicated
+
+        now = self.world.clock.wall()
+        await charge_replicated(self.meter, self.limiter, source, target, request, answer, now)
 
     def __repr__(self) -> str:
         return f"<Node {self.id} {'alive' if self.alive else 'dead'} {self.host!r}>"

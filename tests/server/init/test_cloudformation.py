@@ -114,7 +114,7 @@ def test_a_global_table_has_the_settings_of_its_replica(tmp_path):
     books = {**resource("books", Replicas=replicas), "Type": "AWS::DynamoDB::GlobalTable"}
     initial = Project(tmp_path, {"t.json": {"Resources": {"Books": books}}}).read()
     assert initial.tables[0].creation["DeletionProtectionEnabled"] is True
-    assert initial.notes[0].endswith("table books gets no replica in eu-north-1")
+    assert (initial.tables[0].replicas.regions, initial.notes) == (["eu-north-1"], [])
 
 
 def stack(location, **parameters):

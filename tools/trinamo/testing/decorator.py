@@ -192,6 +192,7 @@ def mock_dynamodb(
     account: str | None = None,
     throttling: bool | None = None,
     partition_limit: int | None = None,
+    regions: bool | None = None,
 ) -> MockDynamoDB: ...
 
 
@@ -205,6 +206,7 @@ def mock_dynamodb(
     account: str | None = None,
     throttling: bool | None = None,
     partition_limit: int | None = None,
+    regions: bool | None = None,
 ) -> T | MockDynamoDB:
     """Let a cluster answer the DynamoDB requests of botocore and aiobotocore, in place of moto's `mock_aws`.
 
@@ -223,6 +225,7 @@ def mock_dynamodb(
         account,
         throttling=throttling,
         partition_limit=partition_limit,
+        regions=regions,
     )
     mock = MockDynamoDB(options.checked())
     return mock if target is None else mock(target)

@@ -96,11 +96,15 @@ class TrioCluster(AsyncPermissionMethods):
         if not tables:
             return
         from trinamo.server.init.loader import InitialLoader
+        from trinamo.testing.environment import region as region_of_clients
         from trinamo.testing.loading import load_tables
 
         cluster = self._cluster
-        loader = InitialLoader(cluster.layers.engine, cluster.clock, cluster.config.region)
-        await load_tables(loader, tables, parameters, shared=cluster.config.shared)
+        loader = InitialLoader(
+            cluster.layers.engine, cluster.clock, cluster.config.region, cluster.config.is_remote
+        )
+        home = region_of_clients() if cluster.config.one_account else None
+        await load_tables(loader, tables, parameters, shared=cluster.config.shared, region=home)
 
     async def trigger(
         self,
@@ -216,6 +220,16 @@ class TrioCluster(AsyncPermissionMethods):
         """Return the global tables with their lags and lost writes, as `GET /_trinamo/regions` does."""
         return await self._cluster.show_regions({} if table is None else {"table": table})
 
+    async def lost_writes(self, table: str) -> list[dict[str, Any]]:
+        """Return the last 100 writes of a global table that one of another Region has overwritten unseen, the newest first.
+
+        Each has the `key`, and the `region`, `time` and `item` of the write that `lost` and of the one that `won`. Raises
+        `ValueError` if there is no such global table.
+        """
+        from trinamo.testing.lost_writes import LISTED_MAX, lost_writes_in
+
+        return lost_writes_in(await self._cluster.show_regions({"table": table, "lost": LISTED_MAX}), table)
+
 
 add_deprecated_names(TrioCluster)
 
@@ -232,10 +246,12 @@ async def cluster(
     s3: StoreChoice = None,
     throttling: bool = False,
     partition_limit: int = 1000,
+    regions: bool = False,
 ) -> AsyncIterator[TrioCluster]:
     """Run a cluster in memory, in this event loop, until the end of the block.
 
-    `seed` is that of its random numbers. If it is `shared`, all accounts and Regions have the same tables. `address` is
+    `seed` is that of its random numbers. If it is `shared`, all accounts and Regions have the same tables; with
+    `regions` only the accounts do. `address` is
     a bound socket to listen on; by default, the system chooses a port. `s3` is a directory or a URL with the buckets of
     exports and imports; by default they are those of moto's `mock_aws`. With `throttling`, requests beyond a capacity are
     refused, and a partition accepts `partition_limit` write units a second, and three times as many read units.
@@ -245,7 +261,8 @@ async def cluster(
         partitions=partitions,
         mode=mode,
         seed=seed,
-        shared=shared,
+        shared=shared and not regions,
+        one_account=shared and regions,
         s3=choose_store(s3),
         throttling=throttling,
         partition_limit=partition_limit,

@@ -9,9 +9,15 @@ from trinamo.server.init.loader import InitialLoader
 
 
 async def load_tables(
-    loader: InitialLoader, tables: Iterable[Declared], parameters: Mapping[str, str] | None, *, shared: bool
+    loader: InitialLoader,
+    tables: Iterable[Declared],
+    parameters: Mapping[str, str] | None,
+    *,
+    shared: bool,
+    region: str | None = None,
 ) -> None:
-    """Raises `ValueError` with one line."""
-    initial = read_initial(tables, Given(parameters or {}, os.environ), shared=shared)
+    """`region` is that of clients which name none, if not only variables say it. Raises `ValueError` with one line."""
+    environment = os.environ if region is None else {**os.environ, "AWS_REGION": region}
+    initial = read_initial(tables, Given(parameters or {}, environment), shared=shared)
     tell(initial.notes)
     await loader.load(initial.tables)

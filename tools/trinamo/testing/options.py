@@ -21,6 +21,7 @@ class Kind(NamedTuple):
     account: str | None = None
     throttling: bool = False
     partition_limit: int = PARTITION_LIMIT
+    regions: bool = False
 
 
 class Options(NamedTuple):
@@ -35,6 +36,7 @@ class Options(NamedTuple):
     """Only the settings have it."""
     throttling: bool | None = None
     partition_limit: int | None = None
+    regions: bool | None = None
 
     def checked(self) -> "Options":
         """Return the options, with tables that can be read again. Raises `ValueError`."""
@@ -44,8 +46,9 @@ class Options(NamedTuple):
             raise ValueError(f"mode of {self.origin} is settled or realistic, not {self.mode!r}")
         if self.account is not None and not re.fullmatch(r"'[0-9]{12}'", repr(self.account)):
             raise ValueError(f"account of {self.origin} is a string of twelve digits, not {self.account!r}")
-        if self.throttling is not None and not isinstance(self.throttling, bool):
-            raise ValueError(f"throttling of {self.origin} is True or False, not {self.throttling!r}")
+        for name, value in ("throttling", self.throttling), ("regions", self.regions):
+            if value is not None and not isinstance(value, bool):
+                raise ValueError(f"{name} of {self.origin} is True or False, not {value!r}")
         if (limit := self.partition_limit) is not None:
             if type(limit) is not int or not 1 <= limit <= PARTITION_LIMIT:
                 raise ValueError(f"partition_limit of {self.origin} is from 1 to 1000, not {limit!r}")

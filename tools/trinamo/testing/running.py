@@ -83,7 +83,7 @@ class RunningCluster(PermissionMethods):
             headers["Authorization"] = f"Bearer {self._token}"
         given = {member: value for member, value in body.items() if value is not None}
         status, answer = self._send(
-            method, f"/_trinamo/{quote(name, safe='/?=')}", headers, None if method == "GET" else given
+            method, f"/_trinamo/{quote(name, safe='/?=&')}", headers, None if method == "GET" else given
         )
         if status != 200:
             raise ControlRefused(answer.get("error") or f"{self.url} is no Trinamo: it answers {status}")
@@ -160,8 +160,15 @@ class RunningCluster(PermissionMethods):
 
     _take_baseline = snapshot
 
-    def split(self, table: str, key: dict[str, Any] | None = None, *, index: str | None = None) -> list[int]:
-        answer = self.control("POST", "split", table=table, key=key, index=index)
+    def split(
+        self,
+        table: str,
+        key: dict[str, Any] | None = None,
+        *,
+        index: str | None = None,
+        region: str | None = None,
+    ) -> list[int]:
+        answer = self.control("POST", "split", table=table, key=key, index=index, region=region)
         return [each["id"] for each in answer["partitions"]]
 
     def add_node(self) -> str:
@@ -186,6 +193,14 @@ class RunningCluster(PermissionMethods):
 
     def transactions(self) -> dict[str, Any]:
         return self.control("GET", "transactions")
+
+    def regions(self, table: str | None = None) -> dict[str, Any]:
+        return self.control("GET", "regions" if table is None else f"regions?table={table}")
+
+    def lost_writes(self, table: str) -> list[dict[str, Any]]:
+        from trinamo.testing.lost_writes import LISTED_MAX, lost_writes_in
+
+        return lost_writes_in(self.control("GET", f"regions?lost={LISTED_MAX}&table={table}"), table)
 
     def trigger(self, *_: object, **__: object) -> NoReturn:
         raise ControlRefused(

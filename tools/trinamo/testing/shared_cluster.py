@@ -236,16 +236,20 @@ class SharedCluster:
                 )
 
     def _start(self, kind: Kind) -> "ThreadCluster":
-        mode, account, throttling, partition_limit = kind
+        mode, account, throttling, partition_limit, regions = kind
         if self._socket is None and throttling:
             raise WrongOptions(f"a test cannot change the server at {self.url}: start that with --throttling")
-        if self._socket is None and kind != self.defaults.kind(Kind()):
+        if self._socket is None and kind._replace(regions=False) != self.defaults.kind(Kind()):
             raise WrongOptions(f"a test cannot change the mode or the account of the server at {self.url}")
         remote = self.remote()
         if throttling and "upstream" in remote:
             from trinamo.server.upstream.cluster import needs_nodes
 
             raise needs_nodes("throttling")
+        if regions and remote:
+            raise WrongOptions(
+                "regions=True needs Trinamo alone: an upstream or a compared endpoint has one Region"
+            )
         self.stop()
         if self._socket is None:
             from trinamo.testing.running import ControlRefused, RunningCluster
@@ -254,6 +258,8 @@ class SharedCluster:
                 running = self._running.enter_context(RunningCluster(self.url, account, environment.region()))
             except (ConnectionError, ControlRefused) as error:
                 raise WrongOptions(f"dynamodb_endpoint: {error}") from None
+            if regions and running.regions()["shared"]:
+                raise WrongOptions(f"regions=True needs a server without --shared, unlike that at {self.url}")
             cluster = cast("ThreadCluster", running)  # it has the same methods
         else:
             from trinamo.base.collector import importing
@@ -271,6 +277,7 @@ class SharedCluster:
                     s3=self.defaults.s3,
                     throttling=throttling,
                     partition_limit=partition_limit,
+                    regions=regions,
                     _remote=remote,
                 )
             )

@@ -222,9 +222,11 @@ class ThreadCluster(PermissionMethods):
     def __repr__(self) -> str:
         return f"<ThreadCluster at {self.url}>"
 
-    def request(self, operation: str, parameters: Mapping[str, Any]) -> dict[str, Any]:
+    def request(
+        self, operation: str, parameters: Mapping[str, Any], *, region: str | None = None
+    ) -> dict[str, Any]:
         """Perform an operation of the API without HTTP, with its JSON parameters and result. Raises `ApiError`."""
-        return self._thread.wait(self._thread.cluster.request, operation, parameters)
+        return self._thread.wait(self._thread.cluster.request, operation, parameters, region=region)
 
     def send(
         self, method: str, target: str, headers: Mapping[str, str], body: bytes, timeout: float | None = None
@@ -291,12 +293,19 @@ class ThreadCluster(PermissionMethods):
         """Keep what fixtures have written, for `reset`. Unlike a snapshot, this also works with an upstream."""
         return self._thread.wait(self._thread.cluster._cluster.take_baseline)
 
-    def split(self, table: str, key: dict[str, Any] | None = None, *, index: str | None = None) -> list[int]:
+    def split(
+        self,
+        table: str,
+        key: dict[str, Any] | None = None,
+        *,
+        index: str | None = None,
+        region: str | None = None,
+    ) -> list[int]:
         """Split the largest partition of a table or of its global index, or the one with `key` before that key.
 
         Return the ids of both parts.
         """
-        return self._thread.wait(self._thread.cluster.split, table, key, index=index)
+        return self._thread.wait(self._thread.cluster.split, table, key, index=index, region=region)
 
     def add_node(self) -> str:
         """Add a node, and return its name. It takes over its share of the replicas while requests continue."""
@@ -310,7 +319,12 @@ class ThreadCluster(PermissionMethods):
         """Count the requests of a block: `with cluster.usage() as used`, then `used.read_units`, `used.cost` and more."""
         from trinamo.testing.used import Usage
 
-        usage, call = call_with_cluster(self, lambda cluster: cluster.usage), self._thread.call
+        usage = call_with_cluster(self, lambda cluster: cluster.usage)
+
+        def call(work: Callable[[Any], R], argument: Any) -> R:
+            self._thread.wait(usage.wait_for_replication)
+            return self._thread.call(work, argument)
+
         return Usage(lambda request: call(usage.record, request), lambda name: call(usage.report_here, name))
 
     def describe(self) -> dict[str, Any]:
@@ -323,6 +337,14 @@ class ThreadCluster(PermissionMethods):
     def transactions(self) -> dict[str, Any]:
         """Return the transactions in doubt, as `GET /_trinamo/transactions` does."""
         return self._thread.wait(self._thread.cluster.transactions)
+
+    def regions(self, table: str | None = None) -> dict[str, Any]:
+        """Return the global tables with their lags and lost writes, as `GET /_trinamo/regions` does."""
+        return self._thread.wait(self._thread.cluster.regions, table)
+
+    def lost_writes(self, table: str) -> list[dict[str, Any]]:
+        """Return the last writes of a global table that lost a conflict: see `TrioCluster.lost_writes`."""
+        return self._thread.wait(self._thread.cluster.lost_writes, table)
 
 
 def call_with_cluster(cluster: ThreadCluster, work: Callable[[Cluster], R]) -> R:
@@ -343,6 +365,7 @@ def cluster_in_thread(
     s3: StoreChoice = None,
     throttling: bool = False,
     partition_limit: int = 1000,
+    regions: bool = False,
     _remote: Mapping[str, Any] | None = None,
 ) -> Iterator[ThreadCluster]:
     """Run a cluster in memory, in a thread, until the end of the block. The arguments are those of `cluster`.
@@ -356,9 +379,10 @@ def cluster_in_thread(
         **({} if account is None else {"shared_account": account}),
     }
     chosen |= {"throttling": throttling, "partition_limit": partition_limit}
+    chosen |= {"shared": shared and not regions, "one_account": shared and regions}
     chosen |= _remote or {}
     thread = _Thread(
-        {"nodes": nodes, "partitions": partitions, "mode": mode, "seed": seed, "shared": shared, **chosen},
+        {"nodes": nodes, "partitions": partitions, "mode": mode, "seed": seed, **chosen},
         address,
     )
     thread.start()

@@ -76,6 +76,11 @@ class Usage:
         return _total(self.report, "write_units")
 
     @property
+    def replicated_write_units(self) -> float:
+        """What the writes of global tables have consumed in the other Regions. Their indexes consume `write_units`."""
+        return float(self.report["totals"].get("replicated_write_units", 0))
+
+    @property
     def requests(self) -> int:
         """Requests for items and stream records, failed ones too. A batch is one, and so is each page and each retry."""
         return int(_total(self.report, "requests"))

@@ -47,10 +47,12 @@ export function usagePage([name]) {
 
 const link = (name) => `#/usage/${encodeURIComponent(name)}`;
 
+const written = (sums) => (sums.write_units ?? 0) + (sums.replicated_write_units ?? 0);
+
 function unitsByTable(report) {
   const units = new Map();
   for (const { table: name, totals } of report.tables)
-    if (name) units.set(name, (units.get(name) ?? 0) + totals.read_units + totals.write_units);
+    if (name) units.set(name, (units.get(name) ?? 0) + totals.read_units + written(totals));
   return units;
 }
 
@@ -77,7 +79,7 @@ function details(name, report, draw) {
     ),
     series.partitions.length > 0 && heatMap(series.partitions, now),
   ];
-  const [read, write] = [totals.read_units, totals.write_units].map(number);
+  const [read, write] = [totals.read_units, written(totals)].map(number);
   return [
     h(
       "div.table-head",
@@ -125,7 +127,7 @@ function operations(tables) {
       h(
         "tr",
         h("td", operation, index && [" ", h("span.tag", index)]),
-        cells(sums.requests, sums.read_units, sums.write_units, (sums.read_throttles ?? 0) + (sums.write_throttles ?? 0)),
+        cells(sums.requests, sums.read_units, written(sums), (sums.read_throttles ?? 0) + (sums.write_throttles ?? 0)),
       ),
     ),
   );

@@ -32,12 +32,20 @@ class ClusterDatabase:
         settled: bool = True,
         shared: bool = False,
         shared_account: str = DEFAULT_ACCOUNT,
+        one_account: bool = False,
         isolated: bool = False,
         throttling: bool = False,
         is_delayed: IsDelayed = never_delayed,
         region_faults: RegionFaults = NO_REGION_FAULTS,
     ) -> None:
-        records = TableRecords(clock, catalog, settled=settled, shared=shared, shared_account=shared_account)
+        records = TableRecords(
+            clock,
+            catalog,
+            settled=settled,
+            shared=shared,
+            shared_account=shared_account,
+            one_account=one_account,
+        )
         self.records = records
         self.replicas = replicas = Replicas(clock, records, router, region_faults)
         self.items = ClusterItems(clock, catalog.view, router, settled=settled, is_delayed=is_delayed)

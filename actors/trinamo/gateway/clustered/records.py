@@ -46,6 +46,7 @@ class TableRecords:
         settled: bool,
         shared: bool,
         shared_account: str = DEFAULT_ACCOUNT,
+        one_account: bool = False,
     ) -> None:
         self.settled = settled
         self.view = catalog.view
@@ -53,13 +54,18 @@ class TableRecords:
         self._catalog = catalog
         self._shared = shared
         self._shared_account = shared_account
+        self._one_account = one_account
 
     def __repr__(self) -> str:
         return f"<TableRecords {self.view!r}>"
 
     def resolve(self, address: TableAddress) -> TableAddress:
         """Return the address of a table in the catalog. With `--shared`, all accounts and Regions share one namespace."""
-        return TableAddress(self._shared_account, _SHARED_REGION, address.name) if self._shared else address
+        if self._shared:
+            return TableAddress(self._shared_account, _SHARED_REGION, address.name)
+        return (
+            TableAddress(self._shared_account, address.region, address.name) if self._one_account else address
+        )
 
     def known(self, address: TableAddress) -> TableRecord | None:
         """Return the record of a table from this node's view."""

@@ -6,6 +6,7 @@
 """
 
 from itertools import islice
+from typing import Final
 
 from trinamo.lsm.layout import ITEM, STAMP, Kind
 from trinamo.model.requests.capacity import write_units
@@ -42,6 +43,9 @@ from trinamo.partition.state.stamps import has_seen, is_from, member_of, time_of
 from trinamo.partition.state.stored import Value
 from trinamo.wire import Message
 
+REPLACED_BYTES_MAX: Final = 1 << 20
+"""Of the old items in one answer. The sender repeats its request for the other rows."""
+
 
 def replicate(request: Replicate, evaluation: Evaluation) -> Message:
     """Write the rows that win. The partition's own settings say who may send them: a worker's catalog may be old."""
@@ -53,6 +57,8 @@ def replicate(request: Replicate, evaluation: Evaluation) -> Message:
             False
         )  # the indexes of a new table do not read the entry that has its first settings
     complete, applied = True, []
+    replaced: list[tuple[int, bytes | None]] = []
+    replaced_bytes = 0
     for position, row in enumerate(request.rows):
         key, size, item, stamp = row
         held = evaluation.get(STAMP, key)
@@ -62,11 +68,15 @@ def replicate(request: Replicate, evaluation: Evaluation) -> Message:
                 change_item(key, Value(size, item), evaluation)
         elif held is not None and not wins(stamp, held.data):
             continue
-        elif evaluation.is_locked(key):
+        elif evaluation.is_locked(key) or replaced_bytes > REPLACED_BYTES_MAX:
             complete = False
         else:
             if held is not None and is_from(held.data, replication.origin) and not has_seen(stamp, held.data):
                 _record_loss(row, held.data, evaluation)
+            if request.return_old:
+                old = evaluation.get(ITEM, key)
+                replaced.append((0, None) if old is None else (old.size, old.data))
+                replaced_bytes += 0 if old is None else len(old.data)
             old_size = change_stamped_item(
                 key, None if item is None else Value(size, item), stamp, evaluation
             )
@@ -74,7 +84,7 @@ def replicate(request: Replicate, evaluation: Evaluation) -> Message:
         evaluation.propose_if_large()
     if applied and request.sender != replication.member:
         _count(request, applied, evaluation)
-    return Replicated(complete, tuple(applied))
+    return Replicated(complete, tuple(applied), tuple(replaced))
 
 
 def wins(stamp: bytes, held: bytes) -> bool:

@@ -11,11 +11,12 @@ StampedRow = tuple[bytes, int, bytes | None, bytes]
 @immutable
 class Replicated(Message):
     """`complete` is false if the request must be sent again. `applied` are the positions of the rows that won now, each with
-    the larger of the item's two sizes."""
+    the larger of the item's two sizes. With `return_old`, `replaced` has the size and the bytes of each one's old item."""
 
     WIRE = "replication.replicated"
     complete: bool
     applied: tuple[tuple[int, int], ...] = ()
+    replaced: tuple[tuple[int, bytes | None], ...] = ()
 
 
 @immutable
@@ -29,6 +30,7 @@ class Replicate(PartitionRequest[Replicated]):
     sender: str
     rows: tuple[StampedRow, ...]
     copied_at_us: int | None = None
+    return_old: bool = False
 
     def fits_range(self, start: bytes, end: bytes) -> bool:
         return all(start <= row[0] and (not end or row[0] < end) for row in self.rows)

@@ -64,6 +64,12 @@ class ClusterUsage:
             for capacity, total in ((READ, units.read), (WRITE, units.write))
         }
 
+    async def wait_for_replication(self) -> None:
+        """In settled mode, wait until the writes of global tables are counted in all Regions that no fault holds back."""
+        for node in self._cluster.nodes[:1]:
+            for record in [each for each in node.view.tables.values() if each.peers]:
+                await node.database.replicas.receive(record)
+
     async def clear(self, account: str | None = None, region: str | None = None) -> None:
         """Forget the usage of all tables, or of those of an account or Region."""
         await everywhere(self._cluster, "clear usage", account=account, region=region)

@@ -29,6 +29,7 @@ def usage_routes(usage: ClusterUsage, *, shared: bool) -> dict[tuple[str, str], 
         selection = {name: query.get(name) for name in (("table",) if shared else _PARAMETERS[:3])}
         series = query.get("series", "0") not in ("0", "false")
         parts = PARTS if series else ("counts", "minutes", "keys")
+        await usage.wait_for_replication()
         snapshot = await usage.snapshot(parts, recording=recording, **selection)
         return usage.report(snapshot, runs=runs, series=series, **selection)
 
@@ -38,6 +39,7 @@ def usage_routes(usage: ClusterUsage, *, shared: bool) -> dict[tuple[str, str], 
             isinstance(name, str) and 0 < len(name) <= _NAME_SIZE_MAX
         ):
             raise BadControlRequest('usage takes {"begin": "NAME"} or {"end": "NAME"}, for a recording')
+        await usage.wait_for_replication()
         await usage.record_everywhere(body)
         return {}
 

@@ -3,6 +3,7 @@
 1. All files are read before a table is created. Items must belong to a table of one of the files.
 2. A table is created in the Region that its file or the environment names, and also in the default Region, where clients
    without a Region look for it. These are two tables, each as its template would make it there.
+3. A global table has its declared replicas. Only if the default Region is not one of them, it gets such a separate table.
 """
 
 import sys
@@ -22,10 +23,11 @@ from trinamo.server.init.declarations import (
     Source,
     read_declaration,
 )
-from trinamo.server.init.declarations.reading import REGION_VARIABLES, DeclaredItems, Request
+from trinamo.server.init.declarations.reading import REGION_VARIABLES, DeclaredItems, DeclaredReplica, Request
 from trinamo.server.init.declarations.scaling import is_for, scaling_updates
 from trinamo.server.init.declarations.settings import split_request
 from trinamo.server.init.declarations.source import Unbounded
+from trinamo.server.init.initial_replicas import InitialReplicas, replicas_of
 
 
 @attrs.frozen
@@ -38,6 +40,12 @@ class InitialTable:
     creation: Request
     updates: Sequence[tuple[str, Request]]
     items: Sequence[Request] = ()
+    replicas: InitialReplicas = InitialReplicas()
+
+    @property
+    def is_in_default_region(self) -> bool:
+        """Whether clients that name no Region find it, or a replica of it."""
+        return self.region is None or DEFAULT_REGION in self.replicas.regions
 
 
 @attrs.frozen
@@ -99,7 +107,15 @@ def _read_shared(declared: list[Declared], given: Given) -> Initial:
                 f"{table.source}: all Regions have the same tables here;"
                 f" table {table.name} of {table.region or DEFAULT_REGION} is left out"
             )
-    tables = [attrs.evolve(table, region=None) for table in last.values()]
+    tables = []
+    for table in last.values():
+        if table.replicas.strong:  # it would refuse transactions, and show nothing in return
+            found.notes.append(
+                f"{table.source}: all Regions have the same tables here;"
+                f" the strongly consistent replicas of table {table.name} are left out"
+            )
+        is_global = table.replicas.others and not table.replicas.strong  # its first Region is described too
+        tables.append(table if is_global else attrs.evolve(table, region=None, replicas=InitialReplicas()))
     return Initial(tables, [(trigger, None) for trigger, _ in found.triggers], found.notes)
 
 
@@ -119,9 +135,17 @@ def _read_for_regions(declared: list[Declared], given: Given) -> Initial:
         return found
     with suppress(ValueError):  # a template need not work in a Region that it is not meant for
         copies = _read(declared, in_default, may_repeat=True)
-        present = {table.name for table in found.tables if table.region is None}
-        found.tables.extend(table for table in copies.tables if table.name not in present)
-        found.triggers.extend(each for each in copies.triggers if each[0].table not in present)
+        present = {table.name for table in found.tables if table.is_in_default_region}
+        found.tables.extend(
+            attrs.evolve(table, replicas=InitialReplicas())
+            for table in copies.tables
+            if table.region is None and table.name not in present
+        )
+        found.triggers.extend(
+            (trigger, None)
+            for trigger, region in copies.triggers
+            if region is None and trigger.table not in present
+        )
     return found
 
 
@@ -139,7 +163,7 @@ def _read(declared: list[Declared], given: Given, *, may_repeat: bool = False) -
         attrs.evolve(table, items=_distinct(table, items.get(table.name, []), notes))
         for table in _tables(found, may_repeat)
     ]
-    tables = _with_scaling(tables, found, notes)
+    tables = _with_replicas(_with_scaling(tables, found, notes), found, notes)
     names = {table.name for table in tables}
     for part in (part for part in found.items if part.table not in names):
         reason = f"{part.source}: items for table {part.table}, which is not among the tables"
@@ -178,6 +202,28 @@ def _with_scaling(tables: list[InitialTable], found: Declaration, notes: list[st
         attrs.evolve(table, updates=[*table.updates, *scaling_updates(table.creation, declared, notes)])
         for table in tables
         for declared in [[each for each in found.scaling if is_for(each, table.name, table.region)]]
+    ]
+
+
+def _with_replicas(tables: list[InitialTable], found: Declaration, notes: list[str]) -> list[InitialTable]:
+    regions: dict[str, list[str]] = {}
+    for table in tables:
+        regions.setdefault(table.name, []).append(table.region or DEFAULT_REGION)
+    declared: dict[tuple[str, str], list[DeclaredReplica]] = {}
+    for each in found.replicas:
+        known = regions.get(str(each.table), [])
+        home = known[0] if len(known) == 1 else each.table_region or DEFAULT_REGION  # a parameter may move it
+        replica = f"{each.source}: the replica of table {each.table} in {each.region} is left out"
+        if home not in known:
+            notes.append(f"{replica}: that table is not among the tables")
+        elif each.region in known and each.region != home and each.settings is not None:
+            notes.append(f"{replica}: a table of that name is declared there")
+        else:
+            declared.setdefault((each.table, home), []).append(each)
+    return [
+        attrs.evolve(table, replicas=replicas_of(table.creation, table.region, own, notes))
+        for table in tables
+        for own in [declared.get((table.name, table.region or DEFAULT_REGION), [])]
     ]
 
 

@@ -3,6 +3,7 @@
 1. A table that already exists is not changed and gets no items, to keep the user's changes since
    the first start. So if a start is killed while it writes items, the remaining ones are never written.
 2. Tables and items are written with the operations of the API, and have the same errors. They are never throttled.
+3. A table can do without a replica, or a setting of one. So if that is refused, it only gets a line on stderr.
 """
 
 from collections.abc import Awaitable, Callable, Iterator, Sequence
@@ -14,18 +15,20 @@ import orjson
 
 from trinamo.base.text import printable
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
-from trinamo.gateway.http.protocol import ApiRequest
+from trinamo.gateway.http.protocol import DEFAULT_REGION, ApiRequest
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.requests.limits import BATCH_WRITES_MAX
 from trinamo.model.requests.operations import AUTO_SCALING, service_of
 from trinamo.server.init.declarations.settings import LATEST_STREAM
 from trinamo.server.init.initial_data import InitialTable, tell
+from trinamo.server.init.initial_replicas import InitialReplica
 from trinamo.world import Clock
 
 Perform = Callable[[ApiRequest], Awaitable[bytes | ApiError]]
 """Performs a request: `trinamo.server.service.cluster.Cluster.handle`."""
 
 TABLE_WAIT_S: Final = 30.0  # the maximum time for a table to become ACTIVE, and for its unprocessed items
+ITEM_COPY_S: Final = 0.005
 POLL_INTERVAL_S: Final = 0.02
 
 _EXISTS: Final = "ResourceInUseException"
@@ -39,48 +42,87 @@ class InitialLoader:
     perform: Perform
     clock: Clock
     region: str
+    is_remote: bool = False
+    """Whether requests also reach another endpoint, where replicas may take minutes and cost money."""
 
     async def load(self, tables: Sequence[InitialTable]) -> list[str]:
         """Create all tables with their items, and return a line about each. Raises `ValueError` with one line."""
         regions: dict[tuple[str, str], list[str]] = {}
         for table in tables:
             region = table.region or self.region
+            if region in (*table.replicas.regions, *table.replicas.witnesses):  # by --region
+                region = table.region or DEFAULT_REGION
             try:
-                created = await attrs.evolve(self, region=region)._load(table)
+                replicas = await attrs.evolve(self, region=region)._load(table)
             except ApiError as error:
                 reason = " ".join(str(error).split())
                 raise ValueError(printable(f"{table.source}: table {table.name}: {reason}")) from error
             count = len(table.items)
             items = f" with {count:,} item{'s' * (count != 1)}" if count else ""
+            if replicas:
+                items += f", and {'a replica' if len(replicas) == 1 else 'replicas'} in {' and in '.join(replicas)}"
             words = (
                 (f"created table {table.name}", items)
-                if created
+                if replicas is not None
                 else (f"table {table.name} exists", ", and is not changed")
             )
             regions.setdefault(words, []).append(region)
         return [f"{before} in {' and in '.join(each)}{after}" for (before, after), each in regions.items()]
 
-    async def _load(self, table: InitialTable) -> bool:
+    async def _load(self, table: InitialTable) -> list[str] | None:
+        """Return the Regions of the replicas that were added, or None if the table already existed."""
         if not await self._create(table):
-            return False
-        await self._fill(table)
+            return None
+        if not table.replicas.strong:
+            await self._fill(table)
         for operation, request in table.updates:
-            parameters = deepcopy(request)
-            if parameters.get("ResourceArn") == LATEST_STREAM:
-                described = await self._ask("DescribeTable", {"TableName": table.name})
-                parameters["ResourceArn"] = described["Table"].get(LATEST_STREAM)
             try:
-                await self._ask(operation, parameters)
+                await self._update(table, operation, request)
             except ApiError as error:
                 if error.code != _UNKNOWN or service_of(operation) != AUTO_SCALING:
                     raise
-                tell(
-                    [
-                        f"{table.source}: the server has no auto scaling; that of table {table.name} is left out"
-                    ]
-                )
+                _leave_out(table, "the server has no auto scaling", f"that of table {table.name}")
                 break  # only auto scaling follows
-        return True
+        added = []
+        for replicas, request in table.replicas.additions():
+            added += await self._add_replicas(table, replicas, request)
+        if table.replicas.strong:
+            await self._fill(table)
+        return added
+
+    async def _update(self, table: InitialTable, operation: str, request: dict[str, Any]) -> None:
+        parameters = deepcopy(request)
+        if parameters.get("ResourceArn") == LATEST_STREAM:
+            parameters["ResourceArn"] = (await self._describe(table.name)).get(LATEST_STREAM)
+        await self._ask(operation, parameters)
+
+    async def _add_replicas(
+        self, table: InitialTable, replicas: Sequence[InitialReplica], request: dict[str, Any]
+    ) -> list[str]:
+        """Add replicas with one UpdateTable, give them their own settings, and return their Regions."""
+        regions = [each.region for each in replicas]
+        left_out = f"table {table.name} gets no replica in {', '.join(regions)}"
+        if self.is_remote:
+            tell([f"{table.source}: requests reach another endpoint; {left_out}"])
+            return []
+        table_id = (await self._wait_until_active(table)).get("TableId")
+        try:
+            await self._ask("UpdateTable", {"TableName": table.name, **deepcopy(request)})
+        except ApiError as error:
+            tell([f"{table.source}: {error}; {left_out}"])
+            return []
+        for replica in replicas:
+            there = attrs.evolve(self, region=replica.region)
+            if (await there._wait_until_active(table)).get("TableId") == table_id:
+                continue  # all Regions share one table, which keeps its settings
+            for operation, update in replica.updates:
+                try:
+                    await there._update(table, operation, update)
+                except ApiError as error:
+                    _leave_out(table, error, f"{operation} of the replica in {replica.region}")
+                await there._wait_until_active(table)
+        await self._wait_until_active(table)
+        return regions
 
     async def _create(self, table: InitialTable) -> bool:
         """Create a table and wait until it is ACTIVE. Return False if it already existed."""
@@ -90,19 +132,24 @@ class InitialLoader:
             if error.code == _EXISTS:
                 return False
             raise
-        deadline = self.clock.monotonic() + TABLE_WAIT_S
-        while not await self._is_active(table.name):
-            await self._pause(deadline, table, "does not become ACTIVE")
+        await self._wait_until_active(table)
         return True
 
-    async def _is_active(self, name: str) -> bool:
+    async def _wait_until_active(self, table: InitialTable) -> dict[str, Any]:
+        """Return the description of a table. A replica has more time for each item that it must get."""
+        deadline = self.clock.monotonic() + TABLE_WAIT_S + len(table.items) * ITEM_COPY_S
+        while (described := await self._describe(table.name)).get("TableStatus") != "ACTIVE":
+            await self._pause(deadline, table, "does not become ACTIVE")
+        return described
+
+    async def _describe(self, name: str) -> dict[str, Any]:
         try:
-            described = await self._ask("DescribeTable", {"TableName": name})
+            described: dict[str, Any] = (await self._ask("DescribeTable", {"TableName": name}))["Table"]
         except ApiError as error:
             if error.code != "ResourceNotFoundException":
                 raise
-            return False  # DynamoDB itself, as an upstream, may not describe a new table at once
-        return bool(described["Table"]["TableStatus"] == "ACTIVE")
+            return {}  # DynamoDB itself, as an upstream, may not describe a new table at once
+        return described
 
     async def _fill(self, table: InitialTable) -> None:
         for writes in _batches(table.items):
@@ -131,6 +178,10 @@ class InitialLoader:
             raise answer
         tree: dict[str, Any] = orjson.loads(answer) if answer else {}  # TagResource answers with no body
         return tree
+
+
+def _leave_out(table: InitialTable, reason: object, what: str) -> None:
+    tell([f"{table.source}: {reason}; {what} is left out"])
 
 
 def _batches(items: Sequence[dict[str, Any]]) -> Iterator[list[dict[str, Any]]]:

@@ -314,8 +314,9 @@ async def _load(tables: Sequence["InitialTable"], cluster: Cluster) -> None:
     from trinamo.server.init.initial_data import tell
     from trinamo.server.init.loader import InitialLoader
 
+    loader = InitialLoader(cluster.handle, cluster.clock, cluster.config.region, cluster.config.is_remote)
     try:
-        tell(await InitialLoader(cluster.handle, cluster.clock, cluster.config.region).load(tables))
+        tell(await loader.load(tables))
     except ValueError as error:
         raise StartFailed(str(error)) from error
 

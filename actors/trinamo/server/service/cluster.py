@@ -85,6 +85,7 @@ class Cluster:
             partition_limit=config.partition_limit,
             shared=config.shared,
             shared_account=config.shared_account,
+            one_account=config.one_account,
             isolated=config.auth is not None and not config.shared,
             shard_s=config.shard_hours * 3600,
             feed_bytes_max=config.stream_bytes // config.nodes,

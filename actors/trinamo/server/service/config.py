@@ -75,6 +75,8 @@ class Config:
     """Whether all accounts and regions share one namespace of tables."""
     shared_account: str = DEFAULT_ACCOUNT
     """The account in the ARNs of that namespace. Only clusters in tests choose it."""
+    one_account: bool = False
+    """Whether all accounts have the tables of `shared_account`, while Regions stay apart. Only clusters in tests choose it."""
     data: Path | None = None
     """The data directory, with a subdirectory for each node. None keeps all data in memory."""
     durability: Durability = attrs.field(default=attrs.Factory(_durability, takes_self=True))
@@ -181,6 +183,11 @@ class Config:
     def node_ids(self) -> tuple[NodeId, ...]:
         """The ids of the nodes of a new cluster: n1, n2, …"""
         return tuple(NodeId(f"n{number}") for number in range(1, self.nodes + 1))
+
+    @property
+    def is_remote(self) -> bool:
+        """Whether requests reach another endpoint."""
+        return self.upstream is not None or self.compare is not None
 
     def summary(self, count: int) -> str:
         """Return a summary of a cluster with this number of nodes, for the line that reports that it is ready: `3 nodes, in memory`."""

@@ -26,7 +26,6 @@ from trinamo.cluster.replication import wait_replicated
 from trinamo.cluster.tasks import for_each
 from trinamo.cluster.view import Routes
 from trinamo.lsm.layout import STAMP, Kind
-from trinamo.model.requests.capacity import write_units
 from trinamo.partition.messages.replication import Replicate, SaveResync, StampedRow
 from trinamo.partition.reads.feed_progress import FeedProgress
 from trinamo.partition.reads.replication import read_stamped
@@ -49,7 +48,6 @@ from trinamo.supervisor.feed.indexer import CHANGES_AT_ONCE, COLLECTING_S
 from trinamo.supervisor.feed.trailing_cursor import TrailingCursor
 from trinamo.supervisor.loop.control_context import ControlContext, LedPartition
 from trinamo.supervisor.loop.partition_workers import WorkerKey
-from trinamo.throttling.messages import Charge
 from trinamo.world import move_on_at
 
 LAG_MIN_S: Final = 0.2
@@ -302,12 +300,16 @@ class PeerWorker(FeedWorker):
         for row in rows:
             route = routes.of(row[0])
             parts.setdefault(route.partition, (route, []))[1].append(row)
-        refused = False
+        refused, spec = False, link.target.spec
+        has_indexes = bool(spec.global_indexes or spec.local_indexes or spec.vector_indexes)
+        return_old = has_indexes and copied_at_us is None  # the units of indexes depend on the old item
 
         async def send(part: tuple[PartitionRecord, list[StampedRow]]) -> None:
             nonlocal refused
             route, clock, pause_s = part[0], self.context.clock, REFUSED_MIN_S
-            request = Replicate(route.epoch, link.replication.member, tuple(part[1]), copied_at_us)
+            request = Replicate(
+                route.epoch, link.replication.member, tuple(part[1]), copied_at_us, return_old
+            )
             while not await self._replicate(link, route, request):
                 if pause_s > REFUSED_MAX_S:
                     refused = True
@@ -322,12 +324,9 @@ class PeerWorker(FeedWorker):
 
     async def _replicate(self, link: _Link, route: PartitionRecord, request: Replicate) -> bool:
         """Send a request once. Its writes use capacity of the peer, but are never throttled themselves."""
-        answer, limiter = await self.context.router.call(route, request), self.context.limiter
-        if limiter is not None and request.copied_at_us is None:
-            charges = [
-                Charge(None, request.rows[at][0], True, write_units(size)) for at, size in answer.applied
-            ]
-            await limiter.debit(link.target.table_id, charges)
+        answer = await self.context.router.call(route, request)
+        if answer.applied and request.copied_at_us is None:
+            await self.context.charge_replicated(link.led.table, link.target, request, answer)
         return answer.complete
 
     def release(self) -> None:

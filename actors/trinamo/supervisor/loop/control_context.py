@@ -17,6 +17,7 @@ from trinamo.faults.regions import NO_REGION_FAULTS, RegionFaults
 from trinamo.model.scaling.targets import TargetKey
 from trinamo.model.tables.specs import TableAddress
 from trinamo.partition import Host, Replica
+from trinamo.partition.messages.replication import Replicate, Replicated
 from trinamo.s3.store import NoStore, ObjectStore
 from trinamo.supervisor.loop.kinesis_sink import NoSink, Sink
 from trinamo.supervisor.loop.messages import SUPERVISOR, SplitReport
@@ -30,6 +31,10 @@ Consumption = Callable[[float], Awaitable[Mapping[tuple[TargetKey, int], float] 
 
 
 async def unknown_consumption(_since: float) -> None:
+    return None
+
+
+async def no_charge(*_: object) -> None:
     return None
 
 
@@ -76,6 +81,10 @@ class ControlContext:
     region_faults: RegionFaults = NO_REGION_FAULTS
     count_expired: Callable[[TableAddress, int], None] = lambda _table, _items: None
     """Is told how many expired items of a table were deleted."""
+    charge_replicated: Callable[[TableRecord, TableRecord, Replicate, Replicated], Awaitable[None]] = (
+        no_charge
+    )
+    """Is told which writes of the first table the second one has applied."""
     consumed: Consumption = unknown_consumption
 
     @property

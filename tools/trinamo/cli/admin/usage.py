@@ -107,7 +107,8 @@ def _print_report(report: dict[str, Any]) -> None:
 
 def _numbers(sums: dict[str, Any]) -> list[str]:
     throttles = sum(sums.get(each, 0) for each in ("throttles", "read_throttles", "write_throttles"))
-    numbers = *(sums.get(each, 0) for each in ("requests", "read_units", "write_units")), throttles
+    written = sums.get("write_units", 0) + sums.get("replicated_write_units", 0)  # the operation says which
+    numbers = sums.get("requests", 0), sums.get("read_units", 0), written, throttles
     return [f"{number:,.12g}" if number else "" for number in numbers]
 
 

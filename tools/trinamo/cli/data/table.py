@@ -280,6 +280,7 @@ def _request_like(path: Path, name: str | None, parameters: dict[str, str]) -> d
     left_out += [operation.removeprefix("Update") for operation, _ in table.updates] + ["the items"] * bool(
         table.items
     )
+    left_out += ["the replicas"] * bool(table.replicas.others)
     tell([*initial.notes, *[f"{table.source}: --like leaves out {', '.join(left_out)}"] * bool(left_out)])
     request = request_like({member: table.creation.get(member) for member in _COPIED_MEMBERS})
     return request | {"TableName": name or table.name}

@@ -30,7 +30,7 @@ def read_init(
         if not url.startswith(SCHEMES):
             raise ValueError(f"--function {name}: {url} is not an HTTP URL")
     initial = read_initial([init], given, shared=shared)
-    specs = [*_in_all_regions(triggers, initial.tables), *_of_templates(initial, urls)]
+    specs = [*_in_all_regions(triggers, () if shared else initial.tables), *_of_templates(initial, urls)]
     for trigger, _ in initial.triggers:
         if not urls.keys() & trigger.names and all(spec.table != trigger.table for spec in triggers):
             name = trigger.names[0]
@@ -42,11 +42,11 @@ def read_init(
 
 
 def _in_all_regions(triggers: Sequence[TriggerSpec], tables: Sequence[InitialTable]) -> Iterator[TriggerSpec]:
-    """Yield the triggers of `--trigger`, and a copy for each further Region in which their table is created."""
+    """Yield the triggers of `--trigger`, and a copy for each further Region in which their table is a separate one."""
     for spec in triggers:
         yield spec
         for table in tables:
-            if table.name == spec.table and table.region is not None:
+            if table.name == spec.table and not table.is_in_default_region:
                 yield attrs.evolve(
                     spec, name=f"{spec.table}-{name_of(spec.url)}-{table.region}", region=table.region
                 )

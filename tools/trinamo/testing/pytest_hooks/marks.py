@@ -10,7 +10,7 @@ from trinamo.testing.pytest_hooks.usage import MARK_KEYWORDS, names_mark
 MARK: Final = (
     f"dynamodb({', '.join(MARK_KEYWORDS)}): tables to create before the test (CreateTable requests, or files of"
     " CloudFormation, SAM, Serverless or Terraform), the parameters of such files, the mode of the cluster,"
-    " settled or realistic, and whether it throttles"
+    " settled or realistic, whether it throttles, and whether it keeps Regions apart"
 )
 CHAOS_MARK: Final = (
     "dynamodb_chaos(accept, exempt): with --dynamodb-chaos, the behaviours under which a test may fail, or that it"

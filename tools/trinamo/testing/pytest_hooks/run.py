@@ -201,6 +201,8 @@ class Run:
         if options.throttling is None and self._item is not None:
             of_test = _options_of(self._item)
             options = options._replace(throttling=of_test.throttling, partition_limit=of_test.partition_limit)
+        if options.regions is None and self._item is not None:
+            options = options._replace(regions=_options_of(self._item).regions)
         with ExitStack() as stack:
             with _usage_errors():
                 cluster = stack.enter_context(self.shared.baseline(options))
@@ -254,7 +256,7 @@ def _options_of(node: Any) -> Options:
     if unknown := mark.kwargs.keys() - MARK_KEYWORDS or mark.args:
         wrong = ", ".join(sorted(unknown)) if not mark.args else "positional arguments"
         raise pytest.UsageError(
-            f"the mark dynamodb takes the keywords tables, parameters, mode, throttling and partition_limit, not {wrong}"
+            f"the mark dynamodb takes the keywords tables, parameters, mode, throttling, partition_limit and regions, not {wrong}"
         )
     try:
         return Options("the mark dynamodb", **mark.kwargs).checked()

@@ -21,7 +21,7 @@ from typing import Final
 
 WIDE_FIXTURES: Final = frozenset({"dynamodb_class", "dynamodb_module", "dynamodb_session"})
 FIXTURES: Final = WIDE_FIXTURES | {"dynamodb", "dynamodb_url", "dynamodb_cluster", "dynamodb_faults"}
-MARK_KEYWORDS: Final = ("tables", "parameters", "mode", "throttling", "partition_limit")
+MARK_KEYWORDS: Final = ("tables", "parameters", "mode", "throttling", "partition_limit", "regions")
 
 _CONFTEST: Final = "conftest.py"
 _WORD: Final = re.compile(rb"dynamodb\w*")

@@ -5,7 +5,7 @@
 3. Evaluation ends: it has `STEPS_MAX` steps, and nothing may depend on itself.
 """
 
-from collections.abc import Hashable, Iterator, Mapping
+from collections.abc import Hashable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, Final, NamedTuple
@@ -53,6 +53,19 @@ class DeclaredScaling(NamedTuple):
     request: Request
 
 
+class DeclaredReplica(NamedTuple):
+    """A replica in `region` of a table in `table_region`. `settings` are members of a declared table, None for a witness."""
+
+    source: Source
+    table: str
+    table_region: str | None
+    region: str
+    settings: Request | None
+    strong: bool = False
+    updates: Sequence[tuple[str, Request]] = ()
+    """Further operations, in its own Region."""
+
+
 @attrs.frozen
 class DeclaredTrigger:
     """An event source mapping. `names` are those of its function, and `settings` members of CreateEventSourceMapping."""
@@ -71,6 +84,7 @@ class Declaration:
     items: list[DeclaredItems] = attrs.field(factory=list)
     triggers: list[DeclaredTrigger] = attrs.field(factory=list)
     scaling: list[DeclaredScaling] = attrs.field(factory=list)
+    replicas: list[DeclaredReplica] = attrs.field(factory=list)
     notes: list[str] = attrs.field(factory=list)
     skipped: list[str] = attrs.field(factory=list)
     stacks: list[Any] = attrs.field(factory=list, eq=False, repr=False)

@@ -34,11 +34,17 @@ def add_scaling(
 ) -> None:
     """Add a request whose numbers, booleans and times may be texts. Raises `ValueError`."""
     try:
-        checked = read_request(Structure(operation, *MEMBERS[operation]), _typed(request, "", source))
+        checked = read_request(Structure(operation, *MEMBERS[operation]), typed_scaling(request, source))
         table, _, _ = named_target(checked)
     except ApiError as error:
         raise ValueError(f"{source}: {error}") from None
     reading.found.scaling.append(DeclaredScaling(source, table, region, operation, checked))
+
+
+def typed_scaling(request: Request, source: Source) -> Request:
+    """Return settings of auto scaling with the types that the API needs. Raises `ValueError`."""
+    converted: Request = _typed(request, "", source)
+    return converted
 
 
 def _typed(value: Any, name: str, source: Source) -> Any:

@@ -9,9 +9,20 @@ from contextlib import nullcontext
 from pathlib import Path
 from typing import Any, Final
 
+from trinamo.server.init.declarations.cloudformation.global_tables import (
+    CDK_REPLICA,
+    read_cdk_replica,
+    read_global_table,
+)
 from trinamo.server.init.declarations.cloudformation.scaling import SCALING, read_scaling
 from trinamo.server.init.declarations.cloudformation.tables import table_request
-from trinamo.server.init.declarations.cloudformation.template import STACKS, TABLES, Node, Template
+from trinamo.server.init.declarations.cloudformation.template import (
+    GLOBAL_TABLE,
+    STACKS,
+    TABLES,
+    Node,
+    Template,
+)
 from trinamo.server.init.declarations.settings import (
     TRIGGER_SETTINGS,
     add_trigger,
@@ -65,6 +76,10 @@ def _read_resource(logical_id: str, kind: str, resource: Node) -> None:
         with reading.optional("this auto scaling"):
             if _exists(resource):
                 read_scaling(kind, resource["Properties"])
+    elif kind == CDK_REPLICA:
+        with reading.optional("this replica"):
+            if _exists(resource):
+                read_cdk_replica(resource)
     elif _MAY_MAKE_TABLES.fullmatch(kind):
         reading.found.skipped.append(f"{resource.source}: this type of resource is not evaluated here")
     elif reading.given.wants_triggers:
@@ -83,8 +98,12 @@ def _read_table(logical_id: str, kind: str, resource: Node) -> None:
             f"{resource['Condition'].source}: {logical_id} is not created: its condition is false"
         )
         return
-    request = table_request(template.table_name(logical_id), kind, resource["Properties"])
-    template.reading.add_table(resource.source, request, template.region)
+    name = template.table_name(logical_id)
+    if kind == GLOBAL_TABLE:
+        read_global_table(name, resource)
+    else:
+        request = table_request(name, kind, resource["Properties"])
+        template.reading.add_table(resource.source, request, template.region)
 
 
 def _read_nested(logical_id: str, resource: Node) -> None:

@@ -4,10 +4,9 @@ from typing import Any, Final
 
 import orjson
 
-from trinamo.gateway.http.protocol import DEFAULT_REGION
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.policy_documents import canonical_document
-from trinamo.server.init.declarations.cloudformation.template import GLOBAL_TABLE, SIMPLE_TABLE, Node
+from trinamo.server.init.declarations.cloudformation.template import SIMPLE_TABLE, Node
 from trinamo.server.init.declarations.reading import Request
 from trinamo.server.init.declarations.settings import (
     INSIGHTS,
@@ -46,25 +45,33 @@ _READ_SEPARATELY: Final = (
     "StreamSpecification",
     "Tags",
 )
-_OF_REPLICA: Final = ("Region", "GlobalSecondaryIndexes")
 
 
 def table_request(name: str, kind: str, properties: Node) -> Request:
     """Return the request for a table. Raises `ValueError`."""
+    request = common_request(name, properties)
+    if kind == SIMPLE_TABLE:
+        _add_simple_key(request, properties)
+    return completed(request, properties)
+
+
+def common_request(name: str, properties: Node, known: tuple[str, ...] = ()) -> Request:
+    """Return what all types of tables have. The caller reads the properties that are `known`. Raises `ValueError`."""
     request: Request = {"TableName": name}
     for member in _NEEDED:
         if (value := properties[member].evaluate()) not in (None, []):
             request[member] = value
     if (view := properties["StreamSpecification"]["StreamViewType"].evaluate()) is not None:
         request["StreamSpecification"] = {"StreamEnabled": True, "StreamViewType": view}
-        _add_stream_settings(request, properties["StreamSpecification"])
+        add_stream_settings(request, properties["StreamSpecification"])
     if isinstance(keys := request.get("KeySchema"), dict) and "HashKeyElement" in keys:
         _convert_old_key(request, keys)
-    _add_optional(request, properties, (*_NEEDED, *_READ_SEPARATELY))
-    if kind == SIMPLE_TABLE:
-        _add_simple_key(request, properties)
-    elif kind == GLOBAL_TABLE:
-        _add_replica(request, properties)
+    add_optional(request, properties, (*_NEEDED, *_READ_SEPARATELY, *known))
+    return request
+
+
+def completed(request: Request, properties: Node) -> Request:
+    """Return a request with the types that CreateTable needs, and without what it would refuse."""
     request = typed(request)
     for index in (*request.get("LocalSecondaryIndexes", ()), *request.get("GlobalSecondaryIndexes", ())):
         if index.get("Projection", {}).get("NonKeyAttributes") == []:
@@ -74,7 +81,7 @@ def table_request(name: str, kind: str, properties: Node) -> Request:
     return without_refused(properties.template.reading, properties.source, request)
 
 
-def _add_stream_settings(request: Request, written: Node) -> None:
+def add_stream_settings(request: Request, written: Node) -> None:
     """Add the tags and the policy of the stream, which CloudFormation sets by its ARN."""
     reading, stream = written.template.reading, request["StreamSpecification"]
     with reading.optional(f"Tags of the stream of table {request['TableName']}"):
@@ -95,7 +102,7 @@ def _convert_old_key(request: Request, keys: Request) -> None:
     request.setdefault("AttributeDefinitions", elements)
 
 
-def _add_optional(request: Request, properties: Node, known: tuple[str, ...]) -> None:
+def add_optional(request: Request, properties: Node, known: tuple[str, ...]) -> None:
     """Add the settings that a table can do without, and note the properties that have no effect here."""
     reading = properties.template.reading
     table = f"of table {request['TableName']}"
@@ -154,25 +161,6 @@ def _add_simple_key(request: Request, properties: Node) -> None:
         with properties.template.reading.optional("SSESpecification"):
             shared = properties.template.root["Globals"]["SimpleTable"]
             request["SSESpecification"] = _encryption(shared["SSESpecification"])
-
-
-def _add_replica(request: Request, properties: Node) -> None:
-    """Complete a global table with the settings of its replica in this Region, or else of its first."""
-    template = properties.template
-    request["BillingMode"] = "PAY_PER_REQUEST"  # its capacity is scaled automatically
-    for index in request.get("GlobalSecondaryIndexes", ()):
-        for name in [name for name in index if name.endswith("ThroughputSettings")]:
-            del index[name]
-    with template.reading.optional(f"Replicas of table {request['TableName']}"):
-        replicas = {each["Region"].text(): each for each in properties["Replicas"].elements()}
-        if not replicas:
-            return
-        here = template.region or DEFAULT_REGION
-        _add_optional(request, replicas.get(here) or next(iter(replicas.values())), _OF_REPLICA)
-        if others := [region for region in replicas if region != here]:
-            template.reading.note(
-                f"{properties['Replicas'].source}: table {request['TableName']} gets no replica in {', '.join(others)}"
-            )
 
 
 def _drop_zero_capacity(request: Request) -> None:

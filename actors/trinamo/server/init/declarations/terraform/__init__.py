@@ -22,6 +22,7 @@ from trinamo.server.init.declarations.terraform.files import (
     read_module,
 )
 from trinamo.server.init.declarations.terraform.modules import Body, Module, is_table_module, reference
+from trinamo.server.init.declarations.terraform.replicas import REPLICA, read_replica, read_replica_blocks
 from trinamo.server.init.declarations.terraform.resources import (
     ITEM,
     MAPPING,
@@ -90,6 +91,11 @@ def _read_blocks(module: Module, blocks: list[Block]) -> None:
             for body in _optional_instances(module, block):
                 with reading.optional("this auto scaling"):
                     read_scaling(reading, block.source, module.region(body), str(kind), body)
+        elif kind == REPLICA:
+            for body in _optional_instances(module, block):
+                with reading.optional("this replica"):
+                    region = body.get("region") or (module.provider(body) or {}).get("region")
+                    read_replica(reading, block.source, region, body, _default_tags(module, body))
         elif is_without_effect(kind):
             reading.note(f"{block.source}: this has no effect here; {'.'.join(block.labels)} is left out")
 
@@ -109,13 +115,21 @@ def _optional_instances(module: Module, block: Block) -> list[Body]:
 
 def _read_table(module: Module, body: Body, arguments: Mapping[str, Any]) -> None:
     reading, source = module.reading, body.block.source
+    request = table_request(reading, source, arguments, _default_tags(module, body))
+    region = module.region(body)
+    reading.add_table(source, request, region)
+    read_replica_blocks(reading, source, arguments, request, region)
+
+
+def _default_tags(module: Module, body: Body) -> dict[str, Any]:
+    reading, source = module.reading, body.block.source
     tags: dict[str, Any] = {}
     with reading.optional("default_tags"):
         provider = module.provider(body)
         defaults = [] if provider is None else provider.get("default_tags") or []
         for each in defaults if isinstance(defaults, list) else [defaults]:
             tags |= members(each.get("tags"), source)
-    reading.add_table(source, table_request(reading, source, arguments, tags), module.region(body))
+    return tags
 
 
 def _read_call(module: Module, block: Block) -> None:

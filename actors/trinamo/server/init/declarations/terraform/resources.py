@@ -32,7 +32,6 @@ _THROUGHPUTS: Final = {
     "WarmThroughput": ("warm_throughput", "read_units_per_second", "write_units_per_second"),
 }
 _WITHOUT_EFFECT: Final = (
-    "replica",
     "import_table",
     "restore_source_name",
     "restore_source_table_arn",
@@ -41,6 +40,7 @@ _WITHOUT_EFFECT: Final = (
 )
 TABLE_ARGUMENTS: Final = {
     *_WITHOUT_EFFECT,
+    *("replica", "global_table_witness"),
     *(
         "name",
         "region",
@@ -101,7 +101,7 @@ def table_request(reading: Reading, source: Source, table: Arguments, default_ta
         request |= _limits(table, request["BillingMode"])
     holders = dict.fromkeys(default_tags, default_tags)  # of each tag, which is evaluated by itself
     with reading.optional(f"Tags {of_table}"):
-        for each in _blocks(table, "tags_all") or _blocks(table, "tags"):  # a block in Terraform 0.11
+        for each in blocks_of(table, "tags_all") or blocks_of(table, "tags"):  # a block in Terraform 0.11
             holders |= dict.fromkeys(members(each, source), each)
     tags = read_tags(
         reading, source, holders, lambda key: None if holders[key][key] is None else (key, holders[key][key])
@@ -117,32 +117,32 @@ def table_request(reading: Reading, source: Source, table: Arguments, default_ta
 def _needed(table: Arguments) -> Request:
     mode = _get(table, "billing_mode") or "PROVISIONED"
     request: Request = {"TableName": _need(table, "name"), "KeySchema": _keys(table), "BillingMode": mode}
-    definitions = {_need(each, "name"): _need(each, "type") for each in _blocks(table, "attribute")}
+    definitions = {_need(each, "name"): _need(each, "type") for each in blocks_of(table, "attribute")}
     request["AttributeDefinitions"] = [
         {"AttributeName": name, "AttributeType": code} for name, code in definitions.items()
     ]
     request |= _capacity(table, mode)
     partition = [request["KeySchema"][0]["AttributeName"]]
-    for index in _blocks(table, "local_secondary_index"):
+    for index in blocks_of(table, "local_secondary_index"):
         keys = key_schema(partition, [_need(index, "range_key")])
         request.setdefault("LocalSecondaryIndexes", []).append(_index(index, keys))
-    for index in _blocks(table, "global_secondary_index"):
+    for index in blocks_of(table, "global_secondary_index"):
         everywhere = _index(index, _keys(index)) | _capacity(index, mode) | _limits(index, mode)
         request.setdefault("GlobalSecondaryIndexes", []).append(everywhere)
-    if _is_on(table, "stream_enabled"):
+    if is_on(table, "stream_enabled"):
         request["StreamSpecification"] = {
             "StreamEnabled": True,
             "StreamViewType": _need(table, "stream_view_type"),
         }
     ttl = _first(table, "ttl")
-    if _is_on(ttl, "enabled") and _get(ttl, "attribute_name"):
+    if is_on(ttl, "enabled") and _get(ttl, "attribute_name"):
         request[TIME_TO_LIVE] = {"Enabled": True, "AttributeName": _get(ttl, "attribute_name")}
     return request
 
 
 def _recovery(table: Arguments) -> Request | None:
     block = _first(table, "point_in_time_recovery")
-    if not _is_on(block, "enabled"):
+    if not is_on(block, "enabled"):
         return None
     return {
         "PointInTimeRecoveryEnabled": True,
@@ -151,10 +151,10 @@ def _recovery(table: Arguments) -> Request | None:
 
 
 _OPTIONAL: Final[dict[str, Any]] = {
-    "DeletionProtectionEnabled": lambda table: _is_on(table, "deletion_protection_enabled") or None,
+    "DeletionProtectionEnabled": lambda table: is_on(table, "deletion_protection_enabled") or None,
     "TableClass": lambda table: _get(table, "table_class") or None,
     "SSESpecification": lambda table: (
-        {"Enabled": True} if _is_on(_first(table, "server_side_encryption"), "enabled") else None
+        {"Enabled": True} if is_on(_first(table, "server_side_encryption"), "enabled") else None
     ),
     RECOVERY: _recovery,
 }
@@ -171,22 +171,22 @@ def _need(block: Arguments, name: str) -> Any:
     return value
 
 
-def _is_on(block: Arguments, name: str) -> bool:
+def is_on(block: Arguments, name: str) -> bool:
     return _get(block, name) in (True, "true", "1")
 
 
-def _blocks(block: Arguments, name: str) -> list[Any]:
+def blocks_of(block: Arguments, name: str) -> list[Any]:
     """Return the blocks of one kind. In Terraform's JSON a single block is an object, and several are a list."""
     found = _get(block, name) or []
     return [known(each) for each in found] if isinstance(found, list) else [found]
 
 
 def _first(block: Arguments, name: str) -> Arguments:
-    return next(iter(_blocks(block, name)), {})
+    return next(iter(blocks_of(block, name)), {})
 
 
 def _keys(keyed: Arguments) -> list[Request]:
-    if elements := _blocks(keyed, "key_schema"):
+    if elements := blocks_of(keyed, "key_schema"):
         roles = [(_need(each, "key_type"), _need(each, "attribute_name")) for each in elements]
         return key_schema(*([name for role, name in roles if role == wanted] for wanted in ("HASH", "RANGE")))
     return key_schema([_need(keyed, "hash_key")], [_get(keyed, "range_key")])
@@ -295,9 +295,9 @@ def read_mapping(reading: Reading, source: Source, mapping: Arguments, names: It
         "TumblingWindowInSeconds",
     ):
         settings[name] = settings[name] or None  # a state has 0 for what is not set
-    if filters := _blocks(_first(mapping, "filter_criteria"), "filter"):
+    if filters := blocks_of(_first(mapping, "filter_criteria"), "filter"):
         settings["FilterCriteria"] = {"Filters": [{"Pattern": _get(each, "pattern")} for each in filters]}
-    if _blocks(mapping, "destination_config"):
+    if blocks_of(mapping, "destination_config"):
         reading.note(f"{source}: a trigger sends nothing to this destination")
     add_trigger(
         reading, source, table, [function_name(str(_get(mapping, "function_name"))), *names], settings

@@ -6,6 +6,7 @@ from typing import Any
 from trinamo.server.init.declarations.api_files import region_of_arn
 from trinamo.server.init.declarations.reading import Reading, Request
 from trinamo.server.init.declarations.source import Source
+from trinamo.server.init.declarations.terraform.replicas import REPLICA, read_replica, read_replica_blocks
 from trinamo.server.init.declarations.terraform.resources import (
     ITEM,
     MAPPING,
@@ -41,6 +42,12 @@ def read_state(reading: Reading, source: Source, tree: Request) -> None:
             request = table_request(reading, place, _without_warm_throughput(values), {})
             named = values.get("region") or region_of_arn(values.get("arn")) or _planned_region(tree)
             reading.add_table(place, request, reading.region(named))
+            read_replica_blocks(reading, place, values, request, reading.region(named))
+        elif kind == REPLICA:
+            with reading.optional("this replica"):
+                read_replica(
+                    reading, place, values.get("region") or _region_of(values.get("arn")), values, {}
+                )
         elif kind == MAPPING and reading.given.wants_triggers:
             with reading.optional("this event source mapping"):
                 read_mapping(reading, place, values)
