@@ -7,6 +7,7 @@ import { backupsPage } from "./backups.js";
 import { clusterPage } from "./cluster.js";
 import { boundInput, field, form, open, select } from "./dialogs.js";
 import { differencesPage, remoteLine } from "./remote.js";
+import { regionsPage } from "./regions.js";
 import { requestsPage } from "./requests.js";
 import { streamsPage } from "./streams.js";
 import { tablesPage } from "./tables.js";
@@ -21,6 +22,7 @@ const PAGES = {
   advice: ["Advice", advicePage],
   streams: ["Streams", streamsPage],
   backups: ["Backups", backupsPage],
+  regions: ["Regions", regionsPage],
   cluster: ["Cluster", clusterPage],
 };
 const ALL_PAGES = { ...PAGES, differences: ["Differences", differencesPage] }; // that one is linked under the header
@@ -47,7 +49,12 @@ function drawTop() {
     h("span.problem", problem),
     !cluster?.upstream && namespaceChoice(),
     cluster && !cluster.upstream && !problem && nodeCount(),
-    h("button.plain", { onclick: enterKeys, title: "For servers with --auth or --control-token" }, "Access keys"),
+    h(
+      "button.plain",
+      { onclick: enterKeys, "aria-label": "Access keys", title: "For servers with --auth or --control-token" },
+      h("span.wide", "Access keys"),
+      h("span.narrow", "Keys"),
+    ),
   );
 }
 
@@ -57,7 +64,8 @@ function nodeCount() {
   return h(
     "a.nodes",
     { href: "#/cluster", class: state, title: "Nodes that are alive" },
-    `${alive} of ${cluster.nodes.length} nodes`,
+    `${alive} of ${cluster.nodes.length}`,
+    h("span.wide", " nodes"),
   );
 }
 

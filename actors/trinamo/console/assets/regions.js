@@ -1,0 +1,154 @@
+// The page Regions: global tables with the lag between their replicas, the writes that were lost, and the faults of Regions.
+
+import { count, h, poll, render, table } from "./dom.js";
+import { control } from "./api.js";
+import { attempt, boundInput, field, form, open, select } from "./dialogs.js";
+import { faultTable } from "./faults.js";
+
+const REFRESH = 1000;
+const VERBS = ["replication_lag", "partition_regions", "region_outage"];
+const EXAMPLE = `aws dynamodb update-table --endpoint-url ${location.origin} --table-name orders \\
+  --replica-updates '[{"Create": {"RegionName": "eu-west-1"}}]'`;
+const SHARED = "All Regions have the same tables here (--shared), so nothing lags and no write is lost.";
+const NONE_LOST = "None. Cut a Region off, change an item there and in another Region, and reconnect it.";
+
+export const regionsPage = () => new RegionsPage().element;
+
+class RegionsPage {
+  constructor() {
+    this.element = h("div.scrolls.regions");
+    const failed = (error) => render(this.element, h("div.empty", h("p.problem", error.message)));
+    poll(this.element, REFRESH, () => this.refresh(), failed);
+  }
+
+  async refresh() {
+    const [shown, { faults }] = await Promise.all([control("GET", "regions"), control("GET", "faults")]);
+    this.shown = shown;
+    this.faults = faults.filter((fault) => VERBS.includes(fault.verb));
+    const members = shown.tables.flatMap((each) => [...each.members, ...(each.witnesses ?? [])]);
+    this.regions = [...new Set([...members.map((each) => each.region), ...shown.down])].sort();
+    render(this.element, this.regions.length || this.faults.length ? this.overview() : invitation());
+  }
+
+  async inject(fault) {
+    await control("POST", "faults", fault);
+    await this.refresh();
+  }
+
+  async end(ids) {
+    for (const id of ids) await control("DELETE", `faults/${id}`);
+    await this.refresh();
+  }
+
+  overview() {
+    const { shared, tables } = this.shown;
+    return [
+      h("div.cards", this.regions.map((region) => this.region(region))),
+      shared && h("p.faint", SHARED),
+      tables.map((each) => this.globalTable(each)),
+      this.faults.length > 0 && [h("h3", "Faults"), faultTable(this.faults, (id) => attempt(() => this.end([id])))],
+    ];
+  }
+
+  region(region) {
+    const others = this.regions.filter((each) => each !== region);
+    const outages = this.faults.filter((fault) => fault.region === region);
+    const isAlone = (group) => group.length === 1 && group[0] === region;
+    const cuts = this.faults.filter((fault) => fault.groups?.some(isAlone));
+    const state = outages.length ? "down" : cuts.length ? "cut off" : "";
+    const button = (name, text, title, act) =>
+      h(name, { onclick: () => attempt(act), title, "aria-label": `${text} ${region}` }, text);
+    const end = (faults) => () => this.end(faults.map((fault) => fault.id));
+    const cut = () => this.inject({ verb: "partition_regions", groups: [[region], others] });
+    const stop = () => this.inject({ verb: "region_outage", region });
+    const canCut = !this.shown.shared && others.length > 0;
+    return h(
+      "div.card",
+      { key: region, class: state && "dead" },
+      h("div", h("b", region), h("span.faint", ` ${state}`)),
+      h("span.space"),
+      cuts.length
+        ? button("button.primary", "Reconnect", null, end(cuts))
+        : canCut && button("button", "Cut off", "Stop replication to it and from it. It still answers requests.", cut),
+      outages.length
+        ? button("button.primary", "Bring back", null, end(outages))
+        : button("button.danger", "Take down", "Answer its requests with a 503, and stop its replication.", stop),
+    );
+  }
+
+  globalTable({ account, name, consistency, members, links, lost_writes: lost, last_lost_writes: last, complete }) {
+    const member = ({ region, status }) => h("span.tag", status === "ACTIVE" ? region : `${region} ${status}`);
+    const isEventual = consistency === "EVENTUAL" && !this.shown.shared;
+    const titles = ["From", "To", "", ["Lag", "number"], ["Last latency", "number"], ["Writes", "number"]];
+    return h(
+      "section",
+      { key: `${account} ${name} ${members[0].region}` },
+      h(
+        "div.bar",
+        h("h2", name),
+        h("span.faint", `${consistency.toLowerCase()} consistency`),
+        members.map(member),
+        h("span.space"),
+        isEventual && h("button", { onclick: () => this.delay(name, members) }, "Add lag…"),
+      ),
+      !complete && h("p.problem", "A partition does not answer, so these numbers are too low."),
+      isEventual && [
+        table("table", titles, links.map(link)),
+        h("h3", lost ? count(lost, "lost write") : "Lost writes"),
+        lost ? table("table.lost", ["Key", "Lost", "Overwritten by"], last.map(lostWrite)) : h("p.faint", NONE_LOST),
+      ],
+    );
+  }
+
+  delay(name, members) {
+    const given = { from: "", to: "", lag: "2000" };
+    const options = [["", "any Region"], ...members.map(({ region }) => [region, region])];
+    const choice = (end) => select({ value: "", onchange: (event) => (given[end] = event.target.value) }, options);
+    const fields = [
+      field("From", choice("from")),
+      field("To", choice("to")),
+      field("Milliseconds", boundInput(given, "lag", { required: true, inputmode: "numeric" })),
+    ];
+    const start = () => {
+      const [from, to] = [given.from || undefined, given.to || undefined];
+      return this.inject({ verb: "replication_lag", table: name, from, to, lag_ms: Number(given.lag) });
+    };
+    open(`Let ${name} lag`, (close) => form(fields, "Start", start, close));
+  }
+}
+
+const invitation = () =>
+  h(
+    "div.empty",
+    h("h2", "No global tables"),
+    h("p", "Give a table a replica in another Region. Then you can cut Regions off here, and see which writes are lost."),
+    h("pre.code", EXAMPLE),
+  );
+
+const duration = (ms) => (ms < 1000 ? `${Math.round(ms)} ms` : `${(ms / 1000).toFixed(1)} s`);
+
+const link = ({ from, to, cut, fault, lag_ms: lag, last_latency_ms: latency, writes }) =>
+  h(
+    "tr",
+    h("td", from),
+    h("td", to),
+    h("td", fault && h("span.tag.bad", cut ? "cut" : "delayed")),
+    h("td.number", { title: "The age of the oldest write that has not arrived" }, lag ? duration(lag) : "none"),
+    h("td.number", writes ? duration(latency) : ""),
+    h("td.number", writes.toLocaleString("en")),
+  );
+
+function lostWrite({ key, lost, won }) {
+  const text = (item) =>
+    Object.entries(item)
+      .filter(([name]) => item === key || !(name in key))
+      .map(([name, value]) => `${name}: ${JSON.stringify(Object.values(value)[0])}`)
+      .join(", ");
+  const write = ({ region, time, item }) =>
+    h(
+      "td",
+      h("div.faint", `${region}, ${new Date(time * 1000).toLocaleTimeString("en-GB")}`),
+      item ? h("code", text(item)) : item === null ? "a delete" : "an item that is too large to be kept",
+    );
+  return h("tr", h("td.key", text(key)), write(lost), write(won));
+}

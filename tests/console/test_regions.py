@@ -1,0 +1,37 @@
+"""The page Regions, in a real browser."""
+
+import boto3
+import pytest
+
+from server.init.declaring import KEYED
+
+pytestmark = pytest.mark.slow
+US, EU = "us-east-1", "eu-west-1"
+
+
+def test_regions_are_cut_and_healed_with_a_click_and_lost_writes_are_shown(browser, server):
+    keys = {"aws_access_key_id": "any", "aws_secret_access_key": "any", "endpoint_url": server.url}
+    us, eu = (boto3.client("dynamodb", each, **keys) for each in (US, EU))
+    browser.open(f"{server.url}/#/regions")
+    browser.wait_for("No global tables")
+    us.create_table(TableName="books", **KEYED)
+    us.update_table(TableName="books", ReplicaUpdates=[{"Create": {"RegionName": EU}}])
+
+    browser.click(f"Cut off {EU}")
+    browser.wait_for("partition_regions")
+    for client, title in (us, "<b>first</b>"), (eu, "second"):
+        client.put_item(TableName="books", Item={"isbn": {"S": "1"}, "title": {"S": title}})
+    browser.wait_until(r"return /cut\s+[\d.]+ m?s/.test(document.querySelector('main').innerText)")
+    browser.click(f"Reconnect {EU}")
+    for text in ("1 lost write", 'title: "<b>first</b>"', 'title: "second"'):
+        browser.wait_for(text)
+
+    browser.click(f"Take down {US}")  # the Region of the console itself
+    browser.wait_for("region_outage")
+    browser.click(f"Bring back {US}")
+    browser.click("Add lag…")
+    browser.choose("To", EU)
+    browser.click("Start")
+    browser.wait_for(f"table books, to {EU}, lag_ms 2000")
+    browser.wait_for("delayed")
+    assert browser.errors() == []
