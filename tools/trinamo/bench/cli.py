@@ -22,6 +22,7 @@ from trinamo.bench.benchmarks import instructions as instructions_benchmark
 from trinamo.bench.benchmarks import large as large_benchmark
 from trinamo.bench.benchmarks import latency as latency_benchmark
 from trinamo.bench.benchmarks import program, suites
+from trinamo.bench.benchmarks import regions as regions_benchmark
 from trinamo.bench.benchmarks import stages as stages_benchmark
 from trinamo.bench.benchmarks import trading as trading_benchmark
 from trinamo.bench.harness import lifecycle, options, payload, rounds, systems
@@ -303,6 +304,21 @@ def feed(
         click.echo(report.feeds_as_json(found, skipped))
     else:
         report.show_feeds(found, items, skipped, Console())
+
+
+@bench.command(epilog=examples("trinamo bench regions --seconds 1 --rounds 1"))
+@options.connections(16)
+@options.seconds(2.0)
+@options.rounds
+@options.as_json
+def regions(connections: int, seconds: float, rounds_: int, as_json: bool) -> None:
+    """Measure PutItem with and without a replica in another Region, and the replica's lag at half of its load."""
+    with measuring() as progress:
+        found = regions_benchmark.measure(connections, seconds, rounds_, progress)
+    if as_json:
+        click.echo(regions_benchmark.as_json(found))
+    else:
+        regions_benchmark.show(found, Console())
 
 
 @bench.command(epilog=examples("trinamo bench large --items 10000 --seconds 1 --rounds 1"))
