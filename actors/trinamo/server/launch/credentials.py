@@ -65,7 +65,7 @@ def read_credentials(path: Path) -> Credentials:
             except ValueError as error:
                 raise ValueError(f"{path}: profile {profile}: {error}") from None
         if found.setdefault(given[0], secret) != secret:
-            differs = "secret" if found[given[0]].key != secret.key else "session token or policy"
+            differs = "policy" if PrincipalSecret in (type(secret), type(found[given[0]])) else "secret"
             raise ValueError(
                 f"{path}: profile {profile} has the same access key as another profile, but another {differs}"
             )
