@@ -81,6 +81,9 @@ def prepare(server: Server, path: str) -> None:
     if path == "table create":
         described = output_of("table", "describe", "airports2")
         Path("readings.json").write_text("\n".join(described))
+    if path == "credentials":
+        Path("policy.json").write_text('{"Statement": {"Effect": "Allow", "Action": "*", "Resource": "*"}}')
+        Path("template.yaml").write_text("Resources: {OrdersFunction: {Type: 'AWS::Serverless::Function'}}")
     if path == "item transact":
         Path("sale.jsonl").write_text('{"put": "orders", "item": {"customer": "bob", "placed": 1}}')
     if path == "import":

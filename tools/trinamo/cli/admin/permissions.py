@@ -12,7 +12,7 @@ from trinamo.cli.common.examples import examples
 from trinamo.cli.common.parameters import assignments, parameter_option
 
 
-@click.command(epilog=examples("trinamo policy --clear", "trinamo policy > policy.json"))
+@click.command(epilog=examples("trinamo policy", "trinamo policy --clear"))
 @click.option("--clear", is_flag=True, help="Forget what was seen, and print nothing.")
 @click.option("--account", help="Only the requests of this account. [default: all]")
 @cluster_options
@@ -36,9 +36,9 @@ def policy(clear: bool, account: str | None, url: str, token: str | None) -> Non
 
 @click.command(
     epilog=examples(
-        'eval "$(trinamo credentials policy.json)"',
+        "trinamo credentials policy.json",
         "trinamo credentials template.yaml --role OrdersFunction",
-        "trinamo credentials tenant.json --context aws:PrincipalTag/tenant=ann",
+        "trinamo credentials policy.json --context aws:PrincipalTag/tenant=ann",
     )
 )
 @click.argument("file", type=click.Path(path_type=Path))
@@ -70,6 +70,7 @@ def credentials(
     """Print a new access key whose requests are judged by a policy.
 
     FILE is a policy, or a template of CloudFormation, SAM, CDK or Serverless. The key ends when the cluster is reset or stopped.
+    To use it in this shell: eval "$(trinamo credentials FILE)".
     """
     from trinamo.server.init.policy_files import describe_principal
 
