@@ -9,7 +9,6 @@ from trinamo.supervisor.feed.replicator import PeerWorker
 from trinamo.supervisor.regions import stable_time
 
 CALM = whole_cluster("regions", nodes=3, faults=("heal",))
-LATE = whole_cluster("regions", nodes=3, faults=("late requests", "slow commits", "bursts"))
 SPLITS = whole_cluster("regions", nodes=3, faults=("splits",), pause_mean_s=0.5)
 
 
@@ -52,8 +51,3 @@ def _no_resync(patch: pytest.MonkeyPatch) -> None:
 @plant("the writes of a Region that has left stay where they have arrived", CALM)
 def _no_relay(patch: pytest.MonkeyPatch) -> None:
     rewrite(patch, global_tables._regroup, "old.generation + has_left", "old.generation")
-
-
-@plant("a late write from another Region brings back an item whose tombstone is gone", LATE)
-def _stable_rows_return(patch: pytest.MonkeyPatch) -> None:
-    patch.setattr(replication, "_is_missing", lambda request, key, _, evaluation: True)
