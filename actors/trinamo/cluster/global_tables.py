@@ -10,6 +10,7 @@ import attrs
 
 from trinamo.cluster.records import TableRecord
 from trinamo.cluster.transitions import update_streams
+from trinamo.model.tables.regions import voters_of
 from trinamo.model.tables.replica_settings import follow
 from trinamo.model.tables.specs import TableAddress, TableStatus
 from trinamo.partition.state.settings import Peer, region_of
@@ -18,7 +19,11 @@ Records = Mapping[TableAddress, TableRecord]
 
 
 def members_of(table: TableRecord, tables: Records) -> list[TableRecord]:
-    """Return all members of a table's group, the oldest first: itself too, and those that are being deleted."""
+    """Return all replicas of a table's group, the oldest first: itself too, and those that are being deleted."""
+    return [each for each in _group_of(table, tables) if not each.is_journal]
+
+
+def _group_of(table: TableRecord, tables: Records) -> list[TableRecord]:
     if table.member is None or not table.member.group:
         return [table]
     group = table.member.group
@@ -37,8 +42,22 @@ def find_peer(table: TableRecord, name: str, tables: Records) -> TableRecord | N
 
 
 def peers_of(table: TableRecord, tables: Records) -> list[TableRecord]:
-    """Return the members with which a table exchanges writes."""
-    return [found for peer in table.peers if (found := find_peer(table, peer.member, tables)) is not None]
+    """Return the replicas with which a table exchanges writes."""
+    found = (find_peer(table, peer.member, tables) for peer in table.peers)
+    return [each for each in found if each is not None and not each.is_journal]
+
+
+def journal_of(table: TableRecord, tables: Records) -> TableRecord | None:
+    """Return the journal of a strong table. With `--shared` there is none."""
+    return tables.get(table.address._replace(region=table.journal)) if table.journal else None
+
+
+def witness_of(table: TableRecord) -> str | None:
+    """Return the Region of a strong table that has no replica, if the other two have one."""
+    replicas = [each.region for each in table.shared_replicas]
+    replicas = replicas or [table.region, *(region_of(peer.member) for peer in table.peers)]
+    others = [region for region in voters_of(table.journal) if region not in replicas]
+    return others[0] if table.journal and len(others) == 1 else None
 
 
 def with_peers(
@@ -54,7 +73,7 @@ def with_peers(
     changed = {each.address: each for each in written}
     after = {address: each for address, each in tables.items() if each.catalog_key not in removed} | changed
     for member in groups.values():
-        staying = [each for each in members_of(member, after) if each.status is not TableStatus.DELETING]
+        staying = [each for each in _group_of(member, after) if each.status is not TableStatus.DELETING]
         changed.update((each.address, each) for each in _regroup(staying) if each != after[each.address])
     return list(changed.values())
 

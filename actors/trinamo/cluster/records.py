@@ -23,6 +23,7 @@ from trinamo.base import NodeId, PartitionId, frozen
 from trinamo.model.scaling.targets import ScalableTarget, TargetKey
 from trinamo.model.tables.backups import Backup
 from trinamo.model.tables.kinesis_destinations import is_in_transition
+from trinamo.model.tables.regions import is_journal
 from trinamo.model.tables.specs import TableAddress, TableSpec, TableStatus
 from trinamo.model.tables.streams import RETENTION_S
 from trinamo.partition.state.settings import Peer, Replication
@@ -291,6 +292,8 @@ class SharedReplica(Message):
     region: str
     spec: TableSpec
     protected: bool = True
+    journal: str = ""
+    """The three Regions of a strong table (`TableRecord.journal`)."""
 
 
 @frozen
@@ -373,6 +376,24 @@ class TableRecord(Message):
         if self.member is None or self.status is TableStatus.DELETING or not self.is_visible:
             return ()
         return self.member.replication.peers
+
+    @property
+    def journal(self) -> str:
+        """The Region of its journal if it is a strong table or such a journal, else "" (docs/design/strong.md)."""
+        if self.shared_replicas:
+            return self.shared_replicas[0].journal
+        return self.member.replication.journal if self.member is not None and self.peers else ""
+
+    @property
+    def is_journal(self) -> bool:
+        """Whether it is the journal of a strong table, which no request names."""
+        return self.member is not None and is_journal(self.member.name)
+
+    @property
+    def is_open_journal(self) -> bool:
+        """Whether it is a journal that is neither being made nor ending."""
+        is_open = self.member is not None and self.member.replication.is_open_journal
+        return is_open and self.status is TableStatus.ACTIVE
 
     # -- partitions and indexes -------------------------------------------------------------------------------
 

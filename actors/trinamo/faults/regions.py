@@ -5,6 +5,7 @@ from typing import Final
 
 from trinamo.faults.fault import Fault
 from trinamo.faults.verbs import Kind
+from trinamo.model.tables.regions import is_journal, voters_of
 
 
 class RegionFaults:
@@ -37,7 +38,15 @@ class RegionFaults:
         return next((fault for fault in self._active if fault.fields.get("region") == region), None)
 
     def cut(self, one: str, other: str) -> Fault | None:
-        """Return a fault because of which two Regions cannot reach each other. One that is in no group reaches all."""
+        """Return a fault because of which two Regions cannot reach each other. One that is in no group reaches all.
+
+        A Region reaches the journal of a strong table while it reaches one of the journal's other Regions.
+        """
+        if is_journal(other) and not is_journal(one):
+            return self.cut(other, one)
+        if is_journal(one):
+            cuts = [self.cut(voter, other) for voter in voters_of(one) if voter != other]
+            return cuts[0] if all(cuts) else None
         for fault in self._active:
             groups = [group for group in fault.fields.get("groups", ()) if one in group or other in group]
             if len(groups) > 1 or fault.fields.get("region") in (one, other):
@@ -45,13 +54,19 @@ class RegionFaults:
         return None
 
     def lag(self, table: str, sender: str, receiver: str) -> Fault | None:
-        """Return the fault that delays the writes of a table from one Region to another the most."""
-        named = {"table": table, "from": sender, "to": receiver}
+        """Return the fault that delays the writes of a table from one Region to another the most.
+
+        A journal sends the writes of all its Regions in one order, so they all lag if those of one do.
+        """
+        senders = [voter for voter in voters_of(sender) if voter != receiver]
+        named = {"table": [table], "from": senders, "to": [receiver]}
         lags = [
             fault
             for fault in self._active
             if fault.name == "replication_lag"
-            and all(fault.fields.get(field, value) == value for field, value in named.items())
+            and all(
+                field not in fault.fields or fault.fields[field] in values for field, values in named.items()
+            )
         ]
         return max(lags, key=lambda fault: fault.fields["lag_ms"], default=None)
 

@@ -3,9 +3,11 @@
 1. A write counts once, when it wins. One that loses, and the copy that fills a new replica, cost nothing.
 2. As on AWS, the table consumes replicated write units, and its indexes consume ordinary ones.
 3. Replication is never throttled itself. It takes the capacity that the replica's own requests would have.
+4. A strong table has no metric of latency, and the Region of a request has paid for its own write.
 """
 
 from collections.abc import Sequence
+from itertools import compress
 from typing import TYPE_CHECKING, Final
 
 from trinamo.cluster import TableRecord
@@ -15,7 +17,7 @@ from trinamo.gateway.database import Delete, Put, Table, Written
 from trinamo.gateway.operations.common.pauses import before_decoding
 from trinamo.model.requests.capacity import write_units
 from trinamo.partition.messages.replication import Replicate, Replicated
-from trinamo.partition.state.stamps import time_of
+from trinamo.partition.state.stamps import time_of, writer_of
 from trinamo.throttling.messages import Charge as Debit
 from trinamo.usage.charges import (
     REPLICATED_ITEMS,
@@ -42,10 +44,15 @@ async def charge_replicated(
     now: float,
 ) -> None:
     """Charge for the rows of a request that the `target` has applied by the wall time `now`."""
+    if source.is_journal:
+        answer = _without_own_writes(request, answer, target.region)
     rows = [request.rows[at] for at, _ in answer.applied]
-    delays = sum(max(0.0, now - time_of(stamp) / 1e6) for *_, stamp in rows)
-    for measure, amount in (REPLICATED_ITEMS, len(rows)), (REPLICATION_SECONDS, delays):
-        meter.add(Charge(Resource(source.address), measure, amount, detail=target.region), OPERATION)
+    if not rows:
+        return
+    if not source.is_journal:
+        delays = sum(max(0.0, now - time_of(stamp) / 1e6) for *_, stamp in rows)
+        for measure, amount in (REPLICATED_ITEMS, len(rows)), (REPLICATION_SECONDS, delays):
+            meter.add(Charge(Resource(source.address), measure, amount, detail=target.region), OPERATION)
     table = table_of(target)
     if table.indexes is None or not answer.replaced:
         keys, units = [row[0] for row in rows], [write_units(size) for _, size in answer.applied]
@@ -61,6 +68,13 @@ async def charge_replicated(
             debits += await _charge_with_indexes(meter, table, write, written, throttles=limiter is not None)
     if limiter is not None:
         await limiter.debit(target.table_id, debits)
+
+
+def _without_own_writes(request: Replicate, answer: Replicated, region: str) -> Replicated:
+    others = [writer_of(request.rows[at][3]) != region for at, _ in answer.applied]
+    return Replicated(
+        answer.complete, tuple(compress(answer.applied, others)), tuple(compress(answer.replaced, others))
+    )
 
 
 async def _charge_with_indexes(

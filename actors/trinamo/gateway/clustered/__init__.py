@@ -9,11 +9,12 @@ from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.clustered.backups import ClusterBackups
 from trinamo.gateway.clustered.items import ClusterItems, IsDelayed, never_delayed
 from trinamo.gateway.clustered.jobs import ClusterJobs
+from trinamo.gateway.clustered.journals import Journals
 from trinamo.gateway.clustered.records import TableRecords
-from trinamo.gateway.clustered.regions import ClusterRegions
 from trinamo.gateway.clustered.replicas import Replicas
 from trinamo.gateway.clustered.scaling import ClusterScaling
 from trinamo.gateway.clustered.streams import ClusterStreams
+from trinamo.gateway.clustered.strong_tables import StrongRegions
 from trinamo.gateway.clustered.tables import ClusterTables
 from trinamo.gateway.clustered.transactions import ClusterTransactions
 from trinamo.world import Clock
@@ -48,7 +49,10 @@ class ClusterDatabase:
         )
         self.records = records
         self.replicas = replicas = Replicas(clock, records, router, region_faults)
-        self.items = ClusterItems(clock, catalog.view, router, settled=settled, is_delayed=is_delayed)
+        journals = Journals(records, region_faults)
+        self.items = ClusterItems(
+            clock, catalog.view, router, settled=settled, is_delayed=is_delayed, journals=journals
+        )
         self.tables = ClusterTables(
             clock, catalog, records, router, self.items, replicas, isolated=isolated, throttling=throttling
         )
@@ -56,7 +60,7 @@ class ClusterDatabase:
         self.backups = ClusterBackups(clock, catalog, records, router, replicas)
         self.streams = ClusterStreams(clock, records, router, replicas)
         self.jobs = ClusterJobs(clock, catalog, records, router, replicas)
-        self.regions = ClusterRegions(catalog, records, replicas, shared=shared)
+        self.regions = StrongRegions(catalog, records, router, replicas, shared=shared)
         self.scaling = ClusterScaling(clock, catalog, records)
 
     def __repr__(self) -> str:

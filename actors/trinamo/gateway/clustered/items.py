@@ -14,6 +14,7 @@ from trinamo.actor import Request
 from trinamo.base import OperatingError, StorageFull, WrongEpoch
 from trinamo.cluster import CatalogView, PartitionRecord, Router
 from trinamo.gateway.clustered.errors import index_lags
+from trinamo.gateway.clustered.journals import Journals, write_request
 from trinamo.gateway.clustered.routing import least_end, overlaps, retry_after_split, routes_of
 from trinamo.gateway.clustered.vectors import nearest_entries
 from trinamo.gateway.clustered.write_messages import to_message, to_written
@@ -32,16 +33,18 @@ from trinamo.gateway.database import (
     Written,
 )
 from trinamo.model.requests.errors import (
+    REPLICATED_WRITE_CONFLICT,
     ApiError,
     index_missing,
     internal_server_error,
+    replicated_write_conflict,
     service_unavailable,
     storage_full,
     transaction_conflict,
 )
 from trinamo.model.tables.specs import TableAddress
 from trinamo.partition.evaluation.writes import INDEX_LAGS
-from trinamo.partition.messages.requests import Get, Read, WaitForIndex, Write, WriteResults
+from trinamo.partition.messages.requests import Get, Read, WaitForIndex, WriteResults
 from trinamo.partition.reads.feed_progress import INDEX_WAIT_MAX_S
 from trinamo.partition.reads.reads import ROWS_PER_SLICE
 from trinamo.partition.state.stored import item_of, size_of
@@ -77,6 +80,7 @@ class ClusterItems:
         settled: bool = True,
         is_delayed: IsDelayed = never_delayed,
         lag_s: float = 0.0,
+        journals: Journals | None = None,
     ) -> None:
         self.index_wait_timeouts = 0
         """The number of reads in settled mode that continued although their global index had not caught up in time."""
@@ -86,6 +90,7 @@ class ClusterItems:
         self._settled = settled
         self._is_delayed = is_delayed
         self._lag_s = lag_s
+        self._journals = journals
         self._always_strong = settled and not lag_s
 
     def __repr__(self) -> str:
@@ -100,11 +105,14 @@ class ClusterItems:
             settled=self._settled,
             is_delayed=self._is_delayed,
             lag_s=lag_s,
+            journals=self._journals,
         )
 
     # -- reading ----------------------------------------------------------------------------------------------
 
     async def get(self, table: Table, key: bytes, *, consistent: bool) -> StoredItem | None:
+        if table.is_strong:
+            return (await self._get_all(table, [key], consistent=consistent))[0]
         route = routes_of(table, self._view).of(key)
         request = Get(route.epoch, (key,))
         found = self._router.answer_now(route, request) if consistent or self._always_strong else None
@@ -120,6 +128,8 @@ class ClusterItems:
     async def _get_all(
         self, table: Table, keys: Sequence[bytes], *, consistent: bool
     ) -> Sequence[StoredItem | None]:
+        if table.is_strong and consistent:
+            table = await self._strong.find(table)
         found: dict[bytes, StoredItem | None] = {}
 
         async def get(route: PartitionRecord, some: list[bytes]) -> None:
@@ -138,6 +148,8 @@ class ClusterItems:
         return [found[key] for key in keys]
 
     async def read(self, table: Table, read: RangeRead) -> Slice:
+        if table.is_strong and read.consistent:
+            table = await self._strong.find(table)
         return await retry_after_split(lambda: self._read_slice(table, read))
 
     async def _read_slice(self, table: Table, read: RangeRead) -> Slice:
@@ -222,24 +234,28 @@ class ClusterItems:
 
     async def write(self, table: Table, write: Put | Delete | Update) -> Written:
         message = to_message(write)
+        if table.is_strong:
+            table = await self._strong.find(table)
 
         async def send() -> WriteResults:
             route = routes_of(table, self._view).of(write.key)
-            return await self._router.call(route, Write(route.epoch, (message,)))
+            return await self._router.call(route, write_request(table, route, (message,)))
 
         answer = await retry_after_split(send)
         return to_written(table, self._view, answer.results[0])
 
     async def write_many(self, table: Table, writes: Sequence[Put | Delete]) -> Sequence[Written | None]:
+        if table.is_strong:
+            table = await self._strong.find(table)
         by_key = {write.key: write for write in writes}
         done: dict[bytes, Written] = {}
         lagging: list[str] = []
-        locked = full = False
+        locked = full = conflicts = False
         moved: list[bytes] = []  # to another partition, by a split
 
         async def write(route: PartitionRecord, keys: list[bytes]) -> None:
-            nonlocal locked, full
-            request = Write(route.epoch, tuple([to_message(by_key[key]) for key in keys]))
+            nonlocal locked, full, conflicts
+            request = write_request(table, route, tuple([to_message(by_key[key]) for key in keys]))
             try:
                 answer = await self._router.call(route, request)
             except WrongEpoch:
@@ -257,6 +273,8 @@ class ClusterItems:
                     lagging.append(result.error.text)
                 elif result.error is not None and result.error.code == transaction_conflict().code:
                     locked = True  # the write is unprocessed, and the client sends it again
+                elif result.error is not None and result.error.code == REPLICATED_WRITE_CONFLICT:
+                    conflicts = True
                 else:
                     done[key] = to_written(table, self._view, result)
 
@@ -272,10 +290,17 @@ class ClusterItems:
         if writes and not done and not locked:
             if lagging:
                 raise index_lags(table, self._view, lagging[0])
+            if conflicts:
+                raise replicated_write_conflict()
             raise storage_full() if full else service_unavailable()
         return [done.get(write.key) for write in writes]
 
     # -- partitions -------------------------------------------------------------------------------------------
+
+    @property
+    def _strong(self) -> Journals:
+        assert self._journals is not None, "these items are used for a strong table"
+        return self._journals
 
     def _by_partition(self, table: Table, keys: Sequence[bytes]) -> list[tuple[PartitionRecord, list[bytes]]]:
         routes = routes_of(table, self._view)

@@ -3,16 +3,17 @@
 With `--shared` all Regions have the same table. A replica is then only a name with its overrides (`SharedReplica`).
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 
 import attrs
 
 from trinamo.cluster import Catalog, TableRecord, Tables
 from trinamo.cluster.catalog import Change
-from trinamo.cluster.global_tables import peers_of
+from trinamo.cluster.global_tables import peers_of, witness_of
 from trinamo.cluster.records import Counters, GlobalMember, SharedReplica
 from trinamo.cluster.replica_scaling import targets_of_new_replica
 from trinamo.cluster.transitions import update_streams
+from trinamo.gateway.clustered.journals import check_quorum
 from trinamo.gateway.clustered.records import Conflict, TableRecords
 from trinamo.gateway.clustered.replicas import Replicas
 from trinamo.gateway.clustered.tables import same_namespace, table_of
@@ -26,8 +27,9 @@ from trinamo.model.requests.errors import (
 )
 from trinamo.model.requests.limits import TABLES_MAX
 from trinamo.model.requests.shapes import Request
-from trinamo.model.scaling.targets import WRITE, is_auto_scaled
+from trinamo.model.scaling.targets import WRITE, ScalableTarget, is_auto_scaled
 from trinamo.model.tables import replica_errors as errors
+from trinamo.model.tables import strong_updates as strong
 from trinamo.model.tables.replica_settings import new_replica, updated_replica, with_stream
 from trinamo.model.tables.replica_updates import check_key
 from trinamo.model.tables.specs import BillingMode, TableAddress, TableSpec, TableStatus
@@ -56,15 +58,14 @@ class ClusterRegions:
         new = address._replace(region=action["RegionName"])
 
         def decide(table: TableRecord, counters: Counters, now: float) -> Change:
-            exists = _find_shared(table, new.region) if self._shared else new in self._view.tables
-            if exists:
-                is_gone = not self._shared and self._records.is_gone(self._view.tables[new])
-                raise Conflict(errors.replica_exists(new.name), temporary=is_gone)
+            if table.journal:
+                raise strong.no_further_replica()
+            self._check_new(table, new.region)
             self._check_source(table, action)
             source = update_streams(_updating(table, with_stream(table.spec, now)), now)
             spec = new_replica(source.target_spec, action, now)
             if not self._shared:
-                return self._add_member(source, new.region, spec, counters, now)
+                return self._add_members(source, {new.region: spec}, counters, now)
             replicas = table.shared_replicas or (SharedReplica(address.region, source.target_spec),)
             return Change(
                 [attrs.evolve(source, shared_replicas=(*replicas, SharedReplica(new.region, spec)))], []
@@ -82,6 +83,12 @@ class ClusterRegions:
         others = tuple(each for each in shown.others if each.address.region != new.region)
         return attrs.evolve(table, status=TableStatus.UPDATING, replicas=shown._replace(others=others))
 
+    def _check_new(self, table: TableRecord, region: str) -> None:
+        new = table.address._replace(region=region)
+        if _find_shared(table, region) if self._shared else new in self._view.tables:
+            is_gone = not self._shared and self._records.is_gone(self._view.tables[new])
+            raise Conflict(errors.replica_exists(new.name), temporary=is_gone)
+
     def _check_source(self, table: TableRecord, action: Request) -> None:
         spec = table.spec
         if any(index.status is not TableStatus.ACTIVE for index in table.indexes):
@@ -92,24 +99,36 @@ class ClusterRegions:
                     raise errors.not_auto_scaled(index)
         check_key(spec, action)
 
-    def _add_member(
-        self, source: TableRecord, region: str, spec: TableSpec, counters: Counters, now: float
+    def _add_members(
+        self, source: TableRecord, specs: Mapping[str, TableSpec], counters: Counters, now: float
     ) -> Change:
-        """Return the change that adds a table to the group of `source`. The catalog makes the members peers."""
-        placement = self._catalog.placement
-        if len(same_namespace(source.address._replace(region=region), self._view.tables)) >= TABLES_MAX:
-            raise tables_exceeded()
-        first = source.member
+        """Return the change that adds tables to the group of `source`, by their Regions. The catalog makes the members peers."""
+        placement, first = self._catalog.placement, source.member
         if first is None or not first.group:
             first = GlobalMember(placement.draw_id(), Replication(f"{source.region}/{counters.version}"))
-        replication = Replication(f"{region}/{counters.version + 1}", stable_us=first.replication.stable_us)
-        member = GlobalMember(first.group, replication, first.name)
-        bare = TableRecord(
-            source.account, region, placement.draw_id(), spec, TableStatus.CREATING, now, (), member=member
-        )
-        placed, used = placement.place_table(update_streams(bare, now), counters.partition)
-        targets = targets_of_new_replica(source, placed, self._view, placement.draw_id)
-        return Change([attrs.evolve(source, member=first), placed], [], used, targets=targets)
+        added, targets, used = list[TableRecord](), list[ScalableTarget](), 0
+        for region, spec in specs.items():
+            if len(same_namespace(source.address._replace(region=region), self._view.tables)) >= TABLES_MAX:
+                raise tables_exceeded()
+            replication = Replication(
+                f"{region}/{counters.version + 1}", stable_us=first.replication.stable_us
+            )
+            member = GlobalMember(first.group, replication, first.name)
+            bare = TableRecord(
+                source.account,
+                region,
+                placement.draw_id(),
+                spec,
+                TableStatus.CREATING,
+                now,
+                (),
+                member=member,
+            )
+            placed, more = placement.place_table(update_streams(bare, now), counters.partition + used)
+            added, used = [*added, placed], used + more
+            if not placed.is_journal:
+                targets += targets_of_new_replica(source, placed, self._view, placement.draw_id)
+        return Change([attrs.evolve(source, member=first), *added], [], used, targets=targets)
 
     # -- changing and removing --------------------------------------------------------------------------------
 
@@ -135,6 +154,9 @@ class ClusterRegions:
         deleted = address._replace(region=region)
 
         def decide(table: TableRecord, _: Counters, now: float) -> Change:
+            if table.journal:  # a valid request deletes more, and goes to `end_strong`
+                updates = strong.MemberUpdates("Delete", [{"RegionName": region}], None)
+                strong.check_ending(updates, self._other_regions(table, address), witness_of(table))
             if self._shared:
                 return _replace_shared(table, _require_shared(table, region), None)
             member = self._require_member(table, region)
@@ -169,6 +191,8 @@ class ClusterRegions:
 
     async def disassociate(self, address: TableAddress) -> Table:
         def decide(table: TableRecord, _: Counters, now: float) -> Change:
+            if table.journal:
+                raise errors.not_disassociated("the table has strong consistency")
             if self._shared:
                 old = _require_shared(table, address.region)
                 _check_unprotected(old)
@@ -187,12 +211,16 @@ class ClusterRegions:
         await self._wait_until_active(address)
         return table
 
+    def _other_regions(self, table: TableRecord, asked: TableAddress) -> list[str]:
+        regions = [each.region for each in peers_of(table, self._view.tables)]
+        return regions or [each.region for each in table.shared_replicas if each.region != asked.region]
+
     def _require_member(self, table: TableRecord, region: str) -> TableRecord:
         members = (table, *peers_of(table, self._view.tables)) if table.peers else ()
         found = next((each for each in members if each.region == region), None)
         if found is None:
             raise errors.not_a_replica(region)
-        _check_active(found)
+        check_active(found)
         return found
 
     # -- the catalog ------------------------------------------------------------------------------------------
@@ -213,7 +241,8 @@ class ClusterRegions:
                     raise table_not_found(address.name)
                 if table.peers and table.status is TableStatus.CREATING:
                     raise Conflict(errors.replica_is_being_added(address.name, table.region), temporary=True)
-                _check_active(table)
+                check_quorum(table, self._replicas.faults)
+                check_active(table)
                 self._replicas.check_members_are_stable(table)
                 show(now)
                 return decide(table, counters, now)
@@ -243,7 +272,7 @@ def _updating(table: TableRecord, target: TableSpec) -> TableRecord:
     )
 
 
-def _check_active(table: TableRecord) -> None:
+def check_active(table: TableRecord) -> None:
     if table.status is not TableStatus.ACTIVE:
         being = {TableStatus.CREATING: "created", TableStatus.DELETING: "deleted"}.get(
             table.status, "updated"

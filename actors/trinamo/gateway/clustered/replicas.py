@@ -11,16 +11,18 @@ import attrs
 
 from trinamo.base import OperatingError, WrongEpoch
 from trinamo.cluster import PartitionRecord, Router, TableRecord
-from trinamo.cluster.global_tables import members_of, peers_of
+from trinamo.cluster.global_tables import journal_of, members_of, peers_of, witness_of
 from trinamo.cluster.replication import replication_waits, wait_replicated
 from trinamo.cluster.tasks import for_each
 from trinamo.faults.regions import RegionFaults
+from trinamo.gateway.clustered.journals import check_quorum
 from trinamo.gateway.clustered.records import Conflict, TableRecords
 from trinamo.gateway.database import Table
 from trinamo.model.requests.errors import validation
-from trinamo.model.tables.replica_description import GlobalTable, RegionalReplica
+from trinamo.model.tables.replica_description import GlobalTable, RegionalReplica, Witness
 from trinamo.model.tables.replica_errors import recent_source, replica_in_use, stream_is_needed
 from trinamo.model.tables.specs import TableAddress, TableStatus
+from trinamo.model.tables.strong_updates import check_strong_spec, only_one_deleted
 from trinamo.model.tables.throughput import DAY_S
 from trinamo.partition.messages.requests import WaitForIndex
 from trinamo.partition.reads.feed_progress import INDEX_WAIT_MAX_S
@@ -92,7 +94,8 @@ class Replicas:
         routes = self._view.routes.get(table_id) if self._records.settled else None
         if routes is not None and (member := routes.record.member) is not None:
             table = routes.record
-            for peer in peers_of(table, self._view.tables):
+            journal = journal_of(table, self._view.tables)
+            for peer in [journal] if journal else peers_of(table, self._view.tables):
                 if peer.status is not TableStatus.CREATING:  # or it has taken no writes
                     yield peer, member.name
 
@@ -118,10 +121,23 @@ class Replicas:
             table = attrs.evolve(table, status=TableStatus.UPDATING) if member.leaving else table
         else:
             return table
+        if record.journal:
+            return self._with_journal(table, record, tuple(others))
         return attrs.evolve(table, replicas=GlobalTable(tuple(others), protected)) if others else table
+
+    def _with_journal(self, table: Table, record: TableRecord, others: tuple[RegionalReplica, ...]) -> Table:
+        journal, region = journal_of(record, self._view.tables), witness_of(record)
+        if journal and not journal.is_open_journal and table.status is TableStatus.ACTIVE:
+            table = attrs.evolve(table, status=TableStatus.UPDATING)
+        witness = (
+            None if region is None else Witness(region, journal.status if journal else TableStatus.ACTIVE)
+        )
+        return attrs.evolve(table, replicas=GlobalTable(others, is_strong=True, witness=witness))
 
     def check_members_are_stable(self, table: TableRecord) -> None:
         """Check that no member of a global table is being added or disassociated. Raises `Conflict`."""
+        if (journal := journal_of(table, self._view.tables)) and not journal.is_open_journal:
+            raise Conflict(replica_in_use(table.spec.name), temporary=True)
         for each in (table, *peers_of(table, self._view.tables)) if table.peers else ():
             if each.status is TableStatus.CREATING or (each.member and each.member.leaving):
                 raise Conflict(replica_in_use(table.spec.name), temporary=True)
@@ -131,7 +147,10 @@ class Replicas:
         if not (old.peers or old.shared_replicas) or new.status is TableStatus.DELETING:
             return
         before, after = old.target_spec, new.target_spec
-        if after.stream_view is None:
+        if old.journal:
+            check_quorum(old, self.faults)
+            check_strong_spec(after)
+        elif after.stream_view is None:
             raise stream_is_needed()
         if before.settings_replication != after.settings_replication:
             raise validation("GlobalTableSettingsReplicationMode of a table with replicas cannot be changed")
@@ -149,6 +168,9 @@ class Replicas:
 
     def check_may_leave(self, table: TableRecord, now: float, verb: str = "deleted") -> None:
         """Check that a member is not being filled, and has filled no other in the last day. Raises `Conflict`, `ApiError`."""
+        if table.journal:
+            self.check_members_are_stable(table)
+            raise only_one_deleted()
         if table.peers and table.status is TableStatus.CREATING:
             raise Conflict(replica_in_use(table.spec.name), temporary=True)
         for peer in peers_of(table, self._view.tables):

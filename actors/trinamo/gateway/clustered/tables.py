@@ -105,9 +105,9 @@ class ClusterTables:
     def get_nowait(self, address: TableAddress) -> Table | None:
         """Return what `get` returns, or None if that would have to read the catalog, or wait for another Region."""
         table = None if self._must_refresh() else self._find_served(address)
-        return (
-            None if table and table.has_peers and not self._replicas.has_received(table.table_id) else table
-        )
+        if table and table.has_peers and (table.is_strong or not self._replicas.has_received(table.table_id)):
+            return None
+        return table
 
     def _must_refresh(self) -> bool:
         view = self._view
@@ -212,7 +212,7 @@ class ClusterTables:
         wanted = self._records.resolve(address)
         for record in self._view.tables.values():
             found = record.address
-            if found.name != wanted.name or found == wanted or not record.is_visible:
+            if found.name != wanted.name or found == wanted or not record.is_visible or record.is_journal:
                 continue
             if self._records.is_gone(record):
                 continue
@@ -419,6 +419,7 @@ def table_of(record: TableRecord, as_of: float = 0.0) -> Table:
         target=record.next_spec,
         restore=RestoreSummary(filling.source_arn, filling.moment) if filling and filling.source else None,
         has_peers=bool(record.peers),
+        is_strong=bool(record.journal),
     )
 
 

@@ -10,6 +10,7 @@ from trinamo.gateway.clustered.routing import retry_after_split, routes_of
 from trinamo.gateway.clustered.write_messages import to_message, to_written
 from trinamo.gateway.database import Action, StoredItem, Table, Token, Transacted, Written
 from trinamo.model.requests.errors import ApiError, transaction_conflict
+from trinamo.model.tables.strong_updates import no_transactions
 from trinamo.partition.messages.requests import WriteResult
 
 
@@ -25,6 +26,8 @@ class ClusterTransactions:
 
     async def write(self, actions: Sequence[Action | ApiError], token: Token | None) -> Transacted:
         possible = [action for action in actions if not isinstance(action, ApiError)]
+        if any(table.is_strong for table, _ in possible):
+            raise no_transactions()
         messages = [to_message(write) for _, write in possible]
         key, content = None, b""
         if token is not None:
@@ -57,6 +60,9 @@ class ClusterTransactions:
             return error
 
     async def read(self, items: Sequence[tuple[Table, bytes]]) -> Sequence[StoredItem | ApiError | None]:
+        if any(table.is_strong for table, _ in items):
+            raise no_transactions()
+
         async def read() -> tuple[Sequence[bytes | None], set[int]]:
             keys = [RoutedKey(routes_of(table, self._view).of(key), key) for table, key in items]
             return await self._coordinator.read(keys)

@@ -6,6 +6,7 @@ from typing import Protocol
 from trinamo.gateway.database.tables import Table
 from trinamo.model.requests.shapes import Request
 from trinamo.model.tables.specs import TableAddress
+from trinamo.model.tables.strong_updates import MemberUpdates
 
 
 class Regions(Protocol):
@@ -32,4 +33,12 @@ class Regions(Protocol):
 
     async def disassociate(self, address: TableAddress) -> Table:
         """Begin to make a replica a table of its own."""
+        ...
+
+    async def make_strong(self, address: TableAddress, updates: MemberUpdates) -> Table:
+        """Begin to make an empty table strong, with two replicas, or one and a witness. The result does not have them yet."""
+        ...
+
+    async def end_strong(self, address: TableAddress, updates: MemberUpdates) -> Table:
+        """Begin to delete all other replicas of a strong table, and its witness."""
         ...

@@ -53,6 +53,8 @@ class Table:
     """The restore that is filling the table."""
     has_peers: bool = False
     """Whether tables of other Regions send it their writes."""
+    is_strong: bool = False
+    """Whether it is a global table with strong consistency."""
     replicas: GlobalTable | None = None
     """The other replicas of a global table. Only operations on tables get them."""
     indexes: Indexes | None = attrs.field(init=False, repr=False, eq=False)

@@ -56,6 +56,8 @@ _CAPITAL_MESSAGE_CODES = frozenset(
 )
 
 
+REPLICATED_WRITE_CONFLICT: Final = "ReplicatedWriteConflictException"
+
 # The codes of errors of one statement of a batch, or of one action of a transaction.
 _SHORT_CODES: Final = {
     "ConditionalCheckFailedException": "ConditionalCheckFailed",
@@ -275,6 +277,15 @@ def transaction_conflict() -> ApiError:
     return ApiError("TransactionConflictException", "Transaction is ongoing for the item")
 
 
+def replicated_write_conflict() -> ApiError:
+    """The text is that of the API model. The one on the wire is not known."""
+    return ApiError(
+        REPLICATED_WRITE_CONFLICT,
+        "The request was rejected because one or more items in the request are being modified by a request in another"
+        " Region.",
+    )
+
+
 def transaction_in_progress() -> ApiError:
     """A transaction with the token of one that is still in progress."""
     return ApiError(
@@ -420,7 +431,7 @@ def throttled(code: str, reason: str, resource: str) -> ApiError:
 
 def is_safe_to_retry(error: ApiError) -> bool:
     """Whether the request had no effect and may succeed if it is repeated."""
-    return error.status == 503 or error.code in _THROTTLE_TEXTS
+    return error.status == 503 or error.code in _THROTTLE_TEXTS or error.code == REPLICATED_WRITE_CONFLICT
 
 
 def internal_server_error() -> ApiError:

@@ -1,5 +1,6 @@
 """The Regions in which a table can have replicas."""
 
+from collections.abc import Iterable
 from typing import Final
 
 REGIONS: Final = tuple(
@@ -11,3 +12,25 @@ REGIONS: Final = tuple(
     us-west-2
     """.split()  # noqa: SIM905  # a literal would take forty lines
 )
+
+STRONG_REGIONS: Final = (
+    *("us-east-1", "us-east-2", "us-west-2"),
+    *("eu-west-1", "eu-west-2", "eu-west-3", "eu-central-1"),
+    *("ap-northeast-1", "ap-northeast-2", "ap-northeast-3"),
+)
+"""Those that have strong consistency. AWS documents three sets that may not be mixed, but was seen to accept a mixture."""
+
+
+def journal_region(voters: Iterable[str]) -> str:
+    """Return the Region of a strong table's journal, which is in all three of its Regions: `eu-west-1+us-east-1+us-east-2`."""
+    return "+".join(sorted(voters))
+
+
+def voters_of(region: str) -> list[str]:
+    """Return the Regions that a journal is in. Any other Region has only itself."""
+    return region.split("+")
+
+
+def is_journal(region: str) -> bool:
+    """Whether a Region, or a member of a global table, is that of a journal."""
+    return "+" in region

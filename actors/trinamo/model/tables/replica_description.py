@@ -26,21 +26,35 @@ class RegionalReplica(NamedTuple):
     spec: TableSpec
 
 
+class Witness(NamedTuple):
+    """The third Region of a strong table that has only two replicas."""
+
+    region: str
+    status: TableStatus
+
+
 class GlobalTable(NamedTuple):
     """A global table as one Region sees it: the replicas in the other Regions, the oldest first."""
 
     others: tuple[RegionalReplica, ...]
     disassociation_protection: bool = True
+    is_strong: bool = False
+    witness: Witness | None = None
 
 
 def global_description(spec: TableSpec, table: GlobalTable) -> dict[str, Any]:
     """Return the members that describe a global table in a Region whose replica has this spec."""
-    return {
+    described: dict[str, Any] = {
         "GlobalTableVersion": VERSION,
         "Replicas": [_replica(spec, other) for other in table.others],
         "GlobalTableSettingsReplicationMode": WITH_OVERRIDES,
-        "DisassociationProtectionEnabled": table.disassociation_protection,
     }
+    if table.witness is not None:
+        region, status = table.witness
+        described["GlobalTableWitnesses"] = [{"RegionName": region, "WitnessStatus": status.value}]
+    if table.is_strong:
+        return described | {"MultiRegionConsistency": "STRONG"}
+    return described | {"DisassociationProtectionEnabled": table.disassociation_protection}
 
 
 def _replica(own: TableSpec, replica: RegionalReplica) -> dict[str, Any]:

@@ -8,6 +8,12 @@ def no_replica_action() -> ApiError:
     return validation("There are no actions specified in the Replica Update Action of the request.")
 
 
+def one_at_a_time() -> ApiError:
+    return validation(
+        "Update table operation with more than one create or delete replica actions not allowed"
+    )
+
+
 def local_region() -> ApiError:
     return validation(
         "Cannot add or delete the local region through ReplicaUpdates. Use CreateTable, DeleteTable, or UpdateTable as"

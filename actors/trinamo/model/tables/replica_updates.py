@@ -10,6 +10,7 @@ from trinamo.model.tables.replica_errors import (
     local_region,
     no_replica_action,
     not_disassociated,
+    one_at_a_time,
     unsupported_region,
 )
 from trinamo.model.tables.request_shapes import INDEX_NAME, TABLE_CLASS
@@ -103,8 +104,11 @@ def check_settings_mode(mode: str) -> str:
     return mode
 
 
-def replica_actions(request: Request, own_region: str) -> tuple[str, list[Request]]:
-    """Return the kind and the actions of ReplicaUpdates. Only updates can be several. Raises `ApiError`."""
+def replica_actions(request: Request, own_region: str, *, several: bool = False) -> tuple[str, list[Request]]:
+    """Return the kind and the actions of ReplicaUpdates. Raises `ApiError`.
+
+    Only updates can be `several`, but for a strong table.
+    """
     entries: list[Request] = request["ReplicaUpdates"]
     if not all(entries):
         raise no_replica_action()
@@ -114,10 +118,8 @@ def replica_actions(request: Request, own_region: str) -> tuple[str, list[Reques
     (kind,) = kinds
     actions = [entry[kind] for at, entry in enumerate(entries) if entry not in entries[:at]]
     regions = [action["RegionName"] for action in actions]
-    if kind != "Update" and len(actions) > 1:
-        raise validation(
-            "Update table operation with more than one create or delete replica actions not allowed"
-        )
+    if kind != "Update" and len(actions) > 1 and not several:
+        raise one_at_a_time()
     if len(set(regions)) < len(regions):
         raise validation("Cannot target multiple regions with the same action")
     if kind != "Create" and "MultiRegionConsistency" in request:

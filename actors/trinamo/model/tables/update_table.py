@@ -137,7 +137,8 @@ def check_update(request: Request) -> None:
             "ProvisionedThroughput cannot be specified when BillingMode is PAY_PER_REQUEST"
         )
     check_bounds(given)
-    if not any(request.get(each.name) not in (None, []) for each in _CHANGES if each is not _CONSISTENCY):
+    changes = (each for each in _CHANGES if each is not _CONSISTENCY and each is not WITNESS_UPDATES)
+    if not any(request.get(each.name) not in (None, []) for each in changes):
         consistency = "" if _CONSISTENCY.name in request else f" {_CONSISTENCY.name},"
         raise validation(
             "At least one of ProvisionedThroughput, BillingMode, UpdateStreamEnabled, GlobalSecondaryIndexUpdates,"

@@ -12,7 +12,7 @@ from collections.abc import Callable
 from typing import Any, Final
 
 from trinamo.actor import Reply
-from trinamo.base import WorkIsOver
+from trinamo.base import ProposalDropped, WorkIsOver
 from trinamo.lsm.layout import LOCK, Kind
 from trinamo.partition.evaluation.item_decoder import ItemDecoder
 from trinamo.partition.evaluation.pending import PendingView
@@ -116,6 +116,11 @@ class Evaluation:
         """
         if name and not (self.state.settings.has_consumer(name) and self.settings().has_consumer(name)):
             raise WorkIsOver(f"the partition has no consumer {name}")
+
+    def require_own_writes(self) -> None:
+        """Raise `ProposalDropped` if the table is strong, so that its writes belong in the journal. The sender's catalog is old."""
+        if self.replication is not None and self.replication.journal:
+            raise ProposalDropped("the table takes writes only through its journal")
 
     def is_locked(self, key: bytes) -> bool:
         """Whether a prepared transaction has locked an item. Only the transaction may write it then."""

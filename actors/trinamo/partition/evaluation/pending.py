@@ -37,6 +37,10 @@ class PendingView:
         stored = self._read(kind, key)
         return None if stored is None else Value(size_of(stored), item_of(stored))
 
+    def has(self, kind: Kind, key: bytes) -> bool:
+        """Whether a command that is not applied yet changes a key."""
+        return (kind, key) in self._added or (kind, key) in self._proposed
+
     def size(self, kind: Kind, key: bytes) -> int:
         """Return the size of the value that a key will have, 0 if it will have none."""
         at = (kind, key)

@@ -15,6 +15,7 @@ from trinamo.partition.evaluation import (
     expiry,
     feed_commands,
     history,
+    journal,
     key_range,
     replication,
     transactions,
@@ -22,7 +23,7 @@ from trinamo.partition.evaluation import (
 )
 from trinamo.partition.evaluation.evaluation import Evaluation
 from trinamo.partition.messages.history import Fill, RaiseClock, TrimHistory
-from trinamo.partition.messages.replication import DropStamps, Replicate, SaveResync
+from trinamo.partition.messages.replication import DropStamps, JournalWrite, Replicate, SaveResync
 from trinamo.partition.messages.requests import (
     AdvanceCursors,
     ApplyIndexChanges,
@@ -99,6 +100,7 @@ EVALUATORS: Final[dict[type[PartitionRequest[Any]], Callable[[Any, Evaluation], 
     TrimHistory: history.trim_history,
     Fill: history.fill,
     Replicate: replication.replicate,
+    JournalWrite: journal.write_journal,
     SaveResync: replication.save_resync,
     DropStamps: replication.drop_stamps,
 }

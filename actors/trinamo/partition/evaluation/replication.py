@@ -10,6 +10,7 @@ from typing import Final
 
 from trinamo.lsm.layout import ITEM, STAMP, Kind
 from trinamo.model.requests.capacity import write_units
+from trinamo.model.tables.regions import is_journal
 from trinamo.partition.evaluation.evaluation import Evaluation
 from trinamo.partition.evaluation.feed_commands import advance_cursors
 from trinamo.partition.evaluation.writes import change_item, change_stamped_item
@@ -39,7 +40,7 @@ from trinamo.partition.state.replication import (
     encode_row,
 )
 from trinamo.partition.state.settings import NOT_NEEDED, Replication, peer_consumer, region_of
-from trinamo.partition.state.stamps import has_seen, is_from, member_of, time_of
+from trinamo.partition.state.stamps import has_seen, is_from, member_of, time_of, writer_of
 from trinamo.partition.state.stored import Value
 from trinamo.wire import Message
 
@@ -83,7 +84,8 @@ def replicate(request: Replicate, evaluation: Evaluation) -> Message:
             applied.append((position, max(size, old_size)))
         evaluation.propose_if_large()
     if applied and request.sender != replication.member:
-        _count(request, applied, evaluation)
+        for region, some in _by_region(request, applied).items():
+            _count(request, region, some, evaluation)
     return Replicated(complete, tuple(applied), tuple(replaced))
 
 
@@ -117,9 +119,19 @@ def _kept(item: bytes | None) -> bytes | None:
     return item if item is None or len(item) <= LOST_ITEM_MAX else b""
 
 
-def _count(request: Replicate, applied: list[tuple[int, int]], evaluation: Evaluation) -> None:
+def _by_region(request: Replicate, applied: list[tuple[int, int]]) -> dict[str, list[tuple[int, int]]]:
+    """Group writes by the Region in which they were made. A journal sends those of all Regions."""
+    if not is_journal(request.sender):
+        return {region_of(request.sender): applied}
+    groups: dict[str, list[tuple[int, int]]] = {}
+    for each in applied:
+        groups.setdefault(writer_of(request.rows[each[0]][3]), []).append(each)
+    return groups
+
+
+def _count(request: Replicate, region: str, applied: list[tuple[int, int]], evaluation: Evaluation) -> None:
     """Count the writes of a request. Those of a copy have no latency."""
-    key = RECEIVED + region_of(request.sender).encode()
+    key = RECEIVED + region.encode()
     held, now = evaluation.get(Kind.REPLICATION, key), evaluation.timestamp()
     before = Received() if held is None else decode_row(Received, held.data)
     latencies = [now - time_of(request.rows[at][3]) for at, _ in applied if request.copied_at_us is None]

@@ -84,6 +84,7 @@ def execute(request: ExecuteTransaction, evaluation: Evaluation) -> Message:
     known = evaluation.get(Kind.EXECUTED, request.transaction)
     if known is not None:
         return _repeated(known)
+    evaluation.require_own_writes()
     evaluated = _evaluate(request.writes, evaluation)
     results = tuple(each.result for each in evaluated)
     if request.only_check:
@@ -125,6 +126,7 @@ def prepare(request: PrepareTransaction, evaluation: Evaluation) -> Message:
     if any(evaluation.state.locks.refuses(write.key, evaluation.now) for write in request.writes):
         refusal = LocksRefused if request.has_locks else ProposalDropped
         raise refusal("another partition will take over the items when they have no locks")
+    evaluation.require_own_writes()
     evaluated = _evaluate(request.writes, evaluation)
     results = tuple(each.result for each in evaluated)
     if not _are_accepted(evaluated):

@@ -64,6 +64,8 @@ def write(request: Write, evaluation: Evaluation) -> Message:
         return WriteResults((refused,) * len(request.writes))
     results: list[WriteResult] = []
     indexes, is_global = evaluation.state.local_indexes, evaluation.replication is not None
+    if is_global:
+        evaluation.require_own_writes()
     for each in request.writes:
         if evaluation.is_locked(each.key):
             results.append(refused_by_lock())

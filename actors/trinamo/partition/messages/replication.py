@@ -1,11 +1,19 @@
 """Requests to a partition of a global table, and their answers (docs/design/regions.md)."""
 
 from trinamo.base import immutable
-from trinamo.partition.messages.requests import Done, PartitionRequest, WholePartitionRequest
+from trinamo.partition.messages.requests import Done, PartitionRequest, WholePartitionRequest, Write
 from trinamo.wire import Message
 
 StampedRow = tuple[bytes, int, bytes | None, bytes]
 """The key, the size and the bytes of an item, None if it is deleted, and its stamp, b"" if it has none."""
+
+
+@immutable
+class JournalWrite(Write):
+    """Write items in the journal of a strong table, for a request to `region`."""
+
+    WIRE = "replication.journal_write"
+    region: str
 
 
 @immutable

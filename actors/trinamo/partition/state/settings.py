@@ -13,6 +13,7 @@ from typing import Final
 import attrs
 import cbor2
 
+from trinamo.model.tables.regions import is_journal
 from trinamo.wire import Message, from_wire, to_wire
 
 NOT_NEEDED: Final = 1 << 63  # greater than every log index and every time
@@ -61,6 +62,17 @@ class Replication(Message):
     def origin(self) -> bytes:
         """The member as stamps name it."""
         return self.member.encode() + b"\x00"
+
+    @cached_property
+    def journal(self) -> str:
+        """The Region of the journal if the table is strong, else "". The journal is this member or a peer."""
+        members = (self.member, *(peer.member for peer in self.peers))
+        return next((region_of(member) for member in members if is_journal(member)), "")
+
+    @property
+    def is_open_journal(self) -> bool:
+        """Whether this is a journal that takes writes. One with a single replica is ending."""
+        return is_journal(self.member) and len(self.peers) > 1
 
     def accepts(self, sender: str) -> bool:
         """Whether a member may send writes. The table itself does when a snapshot is restored."""

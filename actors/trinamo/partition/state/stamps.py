@@ -36,6 +36,17 @@ def next_stamp(time_us: int, member: bytes, stable_us: int, replaced: bytes | No
     return _TIME.pack(time_us) + member + _TIME.pack(stable_us) + seen
 
 
+def journal_stamp(time_us: int, member: bytes, stable_us: int, writer: str) -> bytes:
+    """Return the stamp of a write in a journal. No writes are concurrent there, so its vector only names the writing Region."""
+    return _TIME.pack(time_us) + member + _TIME.pack(stable_us) + cbor2.dumps({writer: 0})
+
+
+def writer_of(stamp: bytes) -> str:
+    """Return the Region whose request a journal has stamped."""
+    vector = stamp[stamp.index(0, _SIZE) + 1 + _SIZE :] if stamp else b""
+    return next(iter(cbor2.loads(vector)), "") if vector else ""
+
+
 def time_of(stamp: bytes) -> int:
     """Return the hybrid timestamp of a write."""
     time_us: int = _TIME.unpack_from(stamp)[0]

@@ -6,7 +6,7 @@ from typing import Any, Final
 
 from trinamo.base import OperatingError
 from trinamo.cluster import PartitionRecord, TableRecord
-from trinamo.cluster.global_tables import members_of
+from trinamo.cluster.global_tables import journal_of, members_of, witness_of
 from trinamo.cluster.tasks import for_each
 from trinamo.faults import Fault
 from trinamo.faults.regions import RegionFaults
@@ -44,9 +44,9 @@ async def show_regions(cluster: LiveCluster, query: dict[str, Any]) -> dict[str,
         ):
             for member in members:
                 await node.database.replicas.receive(member)
-            shown.append(
-                _table(members, await read_states(node, members, int(lost_max)), faults, int(lost_max))
-            )
+            journal = journal_of(first, node.view.tables)
+            states = await read_states(node, [*members, journal] if journal else members, int(lost_max))
+            shown.append(_table(members, states, faults, int(lost_max)))
     return {"shared": node.config.shared, "down": faults.down, "cuts": faults.groups, "tables": shown}
 
 
@@ -56,7 +56,7 @@ def global_tables(node: Node) -> list[list[TableRecord]]:
     groups = {
         record.member.group if record.member else record.table_id: record
         for record in tables.values()
-        if record.peers or (record.shared_replicas and record.is_visible)
+        if (record.peers and not record.is_journal) or (record.shared_replicas and record.is_visible)
     }
     ordered = sorted(groups.values(), key=lambda record: (record.account, record.spec.name))
     return [members_of(record, tables) for record in ordered]
@@ -89,19 +89,29 @@ def _table(
         (region, write) for region, found in states.items() for state in found for write in state.last_lost
     ]
     lost.sort(key=lambda pair: (pair[1].winning_time_us, pair[0], pair[1].key), reverse=True)
-    return {
+    journal = next((each.journal for each in members if each.journal), "")
+    pairs = permutations([each.region for each in members], 2)
+    shown = {
         "account": first.account,
         "name": first.spec.name,
-        "consistency": "EVENTUAL",
+        "consistency": "STRONG" if journal else "EVENTUAL",
         "members": [{"region": region, "status": status.value} for region, status in statuses.items()],
-        "links": [_link(first.spec.name, *pair, states, faults) for pair in permutations(states, 2)],
+        "links": [_link(first.spec.name, *pair, journal, states, faults) for pair in pairs],
         "lost_writes": sum(state.lost for found in states.values() for state in found),
         "last_lost_writes": [_lost(first, region, write) for region, write in lost[:lost_max]],
         "complete": all(len(states[each.region]) == len(each.partitions) for each in members if each.peers),
     }
+    if journal:
+        cut_off = [each.region for each in members if each.peers and faults.cut(journal, each.region)]
+        return shown | {"witness": witness_of(first), "without_quorum": cut_off}
+    return shown
 
 
-def _link(table: str, sender: str, receiver: str, states: States, faults: RegionFaults) -> dict[str, Any]:
+def _link(
+    table: str, sender: str, receiver: str, journal: str, states: States, faults: RegionFaults
+) -> dict[str, Any]:
+    """The writes of a strong table wait in its journal, whichever Region has made them."""
+    waiting = states.get(journal or sender, ())
     received = [state.received[sender] for state in states[receiver] if sender in state.received]
     fault: Fault | None = faults.cut(sender, receiver) or faults.lag(table, sender, receiver)
     return {
@@ -109,9 +119,7 @@ def _link(table: str, sender: str, receiver: str, states: States, faults: Region
         "to": receiver,
         "cut": faults.cut(sender, receiver) is not None,
         "fault": None if fault is None else fault.id,
-        "lag_ms": round(
-            1000 * max((state.lags_s.get(receiver, 0.0) for state in states[sender]), default=0.0), 1
-        ),
+        "lag_ms": round(1000 * max((state.lags_s.get(receiver, 0.0) for state in waiting), default=0.0), 1),
         "writes": sum(each.writes for each in received),
         "write_units": sum(each.units for each in received),
         "latency_ms_sum": round(sum(each.latency_us for each in received) / 1000, 1),

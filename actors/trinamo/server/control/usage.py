@@ -93,7 +93,7 @@ class ClusterUsage:
         settings = {
             resource: found
             for record in records
-            if record.is_visible and selects(Resource(record.address))
+            if record.is_visible and not record.is_journal and selects(Resource(record.address))
             for resource, found in self.capacities.settings(record, now)
         }
         report = report_of(snapshot, settings, now)

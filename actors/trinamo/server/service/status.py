@@ -18,7 +18,7 @@ def cluster_status(cluster: "Cluster", others: Iterable[NodeReport] = ()) -> dic
     view = live_node(cluster).view if cluster.nodes else None
     reports = {report.node: report for report in (*map(report_of, cluster.slots), *others)}
     known = () if view is None else view.tables.values()
-    tables = sorted((record for record in known if record.is_visible), key=lambda record: record.catalog_key)
+    tables = sorted((record for record in known if _is_listed(record)), key=lambda record: record.catalog_key)
     system = PartitionRecord(SYSTEM_PARTITION, b"", b"", SYSTEM_EPOCH, ())
     found = [reports[node] for node in cluster.node_ids if node in reports]
     partitions = [_partition(found, system, None, None)]
@@ -40,13 +40,18 @@ def cluster_status(cluster: "Cluster", others: Iterable[NodeReport] = ()) -> dic
     }
 
 
+def _is_listed(record: TableRecord) -> bool:
+    return record.is_visible and not record.is_journal
+
+
 def _hidden(record: TableRecord) -> Iterator[tuple[PartitionRecord, str | None, str]]:
     """Iterate over the partitions of a table that no request for items reaches, each with its index and its purpose."""
     owners: list[tuple[TableRecord | IndexRecord, str | None]] = [(record, None)]
     owners += [(index, index.name) for index in record.indexes]
     for owner, name in owners:
-        for route in () if record.is_visible else owner.partitions:
-            yield route, name, "restore" if record.is_restoring else "backup" if record.backup else "stream"
+        for route in () if _is_listed(record) else owner.partitions:
+            purpose = "backup" if record.backup else "journal" if record.is_journal else "stream"
+            yield route, name, "restore" if record.is_restoring else purpose
         for split in owner.splits:
             yield split.partition, name, "split"
 

@@ -161,7 +161,7 @@ class PeerWorker(FeedWorker):
         target = None if peer is None else find_peer(led.table, peer.member, self.context.view.tables)
         if replication is None or peer is None or target is None:
             return None
-        others = [region_of(each.member) for each in peers if each is not peer]
+        others = [region_of(each.member) for each in peers if each is not peer and not replication.journal]
         down = [region for region in self.context.region_faults.down if region in others]
         reason = " ".join((replication.synced_name(peer.member), *down))
         row = state.keyspace.get(Kind.REPLICATION, RESYNC + target.region.encode())
@@ -223,6 +223,8 @@ class PeerWorker(FeedWorker):
         if clock.monotonic() < until and not progress.is_urgent:
             await move_on_at(clock, until, progress.wait_until_urgent)
             return 0
+        if self._is_held and self.context.region_faults.cut(link.led.table.region, link.target.region):
+            return 0  # the cut came during the resync of this step
         count = 1 if self.context.failpoints.buggify("regions: one change at a time") else CHANGES_AT_ONCE
         changes = read_entries(link.led, self._position, count)
         if changes.first_kept > self._position + 1:

@@ -13,18 +13,20 @@ from typing import Any, Final, NamedTuple
 import orjson
 
 from trinamo.base import WrongEpoch
+from trinamo.cluster.global_tables import journal_of
 from trinamo.cluster.records import PartitionRecord
 from trinamo.cluster.view import Routes
 from trinamo.expressions import CONDITION, Expressions, check_placeholders
 from trinamo.formats.export_layout import GzipLines, root_below
 from trinamo.formats.records import InputFormat
-from trinamo.model.requests.errors import transaction_conflict, validation
+from trinamo.model.requests.errors import REPLICATED_WRITE_CONFLICT, transaction_conflict, validation
 from trinamo.model.tables.indexes import entry_size, indexes_of
 from trinamo.model.tables.jobs import TABLE_IS_GONE
 from trinamo.model.tables.specs import TableStatus
 from trinamo.model.values.items import encode_item
 from trinamo.model.values.validation import read_attributes
 from trinamo.partition.evaluation.writes import INDEX_LAGS
+from trinamo.partition.messages.replication import JournalWrite
 from trinamo.partition.messages.requests import PUT, ExpressionText, ItemWrite, Write, WriteResult
 from trinamo.supervisor.jobs.load import CheckedItem, Load, check_item
 from trinamo.supervisor.jobs.running_job import JobFailed, RunningJob
@@ -112,21 +114,30 @@ class BulkPut(Load[_Put]):
             raise JobFailed(*TABLE_IS_GONE.values())
         if table.target_spec is not self._spec:
             self._spec, self._indexes = table.target_spec, indexes_of(table.target_spec)
-        routes, again = Routes(table), list[_Put]()
+        context = self.job.context
+        journal = journal_of(table, context.view.tables)
+        if journal and (
+            not journal.is_open_journal or context.region_faults.cut(journal.region, table.region)
+        ):
+            return batch
+        routes, again = Routes(journal or table), list[_Put]()
         groups = defaultdict[PartitionRecord, list[_Put]](list)
         for put in batch:
             groups[routes.of(put.item.key)].append(put)
         for route, puts in groups.items():
             count = OLD_ITEMS_MAX if any(put.write.return_old for put in puts) else WRITES_MAX
             for first in range(0, len(puts), count):
-                again += await self._send(route, puts[first : first + count])
+                again += await self._send(
+                    route, puts[first : first + count], table.region if journal else None
+                )
         return again
 
-    async def _send(self, route: PartitionRecord, puts: list[_Put]) -> list[_Put]:
+    async def _send(self, route: PartitionRecord, puts: list[_Put], region: str | None) -> list[_Put]:
+        """With the `region` of a strong table, the route is one of its journal."""
+        writes = tuple(put.write for put in puts)
+        request = JournalWrite(route.epoch, writes, region) if region else Write(route.epoch, writes)
         try:
-            answer = await self.job.context.router.call(
-                route, Write(route.epoch, tuple(put.write for put in puts))
-            )
+            answer = await self.job.context.router.call(route, request)
         except WrongEpoch:
             return puts
         return [put for put, result in zip(puts, answer.results, strict=True) if not self._note(put, result)]
@@ -135,7 +146,7 @@ class BulkPut(Load[_Put]):
         """Count the result of a write. Returns False if it had no effect, and may have one later."""
         item, usage = put.item, self.progress.usage
         if result.error is not None:
-            if result.error.code in (INDEX_LAGS, transaction_conflict().code):
+            if result.error.code in (INDEX_LAGS, REPLICATED_WRITE_CONFLICT, transaction_conflict().code):
                 return False
             self.progress.failed += 1
             self._report("ERROR", put.key, put.position, result.error.text)

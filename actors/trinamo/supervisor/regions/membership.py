@@ -15,6 +15,7 @@ from trinamo.supervisor.loop.control_context import ControlContext
 
 LEAVING_MAX_S: Final = 10.0  # a member whose writes are not delivered in this time stays
 LEAVING_CHECK_S: Final = 0.1
+ANNOUNCE_MAX_S: Final = 1.0  # after this a node in settled mode reads the catalog by itself
 
 _log = Logger("trinamo.cluster")
 
@@ -34,6 +35,8 @@ async def complete_membership(context: ControlContext, table: TableRecord) -> Ta
         for index in table.indexes:
             for route in table.partitions:
                 await wait_for_index(context.router, route, index.index_id)
+        if table.is_journal:  # no node may go on reading strongly from the source
+            await context.catalog.announce(context.clock.monotonic() + ANNOUNCE_MAX_S, once=False)
     elif member.leaving:
         if await _deliver_all(context, table.table_id):
             return without_group(table)

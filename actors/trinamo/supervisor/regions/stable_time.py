@@ -9,7 +9,7 @@ from itertools import permutations
 from typing import Final
 
 from trinamo.cluster.catalog import Change, Tables
-from trinamo.cluster.global_tables import peers_of, with_stable_time
+from trinamo.cluster.global_tables import find_peer, with_stable_time
 from trinamo.cluster.records import Counters, TableRecord
 from trinamo.cluster.replication import wait_replicated
 from trinamo.lsm.layout import STAMP
@@ -98,7 +98,8 @@ async def advance_stable_time(context: ControlContext, table: TableRecord, time_
 
 
 def _members(table: TableRecord, tables: Tables) -> list[TableRecord]:
-    return [table, *peers_of(table, tables)]
+    peers = (find_peer(table, peer.member, tables) for peer in table.peers)  # also a journal
+    return [table, *(each for each in peers if each is not None)]
 
 
 def _identities(members: Sequence[TableRecord]) -> list[tuple[str, int]]:

@@ -28,6 +28,7 @@ from trinamo.supervisor.feed.index_backfill import backfill_index
 from trinamo.supervisor.feed.partition_settings import configure_all
 from trinamo.supervisor.loop.control_context import ControlContext
 from trinamo.supervisor.loop.worker_set import Worker, WorkerSet
+from trinamo.supervisor.regions.journals import end_journal
 from trinamo.supervisor.regions.membership import complete_membership
 from trinamo.supervisor.tables.table_copies import copy_items, fix_moments
 
@@ -64,6 +65,8 @@ class TableLifecycle(WorkerSet[Key]):
             return {}
         if table.filling is not None:  # an import has a worker of its own
             return {"copy": partial(copy_items, self.context)} if table.filling.source else {}
+        if table.is_journal and len(table.peers) < 2:
+            return {"ending": partial(end_journal, self.context)}
         pending: dict[str, Transition] = {}
         if table.history_is_pending and table.status is not TableStatus.CREATING:
             pending[_HISTORY] = partial(fix_moments, self.context)

@@ -11,7 +11,6 @@ from trinamo.gateway.operations.common.operation import Operation
 from trinamo.gateway.operations.common.table_names import control_address
 from trinamo.gateway.operations.tables import update_table
 from trinamo.gateway.operations.tables.describe_table import describe
-from trinamo.model.requests.errors import not_in_this_version
 from trinamo.model.requests.shapes import Request
 from trinamo.model.tables.replica_updates import (
     MODE,
@@ -22,6 +21,7 @@ from trinamo.model.tables.replica_updates import (
     replica_actions,
 )
 from trinamo.model.tables.specs import TableAddress
+from trinamo.model.tables.strong_updates import CONSISTENCY, WITNESSES, consistency_is_fixed, member_updates
 from trinamo.model.tables.update_table import check_update
 
 
@@ -38,9 +38,13 @@ async def _perform(database: Database, caller: Caller, request: Request) -> byte
 
 
 async def _change(database: Database, address: TableAddress, request: Request) -> Table:
-    if request.get("MultiRegionConsistency") == "STRONG" or "GlobalTableWitnessUpdates" in request:
-        raise not_in_this_version("MultiRegionConsistency STRONG of UpdateTable")
     regions = database.regions
+    deleted = {each["Delete"]["RegionName"] for each in request.get("ReplicaUpdates", ()) if "Delete" in each}
+    if request.get(CONSISTENCY) == "STRONG" or WITNESSES in request or len(deleted) > 1:
+        updates = member_updates(request, address.region)
+        return await (regions.make_strong if updates.kind == "Create" else regions.end_strong)(
+            address, updates
+        )
     if PROTECTION in request:
         return await regions.protect(address, protected=request[PROTECTION])
     if MODE in request:
@@ -51,6 +55,8 @@ async def _change(database: Database, address: TableAddress, request: Request) -
     kind, (action, *more) = replica_actions(request, address.region)
     match kind:
         case "Create":
+            if CONSISTENCY in request and (table := await database.tables.find(address)) and table.is_strong:
+                raise consistency_is_fixed()
             return await regions.create_replica(address, action)
         case "Delete":
             return await regions.delete_replica(address, action["RegionName"])
