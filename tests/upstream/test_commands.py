@@ -1,6 +1,7 @@
 """`trinamo dev --upstream` and `pytest --dynamodb-upstream` as processes, in front of a Trinamo with `--auth` and of moto."""
 
 import gc
+import re
 import shutil
 from pathlib import Path
 
@@ -125,6 +126,25 @@ def test_the_examples_pass_through_an_upstream(guarded, tmp_path):
     assert state_of(engine) == THEIRS
 
 
+@pytest.mark.soak
+def test_the_examples_have_no_difference_to_a_second_trinamo(guarded, tmp_path):
+    url, engine = guarded
+    shutil.copytree(EXAMPLES, tmp_path, dirs_exist_ok=True)
+    output = pytest_run(tmp_path, f"--dynamodb-compare={url}", "-W", "default", **KEYS)
+    assert re.search(rf"compared \d\d\d answers with {url}: no difference", output), output
+    assert "failed" not in output
+    assert state_of(engine) == THEIRS
+
+
+@pytest.mark.soak
+def test_the_differences_of_all_workers_are_reported_once(moto_url, tmp_path):
+    write(tmp_path, SUITE)
+    output = pytest_run(tmp_path, f"--dynamodb-compare={moto_url}", "-n", "2", **KEYS)
+    assert "4 passed" in output
+    assert output.count("the first difference: CreateTable orders (2 times), in test_suite.py::") == 1
+    assert (tmp_path / "trinamo-difference.json").exists()
+
+
 @pytest.mark.parametrize(
     ("flags", "line"),
     [
@@ -134,6 +154,9 @@ def test_the_examples_pass_through_an_upstream(guarded, tmp_path):
             "--upstream takes http(s)://HOST[:PORT] or aws://REGION, not 'localhost:1'",
         ),
         ("--upstream http://127.0.0.1:1 --nodes 3", "--nodes needs Trinamo's own nodes"),
+        ("--upstream http://127.0.0.1:1 --compare http://127.0.0.1:1", "--compare needs Trinamo's own nodes"),
+        ("--compare http://127.0.0.1:1 --processes", "--processes does not work with --compare"),
+        ("--compare http://0.0.0.0:1 --host 0.0.0.0", "listening beyond loopback needs --auth"),
         ("--upstream http://127.0.0.1:1 --processes", "--processes needs Trinamo's own nodes"),
         ("--upstream http://0.0.0.0:1 --host 0.0.0.0", "listening beyond loopback needs --auth"),
         ("--upstream http://0.0.0.0:1 --cors *", "--cors '*' needs --auth"),

@@ -109,6 +109,27 @@ async def test_faults_and_snapshots_leave_both_in_the_same_state(engine, tmp_pat
         assert list(shown(cluster)["not_compared"].values()) == [6]
 
 
+async def test_invalid_requests_and_the_arns_of_streams_make_no_difference(engine, tmp_path):
+    stream = {"StreamSpecification": {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}}
+    async with comparing(engine.url, tmp_path) as cluster:
+        created = (await cluster.request("CreateTable", table("orders", **stream)))["TableDescription"]
+        for arn in (
+            "",
+            f"{ARN}!",
+            f"{ARN}/index/a",
+            ARN.replace("aws", "aws-cn"),
+            created["LatestStreamArn"],
+            ARN,
+        ):
+            await call(cluster, "TagResource", {"ResourceArn": arn, "Tags": [{"Key": "a", "Value": "b"}]})
+        statements = ["nonsense", "/* comment */ SELECT * FROM orders WHERE id = 'a'"]
+        await call(
+            cluster, "BatchExecuteStatement", {"Statements": [{"Statement": each} for each in statements]}
+        )
+        await call(cluster, "ExecuteStatement", {"Statement": statements[1]})
+        assert (paths(cluster), shown(cluster)["compared"]) == ([], 7)
+
+
 async def test_an_item_that_has_expired_only_here_is_no_difference(engine, tmp_path):
     async with comparing(engine.url, tmp_path) as cluster:
         await cluster.load(table("orders"))

@@ -234,6 +234,20 @@ async def test_clients_never_see_the_prefix_or_other_tables(engine, tmp_path):
     assert list(tmp_path.iterdir()) == []
 
 
+@pytest.mark.slow
+async def test_moto_is_an_engine_although_it_has_no_ids_of_tables(moto_url, tmp_path):
+    async with front(moto_url, tmp_path) as owner:
+        await owner.load(table("zebras"), table("orders"))
+        async with front(as_remote(moto_url), tmp_path, temporary=True) as cluster:
+            await cluster.load(table("orders"))
+            await cluster.request("PutItem", PUT)
+            assert await cluster.request("ListTables", {}) == {"TableNames": ["orders"]}
+            await cluster.reset()
+        assert (await owner.request("ListTables", {}))["TableNames"] == ["zebras", "orders"]
+        assert (await owner.request("Scan", {"TableName": "orders"}))["Count"] == 0
+        await owner.reset()
+
+
 async def test_the_token_of_a_transaction_does_not_outlast_a_reset(engine, tmp_path):
     async with front(engine.url, tmp_path, temporary=True) as cluster:
         for _ in range(2):

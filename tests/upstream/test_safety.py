@@ -6,8 +6,8 @@ from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.model.requests.operations import SERVICES
 from trinamo.server.service.remote import Remote
 from trinamo.server.upstream import ownership
-from trinamo.server.upstream.names import Effect, effect_of
-from upstream.engines import as_remote, error_of, front, ids, key, names, puts, table
+from trinamo.server.upstream.names import Effect, effect_of, tables_in
+from upstream.engines import as_remote, error_of, front, ids, key, names, puts, scripted, table
 
 ARN = "arn:aws:dynamodb:us-east-1:000000000000:table/"
 MINE = {"Put": {"TableName": "mine", "Item": key("new")}}
@@ -74,10 +74,6 @@ UNCLEAR = [
     ("TransactWriteItems", {"TransactItems": [{"put": {"TableName": "theirs"}}]}),
     ("TransactWriteItems", {"TransactItems": [[{"Put": {"TableName": "theirs"}}]]}),
     ("ExecuteStatement", {"Statement": "SELECT * FROM mine; DELETE FROM theirs WHERE id = 'a'"}),
-    (
-        "ExecuteStatement",
-        {"Statement": "/* /* */ SELECT * FROM mine -- */ DELETE FROM theirs WHERE id = 'a'"},
-    ),
     ("ExecuteStatement", {"Statement": "UPSERT INTO theirs VALUE {'id': 'new'}"}),
 ]
 
@@ -247,3 +243,34 @@ async def test_a_reset_that_fails_says_so_and_keeps_the_record(engine, tmp_path)
         engine.request("UpdateTable", {"TableName": "orders", "DeletionProtectionEnabled": False})
         await cluster.reset()
     assert names(engine) == []
+
+
+async def test_a_table_that_is_not_yet_described_or_still_created_is_removed_too(tmp_path):
+    """DynamoDB's documentation allows both."""
+
+    def error(code):
+        return 400, b'{"__type":"x#%b"}' % code
+
+    described = 200, b'{"Table":{"TableId":"1"}}'
+    script = [
+        ("DescribeTable", error(b"ResourceNotFoundException")),
+        ("CreateTable", (200, b'{"TableDescription":{"TableId":"1"}}')),
+        ("DescribeTable", error(b"ResourceNotFoundException")),
+        ("DescribeTable", described),
+        ("DeleteTable", error(b"ResourceInUseException")),
+        ("DescribeTable", described),
+        ("DeleteTable", (200, b"{}")),
+    ]
+    outcomes = (outcome for _, outcome in script)
+    with scripted(lambda *_: next(outcomes)) as (url, received):
+        async with front(as_remote(url), tmp_path, temporary=True) as cluster:
+            await cluster.request("CreateTable", table("orders"))
+            await cluster.reset()
+    assert received[1:] == [operation for operation, _ in script]
+
+
+def test_a_comment_cannot_hide_another_statement():
+    hiding = "/* /* */ SELECT * FROM mine -- */ DELETE FROM theirs WHERE id = 'a'"
+    named, changed, request = tables_in("ExecuteStatement", {"Statement": hiding})
+    assert (named, changed) == (["mine"], [])
+    assert request["Statement"].startswith("SELECT * FROM mine --")

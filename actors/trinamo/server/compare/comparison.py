@@ -109,7 +109,8 @@ class Comparison:
             parameters = orjson.loads(orjson.dumps(request.parameters))  # the operation changes them
         except orjson.JSONEncodeError:  # nested far too deeply to be valid
             return await handle(request)
-        if operation not in COMPARED or effect is Effect.BEYOND:
+        is_of_stream = "/stream/" in str(parameters.get("ResourceArn"))
+        if operation not in COMPARED or effect is Effect.BEYOND or is_of_stream:
             return self._only_local(operation, parameters, await _perform(handle, request))
         async with self.turn:
             before = {fault: fault.fired for fault in self._local.faults()}
@@ -146,11 +147,11 @@ class Comparison:
 
     def _read(self, operation: str, parameters: Tree, answer: bytes | ApiError | None) -> _Request:
         try:
-            named, changed = (frozenset(map(name_of, each)) for each in tables_in(operation, parameters))
+            named, changed = (frozenset(map(name_of, each)) for each in tables_in(operation, parameters)[:2])
         except ApiError:
             reason = "the tables of a request are not certain"
             if not isinstance(answer, ApiError) and effect_of(operation, parameters) is not Effect.NONE:
-                self._mirror.set_aside(frozenset({""}), reason)
+                self._mirror.set_aside(_tables_at_risk(operation, parameters), reason)
             raise _Skipped(reason) from None
         return _Request(operation, parameters, named, changed)
 
@@ -308,6 +309,17 @@ async def _perform(handle: Handle, request: ApiRequest) -> bytes | ApiError | No
         return error
     except ReplyDropped:
         return None
+
+
+def _tables_at_risk(operation: str, parameters: Tree) -> frozenset[str]:
+    """Return what a request may have changed although a part of it cannot be read. "" stands for all tables."""
+    if operation != "BatchExecuteStatement":
+        return frozenset({""})
+    changed: set[str] = set()
+    for each in parameters["Statements"]:
+        with suppress(ApiError):  # then it has failed locally too
+            changed.update(map(name_of, tables_in("ExecuteStatement", each).changed))
+    return frozenset(changed)
 
 
 def _write(request: _Request, parameters: Tree) -> Write:

@@ -52,7 +52,9 @@ class Mirror:
 
     def _translate(self, table: str, _: bool) -> str:
         arn = ARN.match(table)
-        return table if arn is None or self._arn_head is None else self._arn_head + table[arn.start(2) :]
+        if arn is None or self._arn_head is None or not table.startswith("arn:aws:dynamodb:"):
+            return table
+        return self._arn_head + table[arn.start(2) :]
 
     def why_aside(self, tables: frozenset[str]) -> str | None:
         return next((self.aside[name] for name in ("", *tables) if name in self.aside), None)

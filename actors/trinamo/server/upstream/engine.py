@@ -13,10 +13,10 @@ from trinamo.base.log import Logger
 from trinamo.server.service.remote import Remote
 from trinamo.server.upstream.forwarder import Forwarder, RemoteFailed, open_forwarder
 from trinamo.server.upstream.names import Tree
-from trinamo.server.upstream.ownership import Ownership, describe, prefix_of
+from trinamo.server.upstream.ownership import Ownership, prefix_of
 from trinamo.server.upstream.prefix import Prefix, Send
 from trinamo.server.upstream.record import Record, default_directory
-from trinamo.server.upstream.removal import Patience, Removal
+from trinamo.server.upstream.removal import Patience, Removal, describe_new
 from trinamo.world import Clock, system_random
 
 _RUN_BITS: Final = 48
@@ -62,15 +62,11 @@ class RemoteEngine:
         Raises `ApiError`.
         """
         patience, name = Patience(self._clock), self._prefix + table
-        unseen = Patience(self._clock, 0.0 if self.remote.is_loopback else 5.0)
         while True:
-            description = await describe(self.forwarder, name)
-            if description is None:  # DynamoDB may not describe a table at once after its creation
-                if name not in self._record.tables or not await unseen.wait():
-                    return True
-            elif _is_active(description):
+            description = await describe_new(self.forwarder, self._record, self._clock, name)
+            if description is None or _is_active(description):
                 return True
-            elif not await patience.wait():
+            if not await patience.wait():
                 return False
 
     async def reset(self) -> list[str]:

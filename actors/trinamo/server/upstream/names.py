@@ -76,6 +76,8 @@ class Tables(NamedTuple):
 
     named: list[str]
     changed: list[str]
+    request: Tree
+    """The request as it must be sent for this to hold."""
 
 
 def effect_of(operation: str, parameters: Tree) -> Effect:
@@ -103,16 +105,15 @@ def created_table(operation: str, parameters: Tree) -> str | None:
 
 def tables_in(operation: str, parameters: Tree) -> Tables:
     """Raises `ApiError`."""
-    found = Tables([], [])
+    named, changed = [], []
 
     def collect(table: str, changes: bool) -> str:
-        found.named.append(table)
+        named.append(table)
         if changes:
-            found.changed.append(table)
+            changed.append(table)
         return table
 
-    with_tables(operation, parameters, collect)
-    return found
+    return Tables(named, changed, with_tables(operation, parameters, collect))
 
 
 def with_tables(operation: str, parameters: Tree, visit: Visit) -> Tree:
@@ -167,17 +168,14 @@ def _statement(text: str, visit: Visit) -> str:
     )
     token = tokens[at]
     name = unquoted(token) if token.kind == QUOTED else token.text
-    # Engines differ in where a comment ends, so one could hide another statement.
-    has_comment = "".join(text[: token.start].split()) != "".join(
-        "".join(each.text.split()) for each in tokens[:at]
-    )
-    if has_comment or name != body.source.table:
-        raise _unclear("the statement has a comment or a keyword before the name of its table")
+    if name != body.source.table:
+        raise _unclear("the statement has a keyword before the name of its table")
+    before, words = text[: token.start], "".join(f"{each.text} " for each in tokens[:at])
+    if "".join(before.split()) != "".join(words.split()):
+        before = words  # engines differ in where a comment ends, so one could hide another statement
     other = visit(name, not isinstance(body, Select))
-    if other == name:
-        return text
-    quoted = other.replace('"', '""')
-    return f'{text[: token.start]}"{quoted}"{text[token.end :]}'
+    written = token.text if other == name else '"' + other.replace('"', '""') + '"'
+    return before + written + text[token.end :]
 
 
 def _unclear(reason: str) -> ApiError:

@@ -7,6 +7,7 @@
 4. What cannot be classified is refused.
 """
 
+import re
 from typing import Any, Final
 
 from trinamo.faults.target import WRITES
@@ -18,7 +19,9 @@ from trinamo.server.upstream.record import Record
 from trinamo.world import Clock
 
 CHECKED_S: Final = 1.0
+UNSEEN_S: Final = 5.0  # DynamoDB: DescribeTable is eventually consistent, for a few seconds after CreateTable
 NOT_FOUND: Final = "ResourceNotFoundException"
+_STREAM: Final = re.compile(r"/stream/[0-9][0-9T:.-]*\Z")
 _ON_ITEMS: Final = WRITES | {"ExecuteStatement", "BatchExecuteStatement", "ExecuteTransaction"}
 
 
@@ -69,7 +72,7 @@ class Ownership:
     async def send(self, operation: str, parameters: Tree) -> bytes:
         """Raises `ApiError`."""
         if self._guards:
-            await self._check(operation, parameters)
+            parameters = await self._checked_request(operation, parameters)
         if (table := created_table(operation, parameters)) is not None:
             return await self._create(operation, parameters, table)
         answer = await self._forwarder.send(operation, parameters)
@@ -79,11 +82,11 @@ class Ownership:
 
     # -- the guard --------------------------------------------------------------------------------------------
 
-    async def _check(self, operation: str, parameters: Tree) -> None:
+    async def _checked_request(self, operation: str, parameters: Tree) -> Tree:
         effect = effect_of(operation, parameters)
         if effect is Effect.NONE:
-            return
-        changed = tables_in(operation, parameters).changed
+            return parameters
+        _, changed, request = tables_in(operation, parameters)
         if effect is Effect.BEYOND and not self._remote.writes_anywhere:
             raise self._refusal(f"this {operation} changes more than the tables of this run")
         if operation == "DeleteBackup":
@@ -91,15 +94,22 @@ class Ownership:
             if arn is not None and arn not in self._record.backups and not self._has_prefix(arn):
                 raise self._refusal("this run has not created the backup")
         if created_table(operation, parameters) is None:
-            for table in dict.fromkeys(changed):
+            for named in dict.fromkeys(changed):
+                table = _STREAM.sub("", named) if "Resource" in operation else named
                 await self._check_table(table, fresh=operation not in _ON_ITEMS)
+        return request
 
     async def _check_table(self, table: str, *, fresh: bool) -> None:
         name, now = name_of(table), self._clock.monotonic()
-        if not fresh and name in self._record.tables and now < self._checked.get(table, 0.0):
+        if not fresh and name in self._record.tables and now < self._checked.get(table, now):
             return
         self._checked.pop(table, None)
-        description = await describe(self._forwarder, table.partition("/stream/")[0])
+        try:
+            description = await describe(self._forwarder, table)
+        except ApiError as error:
+            if error.code == "ValidationException" and (self._has_prefix(name) or "table/" not in table):
+                return  # it names no table of others, and the request itself has the right error
+            raise
         if description is None or description.get("TableStatus") == "DELETING":
             if self._has_prefix(name):  # nobody else creates it meanwhile, so the engine may answer
                 return
@@ -143,6 +153,8 @@ class Ownership:
         # A repeated ImportTable answers with the table of the first.
         if before is None or id_ not in (None, id_of(before)):
             record.set_table(name, id_)
+            if not self._remote.is_loopback:
+                record.unseen_until[name] = self._clock.monotonic() + UNSEEN_S
         return answer
 
     async def _describe_before(self, table: str) -> Tree | None:

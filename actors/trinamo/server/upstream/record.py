@@ -33,6 +33,8 @@ class Record:
         self.tables: dict[str, str | None] = {}
         """The id of each table by its name, None as long as no answer has confirmed its creation."""
         self.backups: set[str] = set()
+        self.unseen_until: dict[str, float] = {}
+        """Until when the engine may not describe a new table, by the monotonic clock. It is not stored."""
         self._file = file
 
     def __repr__(self) -> str:
@@ -113,6 +115,7 @@ class Record:
             self.backups.add(entry["backup"])
         else:
             self.tables.pop(entry["gone"], None)
+            self.unseen_until.pop(entry["gone"], None)
             self.backups.discard(entry["gone"])
 
 

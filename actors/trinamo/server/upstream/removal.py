@@ -1,5 +1,6 @@
 """Removes what a run has created, and nothing else (`trinamo.server.upstream.ownership`)."""
 
+import math
 from typing import Final
 
 import attrs
@@ -7,6 +8,7 @@ import attrs
 from trinamo.base.log import Logger
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.upstream.forwarder import Forwarder, NoAnswer
+from trinamo.server.upstream.names import Tree
 from trinamo.server.upstream.ownership import NOT_FOUND, describe, owns, prefix_of
 from trinamo.server.upstream.record import Record
 from trinamo.world import Clock
@@ -37,6 +39,14 @@ class Patience:
         await self._clock.sleep_until(now + self._pause_s)
         self._pause_s = min(2 * self._pause_s, PAUSE_MAX_S)
         return True
+
+
+async def describe_new(forwarder: Forwarder, record: Record, clock: Clock, name: str) -> Tree | None:
+    """Describe a table, and wait if the engine may not know yet that the run has created it. Raises `ApiError`."""
+    patience = Patience(clock, record.unseen_until.get(name, -math.inf) - clock.monotonic())
+    while (description := await describe(forwarder, name)) is None and await patience.wait():
+        pass
+    return description
 
 
 @attrs.frozen(eq=False)
@@ -75,7 +85,7 @@ class Removal:
         await self.forwarder.send("DeleteBackup", {"BackupArn": arn})
 
     async def _remove_table(self, name: str) -> None:
-        description = await describe(self.forwarder, name)
+        description = await describe_new(self.forwarder, self.record, self.clock, name)
         if description is None:
             return
         if not owns(self.record, name, description):
