@@ -8,7 +8,7 @@ from trinamo.model.requests.signing import Credentials
 from trinamo.server.control.live_cluster import NeedsNodes
 from trinamo.server.upstream.forwarder import RemoteFailed
 from trinamo.usage.charges import WRITE_UNITS
-from upstream.engines import call, error_of, front, ids, key, names, puts, scripted, table
+from upstream.engines import as_remote, call, error_of, front, ids, key, names, puts, scripted, table
 
 PUT = {"TableName": "orders", "Item": key()}
 STREAM = {"StreamSpecification": {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}}

@@ -2,6 +2,7 @@
 
 import pytest
 
+import trinamo.testing
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.model.requests.operations import SERVICES
 from trinamo.server.service.remote import Remote
@@ -224,6 +225,22 @@ async def test_the_next_temporary_run_removes_the_tables_of_a_crashed_one_but_no
         assert len(names(engine)) == 4
         async with front(engine.url, tmp_path, temporary=True):
             assert [name.rpartition("-")[2] for name in names(engine)] == ["theirs", "live"]
+
+
+async def test_the_replicas_of_a_temporary_table_are_removed_with_it(tmp_path):
+    stream = {"StreamSpecification": {"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"}}
+    async with (
+        trinamo.testing.cluster(nodes=1) as engine,
+        front(engine.url, tmp_path, temporary=True) as cluster,
+    ):
+        await cluster.load(table("orders", **stream))
+        await cluster.request(
+            "UpdateTable",
+            {"TableName": "orders", "ReplicaUpdates": [{"Create": {"RegionName": "eu-west-1"}}]},
+        )
+        assert len((await engine.describe())["tables"]) == 2
+        await cluster.reset()
+        assert (await engine.describe())["tables"] == []
 
 
 async def test_the_tables_of_a_run_that_has_ended_are_nobodys(engine, tmp_path):

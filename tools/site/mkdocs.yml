@@ -62,6 +62,7 @@ nav:
       - Kinesis: kinesis.md
       - Export and import: export-import.md
       - Copying tables: copy.md
+      - Beyond one machine: beyond-one-machine.md
       - Console: console.md
       - The command line: cli.md
       - Several machines: nodes.md

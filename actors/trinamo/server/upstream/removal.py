@@ -96,11 +96,24 @@ class Removal:
         is_temporary = name.startswith(prefix_of(self.record))
         if is_temporary and description.get("DeletionProtectionEnabled"):
             await self.forwarder.send("UpdateTable", {"TableName": name, "DeletionProtectionEnabled": False})
+        if is_temporary:
+            await self._remove_replicas(name, description)
         if description.get("TableStatus") != "DELETING":
             await self.forwarder.send("DeleteTable", {"TableName": name})
         patience = Patience(self.clock)
         while not is_temporary and await self._is_deleting(name) and await patience.wait():
             pass  # its name is to be free after a reset
+
+    async def _remove_replicas(self, name: str, description: Tree) -> None:
+        """Begin to remove one replica, and raise until none is left. DynamoDB takes one such change at a time."""
+        arn = str(description.get("TableArn"))
+        others = [each for each in description.get("Replicas") or () if f":{each['RegionName']}:" not in arn]
+        if not others:
+            return
+        if all(each.get("ReplicaStatus") in ("ACTIVE", None) for each in others):
+            update = {"Delete": {"RegionName": others[0]["RegionName"]}}
+            await self.forwarder.send("UpdateTable", {"TableName": name, "ReplicaUpdates": [update]})
+        raise ApiError("ResourceInUseException", f"it still has a replica in {others[0]['RegionName']}")
 
     async def _is_deleting(self, name: str) -> bool:
         description = await describe(self.forwarder, name)
