@@ -3,6 +3,8 @@
 import gc
 import re
 import shutil
+import socket
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import boto3
@@ -11,7 +13,7 @@ import pytest
 
 from cli.calls import error_of
 from dynamodb.server import serving
-from testing.fresh_project import pytest_run, write
+from testing.fresh_project import pytest_run, python_run, write
 from upstream.engines import as_remote, key, table
 
 EXAMPLES = Path(__file__).parents[2] / "docs" / "examples"
@@ -124,6 +126,24 @@ def test_the_examples_pass_through_an_upstream(guarded, tmp_path):
     assert "failed" not in output
     assert "a fault of n1 needs Trinamo's own nodes" in output
     assert state_of(engine) == THEIRS
+
+
+@pytest.mark.slow
+def test_aws_is_the_regions_endpoint_whatever_the_environment_names(tmp_path):
+    """The process cannot leave this machine. It tells a proxy of ours where it wants to go."""
+    with socket.create_server(("127.0.0.1", 0)) as proxy, ThreadPoolExecutor(1) as pool:
+        proxy.settimeout(60)
+        settings = {
+            "HTTPS_PROXY": f"http://127.0.0.1:{proxy.getsockname()[1]}",
+            "AWS_ENDPOINT_URL": "http://127.0.0.1:1",
+        }
+        command = ["-m", "trinamo.cli.main", "dev", "--port", "0", "--upstream", "aws://eu-west-1"]
+        output = pool.submit(python_run, tmp_path, *command, **settings, **KEYS)
+        with proxy.accept()[0] as connection:
+            asked = connection.recv(1000)
+            connection.sendall(b"HTTP/1.1 403 Forbidden\r\n\r\n")
+    assert asked.startswith(b"CONNECT dynamodb.eu-west-1.amazonaws.com:443 ")
+    assert output.result().startswith("trinamo: aws://eu-west-1 cannot be used: the proxy")
 
 
 @pytest.mark.soak
