@@ -19,6 +19,14 @@ from dynamodb.server import Server
 from trinamo.cli.main import trinamo
 
 ORDER = {"customer": {"S": "ada"}, "placed": {"N": "1"}, "paid": {"BOOL": True}}
+NO_LONGER_DIFFERENT = {
+    "format": "trinamo difference 1",
+    "other": "aws://eu-west-1",
+    "settings": {"wording": "newer"},
+    "requests": [{"operation": "ListTables", "parameters": {}}],
+    "rule": {},
+    "answers": {"other": {"TableNames": []}},
+}
 
 
 client_of = functools.cache(connect)
@@ -84,6 +92,8 @@ def prepare(server: Server, path: str) -> None:
     if path == "credentials":
         Path("policy.json").write_text('{"Statement": {"Effect": "Allow", "Action": "*", "Resource": "*"}}')
         Path("template.yaml").write_text("Resources: {OrdersFunction: {Type: 'AWS::Serverless::Function'}}")
+    if path == "replay":
+        Path("trinamo-difference.json").write_text(json.dumps(NO_LONGER_DIFFERENT))
     if path == "item transact":
         Path("sale.jsonl").write_text('{"put": "orders", "item": {"customer": "bob", "placed": 1}}')
     if path == "import":
