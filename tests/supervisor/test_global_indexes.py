@@ -383,7 +383,9 @@ async def test_a_description_does_not_wait_for_each_stuck_index(autojump_clock: 
         node, clock = cluster.nodes[0], cluster.clock
         items = ClusterItems(clock, node.view, node.router)  # which do not know of the fault
         records = TableRecords(clock, node.catalog, settled=True, shared=False)
-        tables = ClusterTables(clock, node.catalog, records, node.router, items, isolated=False)
+        tables = ClusterTables(
+            clock, node.catalog, records, node.router, items, node.database.replicas, isolated=False
+        )
         begin = clock.monotonic()
         assert (await tables.describe(HERE)).item_count == 1
         assert 1.9 < clock.monotonic() - begin < 2.2

@@ -388,7 +388,7 @@ async def test_operations_on_items_do_not_name_the_missing_table(client: Client,
 
 def test_every_operation_is_registered_by_its_name() -> None:
     assert all(name == operation.name for name, operation in OPERATIONS.items())
-    assert len(OPERATIONS) == 65
+    assert len(OPERATIONS) == 66
 
 
 THROTTLED = throttled("ThrottlingException", "TableWriteKeyRangeThroughputExceeded", "arn")
