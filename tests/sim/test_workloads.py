@@ -247,6 +247,7 @@ LIES: dict[str, Sequence[Lie]] = {
     "scan": (one_missing, one_twice, backwards, invented),
     "stock": (one_missing, one_twice, entry_missing),
     "stream": (record_missing, record_twice, records_exchanged),
+    "strong": (nothing_there,),
     "tables": (one_missing,),
     "throttling": (capacity_understated,),
     "transact": (end_not_seen, end_forgotten),

@@ -75,9 +75,13 @@ class Register(Workload):
             value = f"v{self._values}"
             self.written.add((key, value))
         operation = self.history.invoke(client, kind, key, value)
-        outcome = await self.sender.ask(client, node, *_request(operation), patience_s)
+        outcome = await self.send(operation, node, patience_s)
         self._conclude(operation, outcome)
         return operation
+
+    async def send(self, operation: Operation, node: NodeId, patience_s: float) -> Outcome:
+        """Send the request of an operation."""
+        return await self.sender.ask(operation.client, node, *request_of(operation), patience_s)
 
     def _conclude(self, operation: Operation, outcome: Outcome) -> None:
         match outcome:
@@ -93,7 +97,8 @@ class Register(Workload):
                 pass  # a read without an answer has no effect
 
 
-def _request(operation: Operation) -> tuple[str, dict[str, Any]]:
+def request_of(operation: Operation) -> tuple[str, dict[str, Any]]:
+    """Return the name and the parameters of an operation's request."""
     key = {"k": {"S": operation.key}}
     match operation.kind:
         case Kind.GET:

@@ -22,6 +22,7 @@ from trinamo.sim.workloads.scaling import Scaling
 from trinamo.sim.workloads.scan import Scan
 from trinamo.sim.workloads.stock import Stock
 from trinamo.sim.workloads.stream import Stream
+from trinamo.sim.workloads.strong import Strong
 from trinamo.sim.workloads.tables import Tables
 from trinamo.sim.workloads.tenants import Tenants
 from trinamo.sim.workloads.throttling import Throttling
@@ -58,4 +59,5 @@ WORKLOADS: Final[Mapping[str, type[Workload]]] = {
     "regions": Regions,
     "scaling": Scaling,
     "tenants": Tenants,
+    "strong": Strong,
 }
