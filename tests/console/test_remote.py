@@ -6,8 +6,6 @@ from console.browser import Browser
 from console.calls import make_table, put
 from dynamodb.server import Server, serving
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture(autouse=True)
 def _state(monkeypatch, tmp_path, server: Server) -> None:
@@ -15,6 +13,7 @@ def _state(monkeypatch, tmp_path, server: Server) -> None:
     server.change("reset")
 
 
+@pytest.mark.slow
 def test_the_console_says_where_it_is_connected_and_resets_its_own_tables(
     browser: Browser, server: Server
 ) -> None:
@@ -30,6 +29,7 @@ def test_the_console_says_where_it_is_connected_and_resets_its_own_tables(
     assert server.view("cluster")["tables"] == []
 
 
+@pytest.mark.soak
 def test_differences_are_listed_with_their_file(
     browser: Browser, server: Server, monkeypatch, tmp_path
 ) -> None:
