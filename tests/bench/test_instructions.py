@@ -1,28 +1,32 @@
 """Counting the instructions of requests. Valgrind itself is not needed here."""
 
 import pytest
+import trio
 from click.testing import CliRunner
 
 from trinamo.bench.benchmarks import instructions
 from trinamo.bench.cli import bench
 from trinamo.bench.harness import payload
-from trinamo.bench.harness.counted_server import perform
+from trinamo.bench.harness.counted_server import SteppedClock, perform
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("operation", payload.OPERATIONS)
-async def test_the_requests_of_each_operation_are_answered(operation: str) -> None:
+def test_the_requests_of_each_operation_are_answered(operation, monkeypatch) -> None:
+    monkeypatch.setattr(instructions, "REQUESTS", 64)
+    monkeypatch.setattr(instructions, "LARGE_REQUESTS", 32)
     setup, counted, connections = instructions.requests_of([operation])
     sent: list[str] = []
-    failure = await perform(setup, counted, connections, control=lambda *arguments: sent.extend(arguments))
+    failure = trio.run(perform, setup, counted, connections, lambda *words: sent.extend(words), clock=SteppedClock())
     assert failure is None
-    assert len(counted[operation]) == instructions.REQUESTS
+    assert len(counted[operation]) == instructions.count_of(operation)
     assert sent == ["--instr=on", "--zero", f"--dump={operation}"]
 
 
-async def test_the_answer_to_a_refused_request_is_reported() -> None:
+def test_the_answer_to_a_refused_request_is_reported(monkeypatch) -> None:
+    monkeypatch.setattr(instructions, "REQUESTS", 64)
     setup, counted, connections = instructions.requests_of(["get"])
-    failure = await perform(setup[1:], counted, connections, control=lambda *_: None)
+    failure = trio.run(perform, setup[1:], counted, connections, lambda *_: None, clock=SteppedClock())
     assert failure is not None
     assert "ResourceNotFoundException" in failure
 

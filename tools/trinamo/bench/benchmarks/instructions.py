@@ -1,6 +1,6 @@
 """Counts the machine instructions that a server executes for a request, with Valgrind.
 
-A time depends on what else the machine does. This count does not: two runs differ by one or two hundredths. It leaves out
+A time depends on what else the machine does. This count does not: two runs differ by less than a hundredth. It leaves out
 the kernel and the garbage collector, includes a minimal client, and says nothing about waits.
 """
 
@@ -23,7 +23,9 @@ from trinamo.bench.harness.systems import BenchmarkFailed, source_of
 
 SERVER: Final = Path(__file__).parents[1] / "harness" / "counted_server.py"
 ITEMS: Final = 256
-REQUESTS: Final = 200  # of each operation
+REQUESTS: Final = 2_048  # of each operation, in one second of the server's clock
+LARGE_REQUESTS: Final = 256  # of the operations in `LARGE`
+LARGE: Final = frozenset({"query", "batch", "transact", "transact-get", "transact-10"})
 CONNECTIONS: Final = 16
 SECONDS_MAX: Final = 1_800.0
 _OPERATION: Final = re.compile(r"^desc: Trigger: dump (.+)$", re.MULTILINE)
@@ -57,7 +59,7 @@ def measure(
             _run(name, Path(directory), requests, environment)
             counts = dict(read_count(path.read_text(errors="replace")) for path in Path(directory).iterdir())
         for operation in operations:
-            count = counts[operation] / REQUESTS
+            count = counts[operation] / count_of(operation)
             ratio = count / first.setdefault(operation, count)
             found.append(Instructions(name, operation, count, ratio))
     return found
@@ -73,11 +75,16 @@ def requests_of(operations: Sequence[str]) -> tuple[list[str], dict[str, list[st
     counted = {
         operation: [
             _render(payload.TARGETS[operation], body).replace(payload.TOKEN, _token(number))
-            for number, body in zip(range(REQUESTS), _repeated(operation), strict=False)
+            for number, body in zip(range(count_of(operation)), _repeated(operation), strict=False)
         ]
         for operation in operations
     }
     return setup, counted, CONNECTIONS
+
+
+def count_of(operation: str) -> int:
+    """Return the number of requests that are counted."""
+    return LARGE_REQUESTS if operation in LARGE else REQUESTS
 
 
 def _repeated(operation: str) -> Any:

@@ -2,10 +2,14 @@
 
 `trinamo.bench.benchmarks.instructions` runs this file with the source of any checkout, and passes JSON on stdin: `setup`, the requests that
 come first, and `counted`, the requests of each operation.
+
+The requests of an operation take one second of a virtual clock, which is the wall clock too. So the count has the heartbeats and
+the other periodic work of exactly one second. Tasks run in the same order in every run.
 """
 
 import gc
 import json
+import math
 import os
 import re
 import socket
@@ -13,19 +17,21 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable, Sequence
-from typing import Any, Final
+from typing import Final
 
 import trio
+from trio._core import _run
+from trio.testing import wait_all_tasks_blocked
 
 from trinamo.gateway.http.protocol import Admission
+from trinamo.gateway.http.request_log import RequestLog
 from trinamo.gateway.http.server import HttpServer
 from trinamo.server.service.cluster import Cluster
 from trinamo.server.service.config import Config
 from trinamo.world.listener import TcpStream  # type: ignore[attr-defined]  # older checkouts define it there
 
-SLOWNESS: Final = 60.0
-"""How much longer everything takes in Valgrind. The clock is slower by as much, or leaders would lose their leases."""
-WARMUP_REQUESTS: Final = 50  # caches are filled, and Python has specialized its bytecode
+START_TIME: Final = 1_800_000_000.0
+WARMUP_REQUESTS: Final = 64  # caches are filled, and Python has specialized its bytecode
 RECEIVE_SIZE: Final = 65_536
 _HEAD: Final = re.compile(rb"Content-Length: (\d+)\r\n(?:[^\r]+\r\n)*\r\n")
 
@@ -33,17 +39,29 @@ Control = Callable[..., object]
 """Passes arguments to `callgrind_control`."""
 
 
-class SlowClock(trio.abc.Clock):
-    """Trio's clock, but slower."""
+class SteppedClock(trio.abc.Clock):
+    """A clock that moves only by `jump`, so that timers fire equally often however slow Valgrind is.
+
+    To read it costs as little as to read the real one, unlike Trio's `MockClock`.
+    """
 
     def start_clock(self) -> None:
-        self._start = time.perf_counter()
+        self._now = START_TIME
 
     def current_time(self) -> float:
-        return 1_000 + (time.perf_counter() - self._start) / SLOWNESS
+        return self._now
 
     def deadline_to_sleep_time(self, deadline: float) -> float:
-        return (deadline - self.current_time()) * SLOWNESS
+        return 0.0 if deadline <= self._now else math.inf
+
+    def jump(self, seconds: float) -> None:
+        self._now += seconds
+
+    async def jump_when_idle(self) -> None:
+        """Jump to the next deadline whenever all tasks wait."""
+        while True:
+            await wait_all_tasks_blocked()
+            self.jump(max(0.0, trio.lowlevel.current_statistics().seconds_to_next_deadline))
 
 
 class Client:
@@ -93,16 +111,23 @@ async def perform(
 ) -> str | None:
     """Perform the requests of `setup` in order, and then those of each operation over several connections.
 
-    If the server refuses one, return its answer at the end.
+    If the server refuses one, return its answer at the end. Trio's clock must be a `SteppedClock`.
     """
+    clock = trio.lowlevel.current_clock()
+    assert isinstance(clock, SteppedClock)
     failures: list[str] = []
     cluster = Cluster(Config(seed=1))
-    # Older checkouts have no fast path.
-    options: dict[str, Any] = {"start_fast": cluster.start_fast} if hasattr(cluster, "start_fast") else {}
-    server = HttpServer(cluster.clock, cluster.random, Admission(cluster.clock), cluster.handle, **options)
+    server = HttpServer(
+        cluster.clock,
+        cluster.random,
+        Admission(cluster.clock),
+        cluster.handle,
+        start_fast=cluster.start_fast,
+        request_log=RequestLog(cluster.clock),
+    )
     clients = [Client() for _ in range(connections)]
 
-    async def send(requests: Sequence[str], connections: int) -> None:
+    async def send(requests: Sequence[str], connections: int, seconds: float = 0.0) -> None:
         """Send in rounds of one request for each connection, so that the server has the same batches in every run."""
         for first in range(0, len(requests), connections):
             batch = requests[first : first + connections]
@@ -112,8 +137,10 @@ async def perform(
                 response = await client.receive()
                 if not response.startswith(b"HTTP/1.1 200"):
                     failures.append(response.decode())
+            clock.jump(seconds * len(batch) / len(requests))
 
     async with trio.open_nursery() as nursery:
+        nursery.start_soon(clock.jump_when_idle)
         await nursery.start(cluster.run)
         for client in clients:
             nursery.start_soon(server.serve_connection, client.accepted)
@@ -123,8 +150,10 @@ async def perform(
         gc.disable()  # it would run during the requests of one operation, and not during those of another
         control("--instr=on")
         for operation, requests in counted.items():
+            await trio.sleep(1 - clock.current_time() % 1)
+            await send(requests[-connections:], connections)  # what the last operation has left is done now
             control("--zero")
-            await send(requests, connections)
+            await send(requests, connections, 1.0)
             control(f"--dump={operation}")
         nursery.cancel_scope.cancel()
     for client in clients:
@@ -132,5 +161,13 @@ async def perform(
     return failures[0] if failures else None
 
 
+def main() -> str | None:
+    clock = SteppedClock()
+    time.time = clock.current_time
+    _run._ALLOW_DETERMINISTIC_SCHEDULING = True  # type: ignore[misc]  # Final, but made to be patched
+    _run._r.seed(1)
+    return trio.run(perform, *json.load(sys.stdin), clock=clock)
+
+
 if __name__ == "__main__":
-    sys.exit(trio.run(perform, *json.load(sys.stdin), clock=SlowClock()))
+    sys.exit(main())
