@@ -65,7 +65,7 @@ def measuring() -> Iterator[Progress]:
         "trinamo bench http --variant '--data {tmp} --durability fsync'",
     )
 )
-@options.operations
+@options.operations_from("put-flat,get-flat,put,get")
 @click.option(
     "--connections",
     callback=options.integers(1, options.CONNECTIONS_MAX),

@@ -66,13 +66,17 @@ def peers(allowed: tuple[str, ...]) -> Callable[[Command], Command]:
     )
 
 
-operations = click.option(
-    "--operations",
-    callback=choices(payload.OPERATIONS),
-    default="put,get",
-    show_default=True,
-    help="The operations to measure.",
-)
+def operations_from(default: str) -> Callable[[Command], Command]:
+    return click.option(
+        "--operations",
+        callback=choices(payload.OPERATIONS),
+        default=default,
+        show_default=True,
+        help="The operations to measure.",
+    )
+
+
+operations = operations_from("put,get")
 cache = click.option(
     "--cache",
     type=click.Path(path_type=Path),
