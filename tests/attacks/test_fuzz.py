@@ -18,9 +18,11 @@ def test_mutated_input_causes_no_unexpected_exception(kind: str) -> None:
 
 
 def _ignores_projections(patch: pytest.MonkeyPatch) -> None:
-    render = fast_path._render_get
+    render = fast_path.FastPath._render_get
     whole = get_item.check(get_item.SHAPE.accept({"TableName": "tab", "Key": {"pk": {"S": "a"}}}))
-    patch.setattr(fast_path, "_render_get", lambda request, _, answer: render(request, whole, answer))
+    patch.setattr(
+        fast_path.FastPath, "_render_get", lambda self, request, _, *rest: render(self, request, whole, *rest)
+    )
 
 
 def _repeats_a_write_if_more_bytes_arrive(patch: pytest.MonkeyPatch) -> None:

@@ -3,6 +3,7 @@
 import itertools
 from collections import Counter
 from collections.abc import Iterator
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -423,3 +424,44 @@ async def test_an_exception_leaves_no_request_of_its_batch_without_a_result(
         statuses = Counter(None if each is None else response(each)[0] for each in results)
         expected = {"source": {None: 2}, "done": {None: 1, 200: 1}, "router": {None: 1, 500: 1}}
         assert statuses == expected[failing]
+
+
+def put(key: int, size: int, **members: Any) -> ApiRequest:
+    item = {**KEY, "sk": {"N": str(key)}, "note": {"S": "x" * size}}
+    return request("PutItem", {"Item": item, "ReturnConsumedCapacity": "TOTAL", **members})
+
+
+async def test_puts_that_arrive_together_share_a_message_and_get_their_own_answers(
+    autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    evaluate, sizes = EVALUATORS[Write], []
+    monkeypatch.setitem(
+        EVALUATORS, Write, lambda write, context: sizes.append(len(write.writes)) or evaluate(write, context)
+    )
+    async with running() as cluster:
+        await create(cluster)
+        await trio.sleep(0.5)
+        refused = put(3, 1, ConditionExpression="attribute_exists(pk)")
+        given = [put(1, 2_500), put(2, 1_500), refused, put(1, 1), put(1, 2)]
+        results: dict[int, Result] = {}
+        cluster.start_fast([(each, partial(results.__setitem__, at)) for at, each in enumerate(given)])
+        await assert_nothing_in_flight(cluster)
+        assert sizes == [4, 1]
+        assert response(results.pop(2))[0] == 400
+        units = {at: orjson.loads(each)["ConsumedCapacity"]["CapacityUnits"] for at, each in results.items()}
+        assert units == {0: 3, 1: 2, 3: 3, 4: 1}
+        assert [len(item["note"]["S"]) for item in await scan(cluster)] == [2, 1_500]
+
+
+async def test_all_puts_of_a_message_whose_answer_is_lost_have_an_unknown_outcome(
+    autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async with running() as cluster:
+        await create(cluster)
+        await trio.sleep(0.5)
+        results: list[Result] = []
+        with monkeypatch.context() as patch, structlog.testing.capture_logs():
+            patch.setitem(EVALUATORS, Write, lambda _request, _evaluation: 1 / 0)
+            cluster.start_fast([(put(key, 1), results.append) for key in range(3)])
+            await assert_nothing_in_flight(cluster)
+        assert [response(each)[0] for each in results] == [500] * 3

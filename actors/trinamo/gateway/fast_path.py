@@ -6,7 +6,8 @@ That costs a dozen coroutines and two switches of tasks, although most requests 
 1. The fast path has no rules of its own. It checks a request and renders its answer with the functions of its operation.
 2. It tries once. Whatever fails without an effect is left to the general path, which repeats it and reports the error.
 3. Requests that arrive together are sent in one block of the outbox (`trinamo.actor.outbox`). So the replicas of this node
-   evaluate them at its end, without a task, and their appends share a frame.
+   evaluate them at its end, without a task, and their appends share a frame. Puts that need no evaluation share one message
+   for each partition, as those of a BatchWriteItem do.
 4. If the outcome of a write is unknown, the answer is an internal server error, as on the general path.
 5. It gives the meter only the requests that it answers. So one that is left to the general path counts once.
 
@@ -15,14 +16,16 @@ That costs a dozen coroutines and two switches of tasks, although most requests 
 
 from collections.abc import Callable, Iterable
 from functools import partial
-from typing import Any, Final
+from itertools import repeat
+from typing import Any, Final, NamedTuple
 
 import trio
 
 from trinamo.actor import Outbox
-from trinamo.base import OperatingError, OutcomeUnknown
+from trinamo.base import OperatingError, OutcomeUnknown, PartitionId
 from trinamo.base.log import Logger
 from trinamo.cluster import CatalogView, PartitionRecord, Router
+from trinamo.cluster.view import Routes
 from trinamo.expressions import Expressions
 from trinamo.gateway.charging import write_charges
 from trinamo.gateway.clustered import ClusterTables
@@ -38,7 +41,7 @@ from trinamo.model.requests.shapes import Request, Structure
 from trinamo.model.tables.specs import table_address
 from trinamo.model.values.items import has_many_values
 from trinamo.model.values.sizes import NeedsFullValidation
-from trinamo.partition.messages.requests import Found, Get, Write, WriteResults
+from trinamo.partition.messages.requests import Found, Get, ItemWrite, Write, WriteResult, WriteResults
 from trinamo.partition.state.stored import item_of, size_of
 from trinamo.usage.meter import Meter
 from trinamo.world import Clock
@@ -46,9 +49,11 @@ from trinamo.world import Clock
 _Check = Callable[[Request], Expressions]
 _MakeWrite = Callable[[Request, Expressions, Table], Put | Delete | Update]
 _Render = Callable[[Any], bytes | ApiError | None]
-"""Turns the answer or error of a partition into the argument of `Done`."""
-_Call = tuple[PartitionRecord, Get | Write, _Render]
-"""A partition, the message to send to it, and the function for its answer."""
+"""Turns what a partition has answered for one request, or its error, into the argument of `Done`."""
+_Step = tuple[PartitionRecord, Get | ItemWrite, _Render, bool]
+"""A partition, what a request asks of it, the function for the answer, and whether it may share its message."""
+Track = Callable[[str, Done], Done]
+"""Is called with the operation and the `Done` of each request that needs a message. Returns the `Done` to call instead."""
 
 _WRITES: Final[dict[str, tuple[Structure, _Check, _MakeWrite]]] = {
     "PutItem": (put_item.SHAPE, put_item.check, put_item.make_put),
@@ -64,6 +69,18 @@ class _MustWait(Exception):
     def __init__(self, old: bytes, render: Callable[[], bytes]) -> None:
         self.old = old
         self.render = render
+
+
+class _Call(NamedTuple):
+    """One message to a partition: a `Get`, or writes. Each of them has a request that waits."""
+
+    route: PartitionRecord
+    parts: list[Any]
+    waiting: list[tuple[_Render, Done]]
+
+
+def _untracked(_operation: str, done: Done) -> Done:
+    return done
 
 
 class FastPath:
@@ -89,43 +106,59 @@ class FastPath:
         self._clock = clock
         self._meter = meter
         self._now = 0.0
+        self._found: dict[tuple[str, str, str], tuple[Table, Routes]] = {}  # within `start`
 
     def __repr__(self) -> str:
         return f"<FastPath {self.in_flight} in flight>"
 
-    def start(self, requests: Iterable[tuple[ApiRequest, Done]]) -> None:
+    def start(self, requests: Iterable[tuple[ApiRequest, Done]], track: Track = _untracked) -> None:
         """Begin operations. Calls the `Done` of each once, perhaps before it returns: with the result, or None for the
         general path. That holds also if it raises an exception, for all requests that it has taken."""
-        steps: list[tuple[_Call | bytes | None, Done]] = []
+        steps: list[_Call | tuple[bytes | None, Done]] = []
         unsent = iter(steps)
         try:
             self._now = self._clock.wall()
             self._meter.tick(self._now)
-            for request, done in requests:
-                steps.append((self._prepare(request), done))
-            self._meter.unfolded += len(steps)
+            self._prepare_all(requests, track, steps)
             with self._outbox:
-                for step, done in unsent:
-                    if isinstance(step, tuple):
-                        route, message, render = step
-                        self.in_flight += 1
-                        waiting = [done]  # emptied by the first result
-                        try:
-                            self._router.call_once(
-                                route, message, partial(self._finish, route, render, waiting)
-                            )
-                        except Exception:
-                            self._finish(route, render, waiting, OutcomeUnknown("the fast path failed"))
-                            raise
+                for step in unsent:
+                    if isinstance(step, _Call):
+                        self._send(step)
                     else:
-                        done(step)
+                        result, done = step
+                        done(result)
         except Exception:
-            for _, done in unsent:
-                done(None)
+            for step in unsent:
+                for _, done in step.waiting if isinstance(step, _Call) else [step]:
+                    done(None)
             raise
 
-    def _prepare(self, request: ApiRequest) -> _Call | bytes | None:
-        """Return the call that a request needs, its result if it needs none, or None for the general path."""
+    def _prepare_all(
+        self,
+        requests: Iterable[tuple[ApiRequest, Done]],
+        track: Track,
+        steps: list[_Call | tuple[bytes | None, Done]],
+    ) -> None:
+        """Add the calls that requests need to `steps`, and the results of those that need none."""
+        self._found.clear()
+        shared: dict[PartitionId, _Call] = {}
+        for request, done in requests:
+            self._meter.unfolded += 1
+            step = self._prepare(request)
+            if not isinstance(step, tuple):
+                steps.append((step, done))
+                continue
+            route, part, render, may_share = step
+            call = shared.get(route.partition) if may_share else None
+            if call is None:
+                steps.append(call := _Call(route, [], []))
+                if may_share:
+                    shared[route.partition] = call
+            call.parts.append(part)
+            call.waiting.append((render, track(request.operation, done)))
+
+    def _prepare(self, request: ApiRequest) -> _Step | bytes | None:
+        """Return what a request asks of a partition, its result if nothing, or None for the general path."""
         try:
             return self._get(request) if request.operation == "GetItem" else self._write(request)
         except (ApiError, NeedsFullValidation):
@@ -134,14 +167,36 @@ class FastPath:
             _log.exception("fast path failed", operation=request.operation)
             return None
 
-    def _finish(self, route: PartitionRecord, render: _Render, waiting: list[Done], answer: object) -> None:
-        if not waiting:
-            return
-        done = waiting.pop()
-        self.in_flight -= 1
+    def _find(self, name: str, given: ApiRequest) -> tuple[Table, Routes] | None:
+        """Return a table with its partitions, None if that needs a wait. Requests that arrive together look it up once."""
+        named = name, given.account, given.region
+        found = self._found.get(named)
+        if found is None and (table := self._tables.get_nowait(table_address(*named))) is not None:
+            found = self._found[named] = table, self._view.routes[table.table_id]
+        return found
+
+    def _send(self, call: _Call) -> None:
+        route, parts, waiting = call
+        message = parts[0] if isinstance(parts[0], Get) else Write(route.epoch, tuple(parts))
+        self.in_flight += len(waiting)
         try:
-            if isinstance(answer, OperatingError):
-                self._router.forget_leader(route.partition)
+            self._router.call_once(route, message, partial(self._on_answer, call))
+        except Exception:
+            self._on_answer(call, OutcomeUnknown("the fast path failed"))
+            raise
+
+    def _on_answer(self, call: _Call, answer: object) -> None:
+        waiting = call.waiting.copy()
+        call.waiting.clear()  # only the first answer counts
+        self.in_flight -= len(waiting)
+        if isinstance(answer, OperatingError):
+            self._router.forget_leader(call.route.partition)
+        answers = answer.results if isinstance(answer, WriteResults) else repeat(answer)
+        for (render, done), each in zip(waiting, answers, strict=False):
+            self._finish(render, each, done)
+
+    def _finish(self, render: _Render, answer: object, done: Done) -> None:
+        try:
             result = render(answer)
         except _MustWait as later:
             if not self.nursery.cancel_scope.cancel_called:
@@ -155,42 +210,42 @@ class FastPath:
             result = internal_server_error()
         done(result)
 
-    def _get(self, given: ApiRequest) -> _Call | bytes | None:
+    def _get(self, given: ApiRequest) -> _Step | bytes | None:
         if not (self._tables.settled or given.parameters.get("ConsistentRead")):
             return None  # the general path chooses a replica, which may have old data
         request = get_item.SHAPE.accept(given.parameters)
         expressions = get_item.check(request)
-        table = self._tables.get_nowait(table_address(request["TableName"], given.account, given.region))
-        if table is None:
+        known = self._find(request["TableName"], given)
+        if known is None:
             return None
+        table, routes = known
         key = get_item.make_key(request, expressions, table)
-        route = self._view.routes[table.table_id].of(key)
+        route = routes.of(key)
         message = Get(route.epoch, (key,))
         found = self._router.answer_now(route, message)
         if found is None:
-            return route, message, partial(self._render_get, request, expressions, table, key)
+            return route, message, partial(self._render_get, request, expressions, table, key), False
         return self._render_get(request, expressions, table, key, found)
 
-    def _write(self, given: ApiRequest) -> _Call | None:
+    def _write(self, given: ApiRequest) -> _Step | None:
         if given.parameters.get("ReturnValues", "NONE") != "NONE":
             return None  # it needs the old item (`return_old` below), so do not check it twice
         shape, check, make_write = _WRITES[given.operation]
         request = shape.accept(given.parameters)
         expressions = check(request)
-        table = self._tables.get_nowait(table_address(request["TableName"], given.account, given.region))
-        if table is None:
+        known = self._find(request["TableName"], given)
+        if known is None:
             return None
+        table, routes = known
         write = make_write(request, expressions, table)
         if write.return_old and request.get("ReturnValuesOnConditionCheckFailure") == "ALL_OLD":
             return None  # the old item may take long to send
-        if "ReturnItemCollectionMetrics" not in request:
+        if table.indexes is None and "ReturnItemCollectionMetrics" not in request:
             request.pop("Item", None)  # the next request reuses its memory, which is in the processor's cache
-        route = self._view.routes[table.table_id].of(write.key)
-        return (
-            route,
-            Write(route.epoch, (to_message(write),)),
-            partial(self._render_write, given.operation, request, table, write),
-        )
+        # Other writes decode the stored item, which a replica does in steps only for a message with one write.
+        may_share = type(write) is Put and write.condition is None and not table.spec.local_indexes
+        render = partial(self._render_write, given.operation, request, table, write)
+        return routes.of(write.key), to_message(write), render, may_share
 
     def _render_write(
         self,
@@ -198,14 +253,13 @@ class FastPath:
         request: Request,
         table: Table,
         write: Put | Delete | Update,
-        answer: WriteResults | OperatingError,
+        answer: WriteResult | OperatingError,
     ) -> bytes | ApiError | None:
-        if not isinstance(answer, WriteResults):
+        if not isinstance(answer, WriteResult):
             return None if answer.outcome_known else internal_server_error()
-        result = answer.results[0]
-        if result.error is not None:
+        if answer.error is not None:
             return None  # nothing was written
-        written = to_written(table, self._view, result)
+        written = to_written(table, self._view, answer)
         if table.indexes is None and written.condition_met:
             old_size, new_size = written.old_size, written.new_size
             self._meter.count_write(
@@ -220,7 +274,8 @@ class FastPath:
         self, operation: str, request: Request, table: Table, write: Put | Delete | Update, written: Written
     ) -> bytes:
         """Count a write with indexes or with a false condition, and return its answer. Raises `ApiError`."""
-        consumed, charges = write_charges(table, write, written)
+        item = request["Item"].tree if "Item" in request else None
+        consumed, charges = write_charges(table, write, written, item)
         error = None if written.condition_met else failed_condition(request, written)
         self._meter.count(self._now, operation, table.address, charges, error)
         if error is not None:

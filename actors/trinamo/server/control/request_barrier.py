@@ -27,6 +27,11 @@ class RequestBarrier:
         """Whether no request is in progress or held back."""
         return not self._in_progress and self._opened is None
 
+    @property
+    def is_closed(self) -> bool:
+        """Whether new requests are held back."""
+        return self._opened is not None
+
     async def enter(self) -> None:
         """Begin a request. Waits while requests are held back. Every request must `leave` at its end."""
         while self._opened is not None:

@@ -3,7 +3,7 @@
 See docs/design/routing.md. Other processes are asked by `delegation.py`.
 """
 
-from collections.abc import Awaitable, Iterable, Iterator, Mapping
+from collections.abc import Awaitable, Iterable, Mapping
 from functools import partial
 
 from trinamo.base import NodeId, OperatingError
@@ -58,6 +58,7 @@ class RequestRouter:
         node = gateway or self._connected_node()
         if (
             node is None
+            or self._barrier.is_closed
             or self._injector.affects_requests
             or self.layers.active
             or node.config.isolated
@@ -66,14 +67,13 @@ class RequestRouter:
             for _, done in requests:
                 done(None)
         else:
-            node.fast_path.start(self._pass_barrier(requests))
+            node.fast_path.start(requests, self._track)
 
-    def _pass_barrier(self, requests: Iterable[tuple[ApiRequest, Done]]) -> Iterator[tuple[ApiRequest, Done]]:
-        for request, done in requests:
-            if self._barrier.enter_nowait():
-                yield request, partial(self._end_fast, request.operation, done)
-            else:
-                done(None)
+    def _track(self, operation: str, done: Done) -> Done:
+        """Count a request at the barrier. One that is answered at once needs no count: the barrier cannot close meanwhile."""
+        entered = self._barrier.enter_nowait()
+        assert entered, "`start_fast` does not wait"
+        return partial(self._end_fast, operation, done)
 
     def _end_fast(self, operation: str, done: Done, result: bytes | ApiError | None) -> None:
         self._barrier.leave()
