@@ -17,7 +17,9 @@ def test_the_requests_of_each_operation_are_answered(operation, monkeypatch) -> 
     monkeypatch.setattr(instructions, "LARGE_REQUESTS", 32)
     setup, counted, connections = instructions.requests_of([operation])
     sent: list[str] = []
-    failure = trio.run(perform, setup, counted, connections, lambda *words: sent.extend(words), clock=SteppedClock())
+    failure = trio.run(
+        perform, setup, counted, connections, lambda *words: sent.extend(words), clock=SteppedClock()
+    )
     assert failure is None
     assert len(counted[operation]) == instructions.count_of(operation)
     assert sent == ["--instr=on", "--zero", f"--dump={operation}"]

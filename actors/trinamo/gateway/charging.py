@@ -10,7 +10,7 @@ from trinamo.expressions import compile_update
 from trinamo.gateway.database import Check, Delete, Put, Table, Update, Written
 from trinamo.model.requests.capacity import ConsumedCapacity, write_units
 from trinamo.model.requests.errors import ApiError
-from trinamo.model.tables.global_index_keys import partition_prefix_of
+from trinamo.model.tables.global_index_keys import item_prefix
 from trinamo.model.tables.indexes import Indexes
 from trinamo.model.values.items import Item, decode_item
 from trinamo.usage.charges import (
@@ -95,7 +95,8 @@ def write_charges(
         old = None if written.old is None else decode_item(written.old)
         new = item or item_after(write, old)
         consumed.add_index_writes(indexes, old, new, old_size, new_size)
-        old_size, new_size = indexes.written_size(old, old_size), indexes.written_size(new, new_size)
+        if indexes.vector:
+            old_size, new_size = indexes.written_size(old, old_size), indexes.written_size(new, new_size)
         others += _index_charges(table, indexes, write.key, consumed, old, new)
     consumed.table = factor * write_units(max(old_size, new_size))
     return consumed, [item_charge(table, WRITE_UNITS, (write.key,), (consumed.table,)), *others]
@@ -115,13 +116,17 @@ def _index_charges(
 ) -> Iterable[Charge]:
     """Yield the charges of indexes. If the key of an entry changes, the new one gets all units."""
     for index in indexes.all:
-        resource, attributes = Resource(table.address, index.name, index.is_local), index.key.partition
-        if index.name in consumed.local:
-            yield Charge(resource, WRITE_UNITS, consumed.local[index.name], (key,), attributes)
-        elif index.name in consumed.global_:
+        name, attributes = index.key.name, index.key.partition
+        if name in consumed.local:
+            yield Charge(
+                Resource(table.address, name, True), WRITE_UNITS, consumed.local[name], (key,), attributes
+            )
+        elif name in consumed.global_:
             entry = index.entry(new) or index.entry(old)
             assert entry is not None, "units are consumed for an entry"
-            prefix = partition_prefix_of(attributes, [entry[each.name] for each in attributes])
-            yield Charge(resource, WRITE_UNITS, consumed.global_[index.name], (prefix,), attributes)
+            prefix = item_prefix(attributes, entry)
+            yield Charge(
+                Resource(table.address, name), WRITE_UNITS, consumed.global_[name], (prefix,), attributes
+            )
     for name, size in consumed.vector_bytes.items():
         yield Charge(Resource(table.address, name), VECTOR_WRITE_BYTES, size)

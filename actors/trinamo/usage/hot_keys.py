@@ -4,7 +4,7 @@ A key that enters gets the rank of the last one that was evicted, since it may h
 one `KEPT`th of all load is never lost, however late it comes. Its units count from its entry, and are never too high.
 """
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from heapq import nlargest
 from typing import Any, Final
 
@@ -56,13 +56,15 @@ class HotKeys:
         if self._size > KEYS_MAX:
             self._evict()
 
-    def _all(self) -> Iterator[tuple[Resource, _Entry]]:
-        return ((resource, entry) for resource, some in self._entries.items() for entry in some.values())
+    def _all(self) -> list[tuple[Resource, _Entry]]:
+        return [(resource, entry) for resource, some in self._entries.items() for entry in some.values()]
 
     def _evict(self) -> None:
-        ranked = sorted(self._all(), key=lambda each: weight(each[1]) + each[1][4], reverse=True)
-        self._floor = weight(ranked[KEPT][1]) + ranked[KEPT][1][4]
-        self._keep(ranked[:KEPT])
+        every = self._all()
+        ranks = [weight(entry) + entry[4] for _, entry in every]
+        order = sorted(range(len(every)), key=ranks.__getitem__, reverse=True)
+        self._floor = ranks[order[KEPT]]
+        self._keep([every[at] for at in order[:KEPT]])
 
     def _keep(self, kept: Sequence[tuple[Resource, _Entry]]) -> None:
         self._entries, self._size = {}, len(kept)

@@ -8,6 +8,7 @@
 
 from bisect import bisect_right
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Sequence
+from operator import attrgetter
 from typing import Final, Protocol
 
 from trinamo.model.requests.capacity import read_units, write_units
@@ -39,13 +40,14 @@ from trinamo.usage.charges import (
 from trinamo.usage.snapshot import PARTS, LoggedRequest, Snapshot, Sums
 from trinamo.usage.tally import Tally
 
-UNFOLDED_MAX: Final = 1_024  # keys; to fold them takes a tenth of a millisecond
+UNFOLDED_MAX: Final = 512  # keys; to fold them takes up to half a millisecond
 EXACT_KEYS: Final = 1_000  # what one partition of DynamoDB can write
 STRIDE: Final = 13  # a prime, so that it meets each of a few keys that are used in turn
 RECORDINGS_MAX: Final = 16
 LOGGED_MAX: Final = 1_000  # requests of a recording
 _KEY_TEXT_MAX: Final = 60
 
+_TYPE: Final = attrgetter("type")
 _ITEM_OPERATIONS: Final = frozenset({"GetItem", "PutItem", "UpdateItem", "DeleteItem"})
 _OF_FAILURES: Final = {READ_UNITS: FAILED_READ_UNITS, WRITE_UNITS: FAILED_WRITE_UNITS}
 _BY_CODE: Final = {
@@ -135,19 +137,15 @@ class Meter:
     ) -> None:
         """Count a request that has ended. `table` is the one that it names, for a request without charges."""
         self.tick(now)
-        self.unfolded += 1
-        if error is None and len(charges) == 1 and operation in _ITEM_OPERATIONS and charges[0].attributes:
-            resource, _, units, keys, attributes, *_ = charges[0]
-            name = (
-                resource,
-                operation,
-                units,
-                attributes[0].type,
-            )  # a new table of that name may have other keys
-            if name in self._keys:
-                self._keys[name] += keys
-            else:
-                self._begin_list(name, operation, charges[0])
+        self.unfolded += len(charges) or 1
+        is_usual = error is None and operation in _ITEM_OPERATIONS and charges and charges[0].attributes
+        if is_usual and not self._recordings:
+            self._append(operation, charges[0])
+            for charge in charges[1:]:
+                if charge.measure == WRITE_UNITS and charge.resource.index and charge.attributes:
+                    self._append(operation, charge)
+                else:
+                    self._add(charge, operation)
             return
         if error is not None:
             charges = [*charges, *_charges_of_error(operation, table, charges, error)]
@@ -157,6 +155,16 @@ class Meter:
             self._add(charge, operation)
         if self._recordings:
             self._log(operation, charges or [Charge(first, REQUESTS, 1)], error)
+
+    def _append(self, operation: str, charge: Charge) -> None:
+        """Count the units of a request for one item that succeeded: in its table, or in an index."""
+        resource, _, units, keys, attributes, _, _ = charge
+        # A new table or index of that name may have other keys.
+        name = resource, operation, units, *map(_TYPE, attributes)
+        if name in self._keys:
+            self._keys[name] += keys
+        else:
+            self._begin_list(name, operation, charge)
 
     def add(self, charge: Charge, operation: str) -> None:
         """Count what no request has caused, such as a replicated write."""
@@ -201,7 +209,8 @@ class Meter:
         if not (self._lists or self._counts):
             return
         for operation, first, keys in self._lists:
-            self._add(Charge(first.resource, REQUESTS, len(keys)), operation)
+            if not first.resource.index:
+                self._add(Charge(first.resource, REQUESTS, len(keys)), operation)
             self._add(
                 Charge(first.resource, first.measure, first.amount * len(keys), keys, first.attributes),
                 operation,

@@ -29,7 +29,7 @@ def read_units(size: int, *, consistent: bool) -> float:
 
 def write_units(size: int) -> float:
     """Return the units of a write. `size` is that of the old or new item, whichever is larger."""
-    return float(max(1, -(-size // WRITE_UNIT_SIZE)))
+    return float(-(-size // WRITE_UNIT_SIZE) or 1)
 
 
 def index_write_units(
@@ -37,14 +37,15 @@ def index_write_units(
 ) -> float:
     """Return the units that a write of an item consumes in an index. The sizes are those of the items."""
     before, after = index.entry(old), index.entry(new)
-    units = write_units(entry_size(before, old, old_size)), write_units(entry_size(after, new, new_size))
     if before is None:
-        return 0.0 if after is None else units[1]
+        return 0.0 if after is None else write_units(entry_size(after, new, new_size))
+    size = entry_size(before, old, old_size)
     if after is None:
-        return units[0]
-    if not all(before[attribute.name] == after[attribute.name] for attribute in index.attributes):
-        return sum(units)  # one entry is deleted, another put
-    return 0.0 if before == after else max(units)
+        return write_units(size)
+    for attribute in index.attributes:
+        if before[attribute.name] != after[attribute.name]:  # one entry is deleted, another put
+            return write_units(size) + write_units(entry_size(after, new, new_size))
+    return 0.0 if before == after else write_units(max(size, entry_size(after, new, new_size)))
 
 
 @attrs.define
@@ -63,8 +64,8 @@ class ConsumedCapacity:
         for index in indexes.all:
             units = index_write_units(index, old, new, old_size, new_size)
             if units:
-                by_name = self.local if index.is_local else self.global_
-                by_name[index.name] = by_name.get(index.name, 0.0) + units
+                by_name, name = self.local if index.is_local else self.global_, index.key.name
+                by_name[name] = by_name.get(name, 0.0) + units
         for vector_index in indexes.vector:
             before, after = vector_index.entry(old), vector_index.entry(new)
             if before != after:

@@ -11,12 +11,18 @@ condition on the first sort attributes is a range of bytes. Entries with equal i
 table's keys. An attribute that is in both keys is encoded twice.
 """
 
-import hashlib
 from collections.abc import Sequence
 
 import attrs
 
-from trinamo.model.tables.keys import KeyAttribute, KeySchema, decode_attributes, encode_value
+from trinamo.model.tables.keys import (
+    HASH_SIZE,
+    KeyAttribute,
+    KeySchema,
+    decode_attributes,
+    encode_value,
+    with_hash,
+)
 from trinamo.model.values.items import AttributeValue, Item
 
 
@@ -35,8 +41,14 @@ class GlobalIndexKeys:
 
     def of_item(self, item: Item) -> bytes:
         """Return the key of an item's entry. The item must be in the index; only its key attributes are used."""
-        prefix = partition_prefix_of(self.partition, [item[each.name] for each in self.partition])
-        return prefix + b"".join([_encoded(each, item) for each in (*self.sort, *self.table.attributes)])
+        return self._index_part(item) + _encoded(self.table.attributes, item)
+
+    def of_stored(self, key: bytes, item: Item) -> bytes:
+        """Return the same as `of_item`, with less work, for an item that has this key in the table."""
+        return self._index_part(item) + key[HASH_SIZE:]
+
+    def _index_part(self, item: Item) -> bytes:
+        return item_prefix(self.partition, item) + _encoded(self.sort, item)
 
     def decode(self, entry: bytes) -> Item:
         """Return the key attributes of index and table."""
@@ -46,9 +58,16 @@ class GlobalIndexKeys:
 def partition_prefix_of(attributes: Sequence[KeyAttribute], values: Sequence[AttributeValue]) -> bytes:
     """Return the beginning of all keys with these partition values, whose types must be valid."""
     pairs = zip(attributes, values, strict=True)
-    encoded = b"".join([encode_value(each.type, value[each.type]) for each, value in pairs])
-    return hashlib.md5(encoded, usedforsecurity=False).digest() + encoded
+    return with_hash(b"".join([encode_value(each.type, value[each.type]) for each, value in pairs]))
 
 
-def _encoded(attribute: KeyAttribute, item: Item) -> bytes:
-    return encode_value(attribute.type, item[attribute.name][attribute.type])
+def item_prefix(attributes: Sequence[KeyAttribute], item: Item) -> bytes:
+    """Return the `partition_prefix_of` an item's values."""
+    return with_hash(_encoded(attributes, item))
+
+
+def _encoded(attributes: Sequence[KeyAttribute], item: Item) -> bytes:
+    encoded = b""
+    for attribute in attributes:
+        encoded += encode_value(attribute.type, item[attribute.name][attribute.type])
+    return encoded

@@ -99,7 +99,7 @@ def encode_batch_put_key(schema: KeySchema, item: Item) -> bytes:
 def partition_prefix(attribute: KeyAttribute, value: AttributeValue) -> bytes:
     """Return the beginning of all keys with this partition value, which must have the type of the attribute."""
     encoded = encode_value(attribute.type, value[attribute.type])
-    return _with_hash(encoded)
+    return with_hash(encoded)
 
 
 def sort_range(
@@ -200,7 +200,7 @@ def _checked_key(schema: KeySchema, first: str, second: str | None) -> bytes:
     encoded = encode_value(partition.type, first)
     if len(encoded) > PARTITION_KEY_SIZE_MAX and content_size(partition.type, first) > PARTITION_KEY_SIZE_MAX:
         raise partition_key_too_long()
-    key: bytes = md5(encoded, usedforsecurity=False).digest() + encoded  # `_with_hash`, without a call
+    key: bytes = md5(encoded, usedforsecurity=False).digest() + encoded  # `with_hash`, without a call
     if sort is None or second is None:
         return key
     encoded = encode_value(sort.type, second)
@@ -257,7 +257,7 @@ def encode_typed(value: AttributeValue) -> bytes:
     return encode_value(code, content)
 
 
-def _with_hash(encoded: bytes) -> bytes:
+def with_hash(encoded: bytes) -> bytes:
     """Return an encoded partition value after its hash."""
     hashed: bytes = md5(encoded, usedforsecurity=False).digest()
     return hashed + encoded

@@ -69,11 +69,15 @@ def write(request: Write, evaluation: Evaluation) -> Message:
     for each in request.writes:
         if evaluation.is_locked(each.key):
             results.append(refused_by_lock())
-        elif each.kind is PUT and each.condition is None and indexes is None and not each.return_old:
+        elif each.kind is PUT and each.condition is None and indexes is None:
             # The usual write has nothing to evaluate.
-            old_size = evaluation.pending.size(ITEM, each.key)
-            evaluation.work += old_size // 4
-            results.append(WriteResult(True, old_size, each.size))
+            if each.return_old:
+                old = evaluation.get(ITEM, each.key)
+                old_size, returned = (0, None) if old is None else (old.size, old.data)
+            else:
+                old_size, returned = evaluation.pending.size(ITEM, each.key), None
+                evaluation.work += old_size // 4
+            results.append(WriteResult(True, old_size, each.size, returned))
             if is_global:
                 stamp_write(each.key, evaluation)
             evaluation.add(PutItem(each.key, each.size, each.item, old_size))

@@ -70,14 +70,14 @@ class GlobalIndex:
         if old_entry == new_entry:
             return
         if old_entry is not None and not self._in_place(old_entry, new_entry):
-            self._add(derived, (self.keys.of_item(old_entry), 0, None))
+            self._add(derived, (self.keys.of_stored(change.key, old_entry), 0, None))
         old_entry = None
         if new is not None and new_entry is not None:
             if is_large:
                 yield
             stored = new if new_entry is item else encode_item(new_entry)
             size = change.new_size if new_entry is item and change.new_size else item_size(new_entry)
-            self._add(derived, (self.keys.of_item(new_entry), size, stored))
+            self._add(derived, (self.keys.of_stored(change.key, new_entry), size, stored))
 
     def _in_place(self, old: Item, new: Item | None) -> bool:
         """Return whether the new entry has the same key in the index; the key of the item is the same in any case."""
