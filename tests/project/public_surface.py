@@ -131,7 +131,7 @@ def _function(name: str, function: Any, skip: int = 0) -> Iterator[str]:
         if typing.get_origin(each.annotation) is typing.Unpack:
             keys = typing.get_type_hints(*typing.get_args(each.annotation))
             parameters += [Parameter(key, Parameter.KEYWORD_ONLY, default=None) for key in keys]
-        else:
+        elif not each.name.startswith("_") or each.kind is not Parameter.KEYWORD_ONLY:
             parameters.append(each)
     prefix = "async " if inspect.iscoroutinefunction(function) else ""
     yield prefix + name + _written(parameters)
