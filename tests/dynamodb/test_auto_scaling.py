@@ -3,12 +3,12 @@
 import pytest
 from botocore.exceptions import ClientError
 
-from cli.calls import output_of
 from dynamodb import clients
 from dynamodb.audit import Audit
 from dynamodb.facts import fact
 from dynamodb.scaling import creation, named, policy
 from dynamodb.server import serving
+from trinamo.testing.running import RunningCluster
 
 VE, NOT_FOUND = "ValidationException", "ObjectNotFoundException"
 
@@ -88,11 +88,17 @@ def test_a_target_has_one_policy_for_its_own_metric(scaling, scaled):
     for request in (
         policy(scaled) | {"PolicyName": "second"},
         policy(scaled) | {"PolicyType": "StepScaling"},
-        policy(scaled, percent=91),
         policy(scaled, percent=9),
         of_reads | named(scaled),
     ):
         assert refusal(scaling.put_scaling_policy, **request)[0] == VE
+    assert refusal(scaling.put_scaling_policy, **policy(scaled, percent=90.5)) == (
+        VE,
+        (
+            "For predefined metric type DynamoDBWriteCapacityUtilization, target value must be between '10.0' and '90.0',"
+            " but was '90.5'."
+        ),
+    )
     assert refusal(scaling.put_scaling_policy, **of_reads)[0] == NOT_FOUND
     [described] = scaling.describe_scaling_policies(**named(scaled))["ScalingPolicies"]
     assert {name: described[name] for name in changed} == changed
@@ -181,10 +187,10 @@ def test_targets_survive_a_restart_and_follow_the_load_on_all_processes_with_sig
         )
         assert first.stop() == 0
     with serving(*flags, "--processes") as second:
-        client = clients.connect(second.url)
+        client, clock = clients.connect(second.url), RunningCluster(second.url, None, "us-east-1").clock
         for _ in range(4):  # a real minute may end in between
             client.put_item(TableName="kept", Item={"pk": {"S": "a"}, "v": {"S": "x" * 300_000}})
-            output_of("clock", "--advance", "1m", "--url", second.url)
+            clock.advance("1m")
         assert (
             client.describe_table(TableName="kept")["Table"]["ProvisionedThroughput"]["WriteCapacityUnits"]
             == 7

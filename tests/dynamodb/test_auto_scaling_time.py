@@ -99,6 +99,18 @@ async def test_a_long_advance_decides_each_minute_and_a_new_leader_continues(tab
     ]
 
 
+async def test_the_load_still_counts_when_the_usage_was_cleared(table, autojump_clock):
+    await table.minutes(300, 300)
+    await table.advance("12m")
+    await table.minutes(240)
+    for _ in range(2):
+        await table.cluster._cluster.routes["DELETE", "usage"]({})
+        await table.minutes(30)
+    assert (await table.units(), table.cluster.usage().write_units) == (8, 2 * 30)
+    await table.advance("13m")
+    assert await table.units() == 2
+
+
 async def test_without_an_advance_the_minutes_pass_by_themselves(table, autojump_clock):
     await trio.sleep(16 * 60)
     assert await table.units() == 2

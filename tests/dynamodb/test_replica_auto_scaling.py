@@ -121,6 +121,13 @@ async def test_an_update_with_an_invalid_part_changes_nothing(table, autojump_cl
     for wrong in (*parts, complete | {"AutoScalingDisabled": True}, update(6, 5)):
         assert (await table.refusal(US, UPDATE, **writes(complete), **reads(EU, wrong)))[0] == VE
     assert (await table.refusal(US, UPDATE, **reads("sa-east-1", complete)))[0] == RNF
+    of_index = {
+        "GlobalSecondaryIndexUpdates": [{"IndexName": "nope", **writes({"AutoScalingDisabled": True})}]
+    }
+    in_replica = {"RegionName": EU, "ReplicaGlobalSecondaryIndexUpdates": [{"IndexName": "nope"}]}
+    for unknown in of_index, {"ReplicaUpdates": [in_replica]}:
+        code, text = await table.refusal(US, UPDATE, **writes(complete), **unknown)
+        assert (code, "nope" in text) == (RNF, True)
     assert await maximums(table, "Write") == [9, 9]
 
 

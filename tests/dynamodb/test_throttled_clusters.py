@@ -1,5 +1,6 @@
 """Throttling as users switch it on: with `mock_dynamodb`, and with the flags of a server whose nodes are processes."""
 
+import json
 from concurrent.futures import ThreadPoolExecutor
 
 import boto3
@@ -10,6 +11,7 @@ from botocore.exceptions import ClientError
 from dynamodb.facts import fact
 from dynamodb.server import serving
 from trinamo.testing import cluster_in_thread, mock_dynamodb
+from trinamo.testing.running import RunningCluster
 
 TABLE = {
     "TableName": "orders",
@@ -51,6 +53,17 @@ def test_the_sdk_retries_until_the_clock_has_paid_the_debt():
         assert put(client, "b")
 
 
+def test_initial_items_are_free_also_in_a_server_that_runs_already(tmp_path):
+    path = tmp_path / "initial.json"
+    items = [{"id": {"S": str(n)}, "v": {"S": "x" * 9_000}} for n in range(30)]
+    path.write_text(json.dumps({"tables": [TABLE], "items": {"orders": items}}))
+    with cluster_in_thread(nodes=1, throttling=True) as cluster:
+        RunningCluster(cluster.url, None, "us-east-1").load(path)
+        assert cluster.request("DescribeTable", {"TableName": "orders"})["Table"]["ItemCount"] == 30
+        assert cluster.usage().requests == 0
+        assert put(connect(cluster.url), "first")
+
+
 @pytest.mark.parametrize(
     ("options", "text"),
     [
@@ -79,3 +92,14 @@ def test_all_processes_share_the_capacity_of_a_table():
         assert admitted in (3, 4)  # 300 units, and what the time of the requests adds
         server.change("clock", advance="2m")
         assert put(clients[5], "later")
+
+
+@pytest.mark.slow
+def test_a_node_that_is_started_by_hand_throttles():
+    node = "node", "--id", "n1", "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0"
+    with serving("--throttling", "--partition-limit", "5", subcommand=node) as server:
+        client = connect(server.url)
+        client.create_table(
+            **TABLE | {"ProvisionedThroughput": {"ReadCapacityUnits": 1, "WriteCapacityUnits": 999}}
+        )
+        assert [put(client, "hot", kb=390) for _ in range(2)] == [True, False]

@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Mapping
+from copy import deepcopy
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -70,6 +71,7 @@ async def start(
     *,
     at: str | None = None,
     storage: MemoryStorage | DirectoryStorage | None = None,
+    throttling: bool = False,
 ) -> Process:
     """Start a node, which joins the cluster of the node `join`. It uses the address of the node `at`, or else its own."""
     node, address, port = NodeId(name), address_of(at or name), TcpPort({}, b"")
@@ -85,7 +87,7 @@ async def start(
         raise
     process = Process(
         Cluster(
-            Config(),
+            Config(throttling=throttling),
             single=SingleNode(
                 node,
                 port,
@@ -128,6 +130,22 @@ async def test_nodes_that_join_in_any_order_get_replicas_and_answer(nursery: tri
         await one.stop()
         for each in others:
             assert await each.read() == KEY
+
+
+async def test_a_node_throttles_its_requests_also_if_the_leader_was_started_without_that(
+    nursery: trio.Nursery,
+) -> None:
+    with trio.fail_after(SECONDS_MAX):
+        first = await start(nursery, "n1")
+        await first.cluster.ask("CreateTable", TABLE | {"OnDemandThroughput": {"MaxWriteRequestUnits": 1}})
+        second = await start(nursery, "n2", join="n1", throttling=True)
+        large = {"TableName": "tab", "Item": KEY | {"v": {"S": "x" * 390_000}}}
+        await second.cluster.ask("PutItem", deepcopy(large))
+        with pytest.raises(ApiError, match="OnDemandThroughput"):
+            await second.cluster.ask("PutItem", deepcopy(large))
+        await first.cluster.ask("PutItem", deepcopy(large))
+        await second.cluster.wall_clock.advance(400)
+        await second.cluster.ask("PutItem", large)
 
 
 async def test_a_name_or_an_address_that_is_taken_is_refused(nursery: trio.Nursery) -> None:

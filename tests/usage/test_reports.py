@@ -1,6 +1,8 @@
 """`GET /_trinamo/usage`, `trinamo usage`, and files of prices."""
 
 import json
+import time
+from urllib.request import Request, urlopen
 
 import attrs
 import pytest
@@ -17,9 +19,9 @@ from trinamo.server.init.price_file import read_prices
 from trinamo.testing import cluster_in_thread
 from trinamo.testing.running import RunningCluster
 from trinamo.usage.prices import PRICES
-from usage.shop import ACCOUNT, PLAIN, get, provisioned, put, send
+from usage.shop import ACCOUNT, PLAIN, attributes, get, item, provisioned, put, schema, send
 
-OTHER = "111111111111"
+OTHER, THIRD = "111111111111", "222222222222"
 
 
 async def test_a_report_has_the_load_of_each_partition_and_the_capacity_over_time(autojump_clock):
@@ -158,3 +160,48 @@ def test_processes_have_one_usage_and_one_log_of_requests(tmp_path):
         assert server.complaints().count("PutItem") == 30
         server.change("reset")
         assert server.view("usage")["totals"]["requests"] == 0
+
+
+async def test_the_keys_of_a_table_that_was_made_again_have_its_attribute(autojump_clock):
+    async with running(nodes=1) as cluster:
+        await cluster.ask("CreateTable", PLAIN)
+        await send(cluster, "PutItem", put("a"))
+        await cluster.ask("DeleteTable", {"TableName": "plain"})
+        await cluster.ask(
+            "CreateTable", PLAIN | {"KeySchema": schema("id"), "AttributeDefinitions": attributes("id")}
+        )
+        for value in "ab":
+            await send(cluster, "PutItem", {"TableName": "plain", "Item": item(id=value)})
+        keys = (await cluster.routes["GET", "usage"]({}))["hot_keys"]
+        assert [each["key"] for each in keys] == [item(id="a"), item(id="b"), item(pk="a")]
+
+
+@pytest.mark.slow
+def test_with_auth_an_account_neither_scrapes_nor_clears_the_usage_of_another(tmp_path, monkeypatch):
+    keys = tmp_path / "credentials"
+    keys.write_text(
+        "".join(
+            f"[{each}]\naws_access_key_id = {each}\naws_secret_access_key = s\n" for each in (OTHER, THIRD)
+        )
+    )
+    monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", "s")
+    with serving("--auth", str(keys), "--nodes", "1") as server:
+        one, other = (RunningCluster(server.url, each, "us-east-1") for each in (OTHER, THIRD))
+        for each in one, other:
+            each.load(PLAIN)
+            each.request("PutItem", put("a"))
+        host, path = {"Host": server.url.removeprefix("http://")}, "/_trinamo/metrics"
+        signed = sign(
+            host, b"", Credentials(OTHER, "s"), "us-east-1", stamp(time.time()), method="GET", path=path
+        )
+        with urlopen(Request(server.url + path, headers=signed)) as answer:
+            units = [
+                line
+                for line in answer.read().decode().splitlines()
+                if line.startswith("trinamo_consumed_write")
+            ]
+        assert [OTHER in line for line in units] == [True]
+        one.control("DELETE", "usage")
+        with other.usage() as used:
+            other.request("GetItem", get("a"))
+        assert (one.usage().requests, other.usage().requests, used.requests) == (0, 2, 1)

@@ -158,8 +158,8 @@ class ControlPolicy:
 
 
 SIGNER: Final = "signer"
-"""The member of a body in which changes of permissions get the account that has signed them, with `--auth`."""
-_OF_SIGNER: Final = (b"credentials", b"acting", b"policy")
+"""The member of a body in which changes of permissions and of usage get the account that has signed them, with `--auth`."""
+_OF_SIGNER: Final = (b"credentials", b"acting", b"policy", b"usage")
 _ONE_FAULT: Final = b"faults/"
 _ONE_REQUEST: Final = b"requests/"
 _AFTER: Final = b"after="
@@ -247,7 +247,7 @@ class ControlRouter:
                 return _tree(status, health)
             refusal = self._refuse_view(request)
             if refusal is None and name == b"metrics":
-                return await self._metrics()
+                return await self._metrics(self._visible_account(request))
             return refusal or await self._answer("GET", name, b"")
         if request.method not in change:
             return _method_not_allowed(b", ".join([*([b"GET"] if view is not None else []), *change]))
@@ -337,11 +337,12 @@ class ControlRouter:
         except BadControlRequest as error:
             return _error(400, str(error))
 
-    async def _metrics(self) -> Answer:
+    async def _metrics(self, account: str | None) -> Answer:
         servers, cluster = await self._servers(), await self.perform_anywhere("GET", "cluster", {})
         others = [] if self._delegation is None else await self._delegation.read_durations()
         durations = add_up([self.durations(), *others])
-        usage = await self.perform_anywhere("GET", "usage", {}) if b"usage" in self._queries else None
+        query = {} if account is None else {"account": account}
+        usage = await self.perform_anywhere("GET", "usage", query) if b"usage" in self._queries else None
         return Answer(
             200, await run_in_turn(lambda: render_metrics(servers, durations, cluster, usage)), CONTENT_TYPE
         )

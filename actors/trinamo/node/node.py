@@ -125,8 +125,11 @@ class Node:
         )
         self.limiter: RateLimiter | None = None
         self._throttling: Throttling | None = None
+        self._limiter_for_others: RateLimiter | None = None
         if config.throttling:
             self.limiter, self._throttling = self._make_throttling()
+        elif self.view.topology.addresses:  # nodes that are started by hand may differ in their flags
+            self._limiter_for_others, _ = self._make_throttling()
         context = ControlContext(
             clock=world.clock,
             random=world.random,
@@ -271,7 +274,9 @@ class Node:
                     await nursery.start(self._run_host)
                     nursery.start_soon(self.system.run)
                     await assign_system_replica(self.host, self.view.topology)
-                    for actor in filter(None, (self.follower, self.supervisor, self.limiter)):
+                    for actor in filter(
+                        None, (self.follower, self.supervisor, self.limiter or self._limiter_for_others)
+                    ):
                         self.system.register(actor)
                         nursery.start_soon(supervise, actor, self.world.clock)
                     self.alive = self.was_ready = True

@@ -36,6 +36,7 @@ class RateLimiter(Actor):
         self._router = router
         self._view = view
         self._partition_limit = partition_limit
+        self._first_version: int | None = None  # of the catalog
         view.subscribe(self._follow_catalog)
 
     def __repr__(self) -> str:
@@ -44,6 +45,8 @@ class RateLimiter(Actor):
     def _follow_catalog(self, table_id: str | None) -> None:
         """Change rates when the catalog does: a bucket that is refilled later must not count the new rate for the past."""
         now = self._clock.wall()
+        if self._first_version is None and self._view.counters is not None:
+            self._first_version = self._view.version
         for id_ in dict.fromkeys((*self.tables, *self._view.routes)) if table_id is None else [table_id]:
             routes = self._view.routes.get(id_)
             if routes is None:
@@ -51,7 +54,10 @@ class RateLimiter(Actor):
             elif id_ in self.tables:
                 self.tables[id_].configure(routes.record, now)
             else:
-                self.tables[id_] = TableLimits(routes.record, self._partition_limit, now)
+                # A table that appears later is new, also if a snapshot gives it an earlier time of creation.
+                is_new = self._view.version != self._first_version
+                age_s = 0.0 if is_new else max(now - routes.record.created_at, 0)
+                self.tables[id_] = TableLimits(routes.record, self._partition_limit, age_s, now)
 
     # -- asking -----------------------------------------------------------------------------------------------
 

@@ -14,7 +14,7 @@ from typing import Final
 
 from trinamo.cluster import PartitionRecord, TableRecord
 from trinamo.model.requests.limits import TABLE_READ_UNITS, TABLE_WRITE_UNITS
-from trinamo.model.tables.specs import BillingMode, IndexSpec, TableSpec, Throughput
+from trinamo.model.tables.specs import BillingMode, IndexSpec, TableSpec, TableStatus, Throughput
 from trinamo.model.tables.throughput import warm_units
 from trinamo.throttling.buckets import Peaks, TokenBucket
 from trinamo.throttling.key_ranges import KeyRanges
@@ -129,12 +129,12 @@ class ResourceLimits:
 class TableLimits:
     """The limits of a table and its global indexes."""
 
-    def __init__(self, record: TableRecord, partition_limit: int, now: float) -> None:
-        """The buckets have what an idle table would have saved by now."""
+    def __init__(self, record: TableRecord, partition_limit: int, age_s: float, now: float) -> None:
+        """The buckets have what an idle table saves in `age_s`."""
         self.resources: dict[str | None, ResourceLimits] = {}
         """By the name of the index, None for the table."""
         self._partition_limit = partition_limit
-        self.configure(record, now, max(now - record.created_at, 0))
+        self.configure(record, now, age_s)
 
     def __repr__(self) -> str:
         return f"<TableLimits of {len(self.resources) - 1} indexes>"
@@ -144,7 +144,7 @@ class TableLimits:
         owners: list[tuple[str | None, TableSpec | IndexSpec, Sequence[PartitionRecord]]]
         owners = [(None, record.spec, record.partitions)]
         for spec in record.spec.global_indexes:
-            if (index := record.index(spec.name)) is not None:
+            if (index := record.index(spec.name)) is not None and index.status is not TableStatus.DELETING:
                 owners.append((spec.name, spec, index.partitions))
         known, self.resources = self.resources, {}
         for name, settings, partitions in owners:

@@ -29,7 +29,8 @@ class HotKeys:
     """The load on partition keys of all tables and indexes."""
 
     def __init__(self) -> None:
-        self._entries: dict[Resource, dict[bytes, _Entry]] = {}
+        self._entries: dict[tuple[Resource, Sequence[KeyAttribute]], dict[bytes, _Entry]] = {}
+        """A new table of the same name may have other attributes."""
         self._size = 0
         self._floor = 0.0
 
@@ -44,7 +45,8 @@ class HotKeys:
         amounts: Iterable[tuple[bytes, float]],
     ) -> None:
         """Add amounts by encoded key to one of the numbers of `Units`."""
-        entries = self._entries.setdefault(resource, {})
+        attributes = tuple(attributes)
+        entries = self._entries.setdefault((resource, attributes), {})
         before, floor = len(entries), self._floor
         for key, amount in amounts:
             hashed = key[:HASH_SIZE]
@@ -57,7 +59,7 @@ class HotKeys:
             self._evict()
 
     def _all(self) -> list[tuple[Resource, _Entry]]:
-        return [(resource, entry) for resource, some in self._entries.items() for entry in some.values()]
+        return [(resource, entry) for (resource, _), some in self._entries.items() for entry in some.values()]
 
     def _evict(self) -> None:
         every = self._all()
@@ -69,7 +71,7 @@ class HotKeys:
     def _keep(self, kept: Sequence[tuple[Resource, _Entry]]) -> None:
         self._entries, self._size = {}, len(kept)
         for resource, entry in kept:
-            self._entries.setdefault(resource, {})[entry[5][:HASH_SIZE]] = entry
+            self._entries.setdefault((resource, entry[6]), {})[entry[5][:HASH_SIZE]] = entry
 
     def remove(self, selects: Callable[[Resource], bool]) -> None:
         """Forget the keys of some resources."""

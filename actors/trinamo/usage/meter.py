@@ -47,7 +47,7 @@ RECORDINGS_MAX: Final = 16
 LOGGED_MAX: Final = 1_000  # requests of a recording
 _KEY_TEXT_MAX: Final = 60
 
-_TYPE: Final = attrgetter("type")
+_NAME_AND_TYPE: Final = attrgetter("name", "type")
 _ITEM_OPERATIONS: Final = frozenset({"GetItem", "PutItem", "UpdateItem", "DeleteItem"})
 _OF_FAILURES: Final = {READ_UNITS: FAILED_READ_UNITS, WRITE_UNITS: FAILED_WRITE_UNITS}
 _BY_CODE: Final = {
@@ -160,7 +160,7 @@ class Meter:
         """Count the units of a request for one item that succeeded: in its table, or in an index."""
         resource, _, units, keys, attributes, _, _ = charge
         # A new table or index of that name may have other keys.
-        name = resource, operation, units, *map(_TYPE, attributes)
+        name = resource, operation, units, *map(_NAME_AND_TYPE, attributes)
         if name in self._keys:
             self._keys[name] += keys
         else:

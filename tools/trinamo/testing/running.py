@@ -67,9 +67,14 @@ class RunningCluster(PermissionMethods):
         self, operation: str, parameters: Mapping[str, Any], *, region: str | None = None
     ) -> dict[str, Any]:
         """Perform an operation of the API, with its JSON parameters and result. Raises `ApiError`."""
+        return self._request("/", operation, parameters, region)
+
+    def _request(
+        self, path: str, operation: str, parameters: Mapping[str, Any], region: str | None
+    ) -> dict[str, Any]:
         target = AUTO_SCALING_TARGETS.get(operation) or f"{service_of(operation)}.{operation}"
         headers = {"Content-Type": "application/x-amz-json-1.0", "X-Amz-Target": target}
-        status, answer = self._send("POST", "/", headers, parameters, region)
+        status, answer = self._send("POST", path, headers, parameters, region)
         if status == 200:
             return answer
         code = answer.pop("__type", "").rpartition("#")[2]
@@ -128,14 +133,16 @@ class RunningCluster(PermissionMethods):
         """Create tables, with their items: see `TrioCluster.load`."""
         import trio
 
+        from trinamo.gateway.http.request_log import BACKGROUND_URL
         from trinamo.server.init.loader import InitialLoader
         from trinamo.testing.frozen_time import UnfrozenClock
         from trinamo.testing.loading import load_tables
         from trinamo.world import SystemClock
 
         async def perform(request: Any) -> bytes:
+            path = BACKGROUND_URL.decode()  # initial items are neither throttled nor counted
             return json.dumps(
-                self.request(request.operation, request.parameters, region=request.region)
+                self._request(path, request.operation, request.parameters, request.region)
             ).encode()
 
         async def load() -> None:

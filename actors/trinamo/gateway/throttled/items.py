@@ -36,7 +36,7 @@ class ThrottledItems:
         # A page is read in slices, and its size is rounded up once for each key range.
         self._has_rows = False
         self._rest: KeyRange | None = None
-        self._partition = 0
+        self._partition: int | None = None
         self._size = 0
         self._paid = 0.0
 
@@ -94,20 +94,21 @@ class ThrottledItems:
         return [done.get(write.key) for write in writes]
 
     async def read(self, table: Table, read: RangeRead) -> Slice:
-        """A page needs admission in each partition. If that is refused after some rows, the page ends with these."""
+        """A page needs admission at its start, and in each further partition or key range once it has a row.
+
+        Before that it cannot end early, since it has no key at which to continue. A refusal would waste what it has paid.
+        """
         index, partition, key = self._locate(table, read)
         continues = read.keys == self._rest
         if not continues:
             self._size, self._paid = 0, 0.0
-        if continues and (partition == self._partition or not self._has_rows):
+        stays = continues and partition == self._partition
+        if stays or (self._partition is not None and not self._has_rows):
             piece = await self._items.read(table, read)
             await self._reservations.limiter.debit(table.table_id, self._charges(index, key, read, piece))
         else:
             least = Charge(index, key, False, 0.0 if continues else read_units(0, consistent=read.consistent))
             async with self._reservations.reserve(table, [least]) as reservation:
-                if self._has_rows and any(reservation.errors):
-                    _count_throttled(table, [least], reservation)
-                    return Slice((), read.keys, page_full=True)
                 raise_if_all_refused(reservation)
                 piece = await self._items.read(table, read)
                 await reservation.settle(self._charges(index, key, read, piece))
@@ -135,7 +136,7 @@ class ThrottledItems:
 
 
 def _count_throttled(table: Table, asked: Sequence[Charge], reservation: Reservation) -> None:
-    """Tell the meter of usage about the parts of a batch or a page that are left out: the operation sees no error for them."""
+    """Tell the meter of usage about the parts of a batch that are left out: the operation sees no error for them."""
     for charge, error in zip(asked, reservation.errors, strict=True):
         if error is not None:
             charge_throttle(table, error, (charge.key,), writes=charge.write)

@@ -65,7 +65,7 @@ class Reservations:
     ) -> AsyncIterator[Reservation]:
         """Reserve the charges that a table allows. Raises `ApiError` if its limiter cannot be reached.
 
-        They are given back if the block raises an error that says that the request did not run.
+        They are given back if the block raises an error that says that the request had no effect. Usage counts none then.
         """
 
         async def admit() -> Decision:
@@ -82,7 +82,7 @@ class Reservations:
         try:
             yield reservation
         except ApiError as error:
-            if is_safe_to_retry(error):
+            if error.status == 400 or is_safe_to_retry(error):
                 await reservation.settle(())
             raise
 

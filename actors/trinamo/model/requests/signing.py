@@ -45,7 +45,7 @@ def sign(
 ) -> dict[str, str]:
     """Return `headers`, which include `host`, and the headers that sign the request. `signed_at` is of `stamp`.
 
-    A query in `path` must be percent-encoded, with a value for each name.
+    A query in `path` must be percent-encoded.
     """
     signed = {**headers, "x-amz-date": signed_at}
     if credentials.token is not None:
@@ -54,7 +54,9 @@ def sign(
     names = ";".join(name for name, _ in lines)
     text = "".join(f"{name}:{value}\n" for name, value in lines)
     path, _, query = path.partition("?")
-    query = query and "&".join(sorted(query.split("&"), key=lambda each: each.split("=")))
+    if query:
+        pairs = sorted(each.partition("=")[::2] for each in query.split("&"))
+        query = "&".join(f"{name}={value}" for name, value in pairs)
     canonical = f"{method}\n{path}\n{query}\n{text}\n{names}\n{hashlib.sha256(body).hexdigest()}"
     scope = (signed_at[:8], region, service, "aws4_request")
     digest = hashlib.sha256(canonical.encode()).hexdigest()

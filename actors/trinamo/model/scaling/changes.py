@@ -13,7 +13,7 @@ from trinamo.model.tables.specs import BillingMode, TableSpec, Tag
 
 TAGS_MAX: Final = 50  # AWS: for one target
 ACTIONS_MAX: Final = 200  # the same
-PERCENT_MIN: Final = 10.0  # DynamoDB's guide says 20, but CDK makes policies from 10
+PERCENT_MIN: Final = 10.0  # DynamoDB's guide says 20, but the service and CDK accept 10
 PERCENT_MAX: Final = 90.0
 TARGET_TRACKING: Final = "TargetTrackingScaling"
 _YEAR_10000: Final = 253_402_300_800
@@ -164,8 +164,8 @@ def _check_tracking(given: Request, key: TargetKey) -> None:
         )
     if not PERCENT_MIN <= given["TargetValue"] <= PERCENT_MAX:
         raise validation(
-            f"For target tracking scaling, target value must be between '{PERCENT_MIN}' and '{PERCENT_MAX}'"
-            f" for predefined metric type '{metric}'."
+            f"For predefined metric type {metric}, target value must be between '{PERCENT_MIN}' and '{PERCENT_MAX}',"
+            f" but was '{float(given['TargetValue'])}'."
         )
     if min(given.get("ScaleOutCooldown", 0), given.get("ScaleInCooldown", 0)) < 0:
         raise validation("A cooldown cannot be less than 0")

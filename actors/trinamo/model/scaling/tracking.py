@@ -101,9 +101,8 @@ def _follow_load(
     units = units_of(spec, key)
     if policy is None or units is None:
         return spec, target
-    needed: list[
-        float
-    ] = []  # the units with which each minute would have met the target, the last minute first
+    # The units with which each minute would have met the target, the last minute first.
+    needed: list[float] = []
     for back in range(1, LOW_MINUTES + 1):
         total = consumed(key, int(now // MINUTE_S) - back)
         if total is None:
@@ -125,9 +124,9 @@ def _follow_load(
     changed, target = _set(spec, target, wanted, cause, now)
     if changed is spec:
         return spec, target
-    return changed, attrs.evolve(target, scaled_out_at=now) if wanted > units else attrs.evolve(
-        target, scaled_in_at=now
-    )
+    if wanted > units:
+        return changed, attrs.evolve(target, scaled_out_at=now)
+    return changed, attrs.evolve(target, scaled_in_at=now)
 
 
 def _within_limits(target: ScalableTarget, units: float) -> int:

@@ -1,7 +1,7 @@
 """The usage of a cluster: the meters of all its processes together (docs/usage.md)."""
 
 from collections.abc import Collection, Sequence
-from typing import Any
+from typing import Any, Final
 
 from trinamo.cluster.records import TableRecord
 from trinamo.model.scaling.targets import READ, WRITE, TargetKey
@@ -16,7 +16,9 @@ from trinamo.usage.costs import RUNS, estimate
 from trinamo.usage.meter import RECORDINGS_MAX, Meter, selector
 from trinamo.usage.prices import PRICES, Prices
 from trinamo.usage.report import add_series, report_of
-from trinamo.usage.snapshot import PARTS, Snapshot
+from trinamo.usage.snapshot import PARTS, Snapshot, Sums
+
+LOAD_KEPT_S: Final = 20 * 60.0  # auto scaling looks back for 15 minutes, and a new leader for two more
 
 
 class ClusterUsage:
@@ -27,6 +29,7 @@ class ClusterUsage:
         self.prices = prices
         self.functions: dict[str, Function] = {
             "usage": self._snapshot_here,
+            "load": self._load_here,
             "clear usage": self._clear_here,
             "record usage": self._record_here,
         }
@@ -34,6 +37,8 @@ class ClusterUsage:
         self._cluster = cluster
         self._wall_clock = wall_clock
         self._node: Node | None = None
+        self._cleared: Sums = {}
+        """The `Snapshot.minutes` from just before the usage was cleared. Without them auto scaling would see idle tables."""
 
     def __repr__(self) -> str:
         return f"<ClusterUsage {self.meter!r}>"
@@ -53,7 +58,7 @@ class ClusterUsage:
 
     async def minutes(self, since: float = 0.0) -> dict[Resource, dict[int, Units]]:
         """Return the load on each table and global index in each minute since 1970 in which it had any."""
-        return (await self.snapshot(("minutes",), since=since)).by_minute()
+        return Snapshot.from_trees(await everywhere(self._cluster, "load", since=since)).by_minute()
 
     async def consumed(self, since: float) -> dict[tuple[TargetKey, int], float]:
         """Return the same as auto scaling needs it. This is a `Consumption`."""
@@ -70,9 +75,11 @@ class ClusterUsage:
             for record in [each for each in node.view.tables.values() if each.peers]:
                 await node.database.replicas.receive(record)
 
-    async def clear(self, account: str | None = None, region: str | None = None) -> None:
-        """Forget the usage of all tables, or of those of an account or Region."""
-        await everywhere(self._cluster, "clear usage", account=account, region=region)
+    async def clear(
+        self, account: str | None = None, region: str | None = None, *, keep_load: bool = False
+    ) -> None:
+        """Forget the usage of all tables, or of those of an account or Region. With `keep_load`, `minutes` still has the latest."""
+        await everywhere(self._cluster, "clear usage", account=account, region=region, keep_load=keep_load)
 
     def record(self, request: dict[str, Any]) -> None:
         """Begin or end a recording in this process: `{"begin": name}` or `{"end": name}`."""
@@ -115,8 +122,25 @@ class ClusterUsage:
     async def _snapshot_here(self, parameters: dict[str, Any]) -> dict[str, Any]:
         return self.meter.snapshot(**parameters).to_tree()
 
+    async def _load_here(self, parameters: dict[str, Any]) -> dict[str, Any]:
+        return Snapshot(minutes=self._load(parameters["since"])).to_tree()
+
+    def _load(self, since: float, account: str | None = None, region: str | None = None) -> Sums:
+        """Return the minutes of the meter, of which an account and a Region select some, and all that were cleared."""
+        load = self.meter.snapshot(("minutes",), account=account, region=region, since=since).minutes
+        for key, amount in self._cleared.items():
+            if key[1] >= since // 60:
+                load[key] = load.get(key, 0.0) + amount
+        return load
+
     async def _clear_here(self, parameters: dict[str, Any]) -> None:
-        self.meter.clear(**parameters)
+        owner = parameters["account"], parameters["region"]
+        if parameters["keep_load"]:
+            self._cleared = self._load(self._now() - LOAD_KEPT_S, *owner)
+        else:
+            selects = selector(*owner)
+            self._cleared = {key: amount for key, amount in self._cleared.items() if not selects(key[0])}
+        self.meter.clear(*owner)
 
     def _find(self, table: TableAddress) -> TableRecord | None:
         """Return the record of a table, if a node of this process knows it."""

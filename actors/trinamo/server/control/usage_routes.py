@@ -2,7 +2,7 @@
 
 from typing import Any, Final
 
-from trinamo.gateway.control_routes import Act, BadControlRequest
+from trinamo.gateway.control_routes import SIGNER, Act, BadControlRequest
 from trinamo.server.control.usage import ClusterUsage
 from trinamo.usage.costs import RUNS, RUNS_MAX
 from trinamo.usage.meter import RECORDINGS_MAX
@@ -34,6 +34,7 @@ def usage_routes(usage: ClusterUsage, *, shared: bool) -> dict[tuple[str, str], 
         return usage.report(snapshot, runs=runs, series=series, **selection)
 
     async def record(body: Tree) -> Tree:
+        body.pop(SIGNER, None)  # a recording has all accounts, and each reads its own
         name = next(iter(body.values()), None)
         if list(body) not in (["begin"], ["end"]) or not (
             isinstance(name, str) and 0 < len(name) <= _NAME_SIZE_MAX
@@ -44,9 +45,10 @@ def usage_routes(usage: ClusterUsage, *, shared: bool) -> dict[tuple[str, str], 
         return {}
 
     async def clear(body: Tree) -> Tree:
+        account = body.pop(SIGNER, None)
         if body:
             raise BadControlRequest(f"usage is cleared with {{}}, not {next(iter(body))!r}")
-        await usage.clear()
+        await usage.clear(None if shared else account, keep_load=True)
         return {}
 
     return {("GET", "usage"): show, ("POST", "usage"): record, ("DELETE", "usage"): clear}

@@ -93,7 +93,7 @@ async def _adapt_capacity(cluster: LiveCluster, _: Parameters) -> None:
     from trinamo.supervisor.splits.split_by_throttling import SplitByThrottling
     from trinamo.supervisor.tables.warm_throughput import WarmThroughput
 
-    for node in cluster.nodes:
+    for node in [each for each in cluster.nodes if each.config.throttling]:
         await node.supervisor.child(SplitByThrottling).wait_done()
         await node.supervisor.child(WarmThroughput).attempt()
 

@@ -22,10 +22,10 @@ class SplitByThrottling(ControlLoop):
         self._report_all()
 
     async def wait_done(self) -> None:
-        """Return when the splits that are due are complete, or after `SPLITS_MAX_S`."""
-        clock = self.context.clock
+        """Return when the splits that are due are complete, or after `SPLITS_MAX_S`. An isolated node gets none."""
+        clock, router = self.context.clock, self.context.router
         deadline = clock.monotonic() + SPLITS_MAX_S
-        while self._report_all() and clock.monotonic() < deadline:
+        while router.has_quorum_contact() and self._report_all() and clock.monotonic() < deadline:
             await self.context.view.wait_change_until(clock, clock.monotonic() + REPORT_AGAIN_S)
 
     def _report_all(self) -> bool:

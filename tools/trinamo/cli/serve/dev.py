@@ -17,8 +17,10 @@ from trinamo.cli.serve.server import (
     data_option,
     durability_option,
     history_bytes_option,
+    partition_limit_option,
     report_errors,
     s3_option,
+    throttling_option,
     upgrade_data,
     write_warnings_to_stderr,
 )
@@ -103,19 +105,8 @@ CHAOS_RATE = 0.05
     show_default=True,
     help="settled: every read sees all acknowledged writes. realistic: eventually consistent reads may be stale, as on AWS.",
 )
-@click.option(
-    "--throttling",
-    is_flag=True,
-    help="Refuse requests beyond the capacity of a table, an index or a partition, as DynamoDB does.",
-)
-@click.option(
-    "--partition-limit",
-    type=int,
-    default=1000,
-    show_default=True,
-    metavar="WRITES",
-    help="With --throttling: the write units a second that a partition accepts, and a third of its read units.",
-)
+@throttling_option
+@partition_limit_option
 @click.option(
     "--chaos",
     is_flag=True,

@@ -13,8 +13,10 @@ from trinamo.cli.serve.server import (
     data_option,
     durability_option,
     history_bytes_option,
+    partition_limit_option,
     report_errors,
     s3_option,
+    throttling_option,
     write_warnings_to_stderr,
 )
 
@@ -59,6 +61,8 @@ if TYPE_CHECKING:
 )
 @auth_option
 @s3_option
+@throttling_option
+@partition_limit_option
 @control_token_option
 def node(
     name: str,
@@ -73,6 +77,8 @@ def node(
     tls_ca: Path | None,
     auth: Path | None,
     s3: str | None,
+    throttling: bool,
+    partition_limit: int,
     control_token: str | None,
 ) -> None:
     """Run one node of a cluster until Ctrl-C.
@@ -92,6 +98,7 @@ def node(
 
     chosen: dict[str, Any] = {"durability": Durability(durability)} if durability else {}
     chosen |= {} if history_bytes is None else {"history_bytes": history_bytes}
+    chosen |= {"throttling": throttling, "partition_limit": partition_limit}
     try:
         options = NodeOptions(
             config=Config(data=data, auth=auth, s3=s3, spread_leaders=True, **chosen),

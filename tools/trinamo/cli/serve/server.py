@@ -33,6 +33,19 @@ s3_option = click.option(
     metavar="DIR|URL",
     help="The buckets of exports and imports: the folders of a directory, or those of an S3 server. [default: none]",
 )
+throttling_option = click.option(
+    "--throttling",
+    is_flag=True,
+    help="Refuse requests beyond the capacity of a table, an index or a partition, as DynamoDB does.",
+)
+partition_limit_option = click.option(
+    "--partition-limit",
+    type=int,
+    default=1000,
+    show_default=True,
+    metavar="WRITES",
+    help="With --throttling: the write units a second that a partition accepts, and a third of its read units.",
+)
 control_token_option = click.option(
     "--control-token",
     envvar="TRINAMO_CONTROL_TOKEN",

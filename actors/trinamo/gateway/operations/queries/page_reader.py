@@ -4,7 +4,7 @@ Reading stops after `Limit` rows, or after the row that brings the total size ab
 filter. Items that are fetched for the entries of a local index count towards the 1 MB as well, so that pages stay bounded.
 
 The JSON of a row can be 45 times as large as its size: 1E125 has 2 bytes and is shown with 126 digits. So a page also ends after
-16 MB of JSON.
+16 MB of JSON. And it ends if it is throttled after its first row.
 """
 
 from collections.abc import Awaitable, Callable, Sequence
@@ -48,6 +48,7 @@ class PageReader:
         self._consistent = consistent
         self._size = 0
         self._json_size = 0
+        self._in_branch = False
         self._branches_size = 0
         self._branches_units = 0.0
         self._fetched_size = 0
@@ -73,8 +74,14 @@ class PageReader:
             try:
                 piece = await self._items.read(source.table, read)
             except ApiError as error:
+                if error.code not in THROTTLING_CODES:
+                    raise
                 self._charge_throttle(error, keys.start)
-                raise
+                if not self.row_count:
+                    raise
+                self.full = True
+                return
+            self._in_branch = True
             size = self._size
             if piece.rows:
                 self._count(piece.rows)
@@ -94,8 +101,9 @@ class PageReader:
 
     def end_branch(self) -> None:
         """Charge for the rows since the last call separately. A SELECT does so after each of its key ranges."""
-        self._branches_units += read_units(self._size - self._branches_size, consistent=self._consistent)
-        self._branches_size = self._size
+        if self._in_branch:  # otherwise it was throttled at its start
+            self._branches_units += read_units(self._size - self._branches_size, consistent=self._consistent)
+        self._branches_size, self._in_branch = self._size, False
 
     def _count(self, rows: Sequence[Row]) -> None:
         self.row_count += len(rows)
@@ -128,9 +136,8 @@ class PageReader:
             charge(Charge(table, READ_UNITS, self._fetched_units, keys, self._attributes))
 
     def _charge_throttle(self, error: ApiError, key: bytes) -> None:
-        if error.code in THROTTLING_CODES:
-            throttle = next(throttles_of(error, self.source.table.address, writes=False))
-            charge(throttle._replace(resource=self._resource, keys=(key,), attributes=self._attributes))
+        throttle = next(throttles_of(error, self.source.table.address, writes=False))
+        charge(throttle._replace(resource=self._resource, keys=(key,), attributes=self._attributes))
 
     @property
     def _resource(self) -> Resource:
