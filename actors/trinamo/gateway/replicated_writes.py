@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final
 
 from trinamo.cluster import TableRecord
 from trinamo.gateway.charging import item_charge, write_charges
-from trinamo.gateway.clustered.tables import table_of
+from trinamo.gateway.clustered.table_states import table_of
 from trinamo.gateway.database import Delete, Put, Table, Written
 from trinamo.gateway.operations.common.pauses import before_decoding
 from trinamo.model.requests.capacity import write_units

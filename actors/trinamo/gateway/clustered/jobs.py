@@ -11,9 +11,9 @@ from trinamo.cluster.jobs import end_orphans, with_running
 from trinamo.cluster.past import read_horizon, window_of
 from trinamo.cluster.records import Counters, Filling, Hold
 from trinamo.gateway.clustered.errors import translate_errors
-from trinamo.gateway.clustered.records import DESCRIBE_WAIT_MAX_S, Conflict, TableRecords
+from trinamo.gateway.clustered.records import DESCRIBE_WAIT_MAX_S, Conflict, TableRecords, same_namespace
 from trinamo.gateway.clustered.replicas import Replicas
-from trinamo.gateway.clustered.tables import same_namespace, table_of
+from trinamo.gateway.clustered.table_states import table_of
 from trinamo.gateway.database.jobs import PlanExport
 from trinamo.model.requests.errors import (
     ApiError,

@@ -7,7 +7,7 @@ from collections.abc import Awaitable, Callable
 from typing import Final, TypeVar
 
 from trinamo.base import OperatingError
-from trinamo.cluster import Catalog, TableRecord
+from trinamo.cluster import Catalog, TableRecord, Tables
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.clustered.errors import translate_errors
 from trinamo.model.requests.errors import ApiError
@@ -165,3 +165,9 @@ def is_stable(record: TableRecord) -> bool:
     return record.status is TableStatus.ACTIVE and all(
         index.status is TableStatus.ACTIVE for index in record.indexes
     )
+
+
+def same_namespace(address: TableAddress, tables: Tables) -> list[TableRecord]:
+    """Return the tables of the same account and Region as `address`."""
+    owner = address.account, address.region
+    return [record for record in tables.values() if (record.account, record.region) == owner]

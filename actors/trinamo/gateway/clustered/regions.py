@@ -14,9 +14,9 @@ from trinamo.cluster.records import Counters, GlobalMember, SharedReplica
 from trinamo.cluster.replica_scaling import targets_of_new_replica
 from trinamo.cluster.transitions import update_streams
 from trinamo.gateway.clustered.journals import check_quorum
-from trinamo.gateway.clustered.records import Conflict, TableRecords
+from trinamo.gateway.clustered.records import Conflict, TableRecords, same_namespace
 from trinamo.gateway.clustered.replicas import Replicas
-from trinamo.gateway.clustered.tables import same_namespace, table_of
+from trinamo.gateway.clustered.table_states import table_of
 from trinamo.gateway.database import Table
 from trinamo.model.requests.errors import (
     deletion_protected,

@@ -11,7 +11,7 @@ from trinamo.gateway.clustered.counts import with_counts
 from trinamo.gateway.clustered.records import TableRecords
 from trinamo.gateway.clustered.regions import ClusterRegions, check_active
 from trinamo.gateway.clustered.replicas import Replicas
-from trinamo.gateway.clustered.tables import table_of
+from trinamo.gateway.clustered.table_states import table_of
 from trinamo.gateway.database import Table
 from trinamo.model.requests.errors import deletion_protected
 from trinamo.model.tables import strong_updates as strong

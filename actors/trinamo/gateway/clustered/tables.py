@@ -10,7 +10,7 @@ from typing import Final
 
 import attrs
 
-from trinamo.cluster import Catalog, IndexRecord, Router, TableRecord
+from trinamo.cluster import Catalog, Router, TableRecord
 from trinamo.cluster import Tables as Records
 from trinamo.cluster.transitions import update_streams
 from trinamo.gateway.clustered.counts import with_counts
@@ -20,9 +20,16 @@ from trinamo.gateway.clustered.records import (
     Conflict,
     TableRecords,
     is_stable,
+    same_namespace,
 )
 from trinamo.gateway.clustered.replicas import Replicas
-from trinamo.gateway.database import ChangeSettings, IndexState, Items, Table
+from trinamo.gateway.clustered.table_conflicts import (
+    check_no_change_pending,
+    check_not_filling,
+    refuse_for_now,
+)
+from trinamo.gateway.clustered.table_states import is_new_replica, progress_of, table_of
+from trinamo.gateway.database import ChangeSettings, Items, Table
 from trinamo.model.requests.errors import (
     ApiError,
     deletion_protected,
@@ -36,27 +43,19 @@ from trinamo.model.requests.errors import (
 )
 from trinamo.model.requests.limits import CONTROL_OPERATIONS_MAX, TABLES_MAX
 from trinamo.model.requests.shapes import Request
-from trinamo.model.tables.backups import RestoreSummary
 from trinamo.model.tables.changes_in_progress import (
-    Progress,
     check_recent_changes,
     joined_targets,
     refusal_of_deletion,
     refusal_of_update,
 )
 from trinamo.model.tables.quotas import check_quotas
-from trinamo.model.tables.settings import updated_indexes
 from trinamo.model.tables.specs import TableAddress, TableSpec, TableStatus
 from trinamo.model.tables.update_table import UpdateSpec
 from trinamo.partition.reads.feed_progress import INDEX_WAIT_MAX_S
 from trinamo.world import Clock
 
 _SERVED: Final = (TableStatus.ACTIVE, TableStatus.UPDATING)
-_PARTICIPLES: Final = {
-    TableStatus.CREATING: "created",
-    TableStatus.UPDATING: "updated",
-    TableStatus.DELETING: "deleted",
-}
 
 
 class ClusterTables:
@@ -145,7 +144,7 @@ class ClusterTables:
 
     async def find(self, address: TableAddress) -> Table | None:
         record = await self._records.read(address, lambda each: each.status is TableStatus.ACTIVE)
-        if record is None or record.filling is not None or _is_new_replica(record):
+        if record is None or record.filling is not None or is_new_replica(record):
             return None
         return self._shown(record, self._now(), address)
 
@@ -250,7 +249,7 @@ class ClusterTables:
 
     async def update(self, address: TableAddress, alter: UpdateSpec, request: Request | None = None) -> Table:
         def begin(record: TableRecord, now: float) -> TableRecord:
-            _check_not_filling(record)
+            check_not_filling(record)
             self._replicas.check_members_are_stable(record)
             self._check_may_update(record, request)
             spec, target = alter(record.spec, now)
@@ -268,9 +267,9 @@ class ClusterTables:
 
     async def change_settings(self, address: TableAddress, change: ChangeSettings) -> Table:
         def change_both(record: TableRecord, now: float) -> TableRecord:
-            _check_not_filling(record)
+            check_not_filling(record)
             if record.status is not TableStatus.UPDATING:
-                _check_no_change_pending(record)
+                check_no_change_pending(record)
             spec = change(record.spec, now)
             next_spec = None if record.next_spec is None else change(record.next_spec, now)
             return attrs.evolve(record, spec=spec, next_spec=next_spec)
@@ -285,8 +284,8 @@ class ClusterTables:
         def delete(record: TableRecord, now: float) -> TableRecord:
             self._replicas.check_may_leave(record, now)
             if record.status in _SERVED:
-                _refuse(record, refusal_of_deletion(_progress(record)))
-            _check_no_change_pending(record)
+                refuse_for_now(record, refusal_of_deletion(progress_of(record)))
+            check_no_change_pending(record)
             check_recent_changes(record.spec, now)
             if record.spec.deletion_protection:
                 raise deletion_protected()
@@ -333,10 +332,10 @@ class ClusterTables:
         In settled mode it waits for any other update, so that its answer does not depend on how fast that is.
         """
         if request is not None and record.status in _SERVED:
-            _refuse(record, refusal_of_update(_progress(record), request))
+            refuse_for_now(record, refusal_of_update(progress_of(record), request))
             if not self.settled:
                 return
-        _check_no_change_pending(record)
+        check_no_change_pending(record)
 
     def _check_quotas(
         self, address: TableAddress, old: TableSpec | None, new: TableSpec, tables: Records
@@ -355,45 +354,6 @@ class ClusterTables:
         return round(self._clock.wall(), 3)  # DynamoDB: times of the control plane are in milliseconds
 
 
-def _check_not_filling(record: TableRecord) -> None:
-    """Check that the table is not being restored. For most operations it is missing then. Raises `Conflict`."""
-    if (record.filling is not None and not record.is_importing) or _is_new_replica(record):
-        raise Conflict(table_not_found(record.spec.name), temporary=True)
-
-
-def _check_no_change_pending(record: TableRecord) -> None:
-    """Check that the table is not changing its status. Raises `Conflict`."""
-    participle = _PARTICIPLES.get(record.status)
-    if participle is not None:
-        temporary = record.status is not TableStatus.DELETING
-        raise Conflict(table_in_use(record.spec.name, participle), temporary=temporary)
-
-
-def _refuse(record: TableRecord, error: ApiError | None) -> None:
-    if error is None:
-        return
-    if (
-        record.peers and error.code == "ResourceInUseException"
-    ):  # observed: one text for a table with replicas
-        error = ApiError(error.code, "The resource which you are attempting to change is in use.")
-    raise Conflict(error, temporary=True)
-
-
-def _progress(record: TableRecord) -> Progress:
-    new = {index.name: index.backfilling for index in record.indexes if index.status is TableStatus.CREATING}
-    return Progress(record.spec, record.target_spec, new)
-
-
-def same_namespace(address: TableAddress, tables: Records) -> list[TableRecord]:
-    """Return the tables of the same account and Region as `address`."""
-    owner = address.account, address.region
-    return [record for record in tables.values() if (record.account, record.region) == owner]
-
-
-def _is_new_replica(record: TableRecord) -> bool:
-    return record.member is not None and record.status is TableStatus.CREATING
-
-
 def _is_created(record: TableRecord) -> bool:
     return record.status is not TableStatus.CREATING
 
@@ -401,34 +361,3 @@ def _is_created(record: TableRecord) -> bool:
 def _settings_in_force(record: TableRecord) -> bool:
     """Whether no change of the time to live or of a Kinesis destination is pending."""
     return not (record.time_to_live_is_changing or record.destinations_are_changing)
-
-
-def table_of(record: TableRecord, as_of: float = 0.0) -> Table:
-    """Return a table as operations see it."""
-    filling, status = record.filling, record.status
-    if status is TableStatus.UPDATING and not _progress(record).is_updating:
-        status = TableStatus.ACTIVE
-    return Table(
-        record.address,
-        record.shown_spec,
-        record.table_id,
-        status,
-        record.created_at,
-        as_of=as_of,
-        index_states={index.name: _index_state(record, index) for index in record.indexes},
-        target=record.next_spec,
-        restore=RestoreSummary(filling.source_arn, filling.moment) if filling and filling.source else None,
-        has_peers=bool(record.peers),
-        is_strong=bool(record.journal),
-    )
-
-
-def _index_state(record: TableRecord, index: IndexRecord) -> IndexState:
-    """Return the state that users see: UPDATING also while only settings of the index change."""
-    is_active = index.status is TableStatus.ACTIVE
-    updating = (
-        is_active
-        and record.next_spec is not None
-        and index.name in updated_indexes(record.spec, record.next_spec)
-    )
-    return IndexState(TableStatus.UPDATING if updating else index.status, index.backfilling)
