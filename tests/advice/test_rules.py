@@ -148,12 +148,30 @@ def test_a_write_after_a_read_needs_a_condition_if_it_may_depend_on_it(cluster, 
         (update("ADD n :one", "n = :one", one=1), False),
         (update("ADD n :one, ids :id", "NOT contains(ids, :a)", one=1, id={"a"}, a="a"), False),
         (update("ADD n :one SET paid = :a", "attribute_not_exists(paid)", one=1, a="a"), False),
+        (update("ADD m :one SET n = :done", "n IN (:one, :two)", one=1, two=2, done=3), False),
+        (update("ADD m :one SET n = :done", "n BETWEEN :one AND :two", one=1, two=2, done=3), False),
+        (update("ADD n :one", "n BETWEEN :one AND :two", one=1, two=2), True),
     ],
 )
 def test_an_update_is_applied_twice_unless_its_condition_fails_the_second_time(cluster, table, write, twice):
     table.put_item(Item=KEY | {"n": 1, "l": []})
     write(table)
     assert rules(cluster) == ["applied-twice"] * twice
+
+
+@pytest.mark.parametrize(("locked", "found"), [(2, []), (3, ["read-then-write"])])
+def test_a_transaction_may_guard_a_write_by_another_item_that_was_read(cluster, table, locked, found):
+    fill(table, 4, version=1)
+    table.get_item(Key=KEY | {"sk": 2})
+    table.get_item(Key=KEY)
+    lock = {
+        "Item": KEY | {"sk": locked, "version": 2},
+        "ConditionExpression": "version = :old",
+        "ExpressionAttributeValues": {":old": 1},
+    }
+    puts = [{"Put": {"TableName": "orders", **each}} for each in (lock, {"Item": KEY | {"n": 2}})]
+    table.meta.client.transact_write_items(TransactItems=puts)
+    assert rules(cluster) == found
 
 
 def test_a_transaction_with_a_token_is_applied_once(cluster, table):
@@ -168,7 +186,8 @@ def test_a_transaction_with_a_token_is_applied_once(cluster, table):
 
 
 @pytest.mark.parametrize(
-    ("ends", "wrong"), [(4_000_000_000, False), (4_000_000_000_000, True), ("4000000000", True)]
+    ("ends", "wrong"),
+    [(4_000_000_000, False), (4_000_000_000_000, True), ("4000000000", True), (253_402_300_799, False)],
 )
 def test_a_time_to_live_is_a_number_of_seconds(cluster, table, ends, wrong):
     table.put_item(Item=KEY | {"ends": ends})
@@ -220,6 +239,18 @@ def test_a_scan_that_fixes_a_partition_key_could_be_a_query(cluster, table, cond
     assert findings == ([("scan-for-query", found)] if found else [])
 
 
+@pytest.mark.parametrize(("more", "found"), [({"due": "May"}, ["scan-for-query"]), ({}, [])])
+def test_a_sparse_index_cannot_replace_a_scan_that_finds_other_items(running, cluster, table, more, found):
+    [index] = ORDERS["GlobalSecondaryIndexes"]
+    key = [*index["KeySchema"], {"AttributeName": "due", "KeyType": "RANGE"}]
+    types = [*ORDERS["AttributeDefinitions"], {"AttributeName": "due", "AttributeType": "S"}]
+    changed = {"GlobalSecondaryIndexes": [index | {"KeySchema": key}], "AttributeDefinitions": types}
+    table = running[1].create_table(**ORDERS | changed | {"TableName": "bills"})
+    fill(table, 2, state="open", **more)
+    table.scan(FilterExpression=Attr("state").eq("open"))
+    assert rules(cluster) == found
+
+
 def test_a_filter_that_drops_most_items_has_a_price(cluster, table):
     fill(table, 120, text="x" * 1000)
     table.scan(FilterExpression=Attr("sk").lt(100))
@@ -230,11 +261,12 @@ def test_a_filter_that_drops_most_items_has_a_price(cluster, table):
     assert finding["cost"].startswith(f"about {paid['CapacityUnits']:g} read units instead of 0.5: 1.81 USD")
 
 
-def test_gets_in_a_row_could_be_a_batch_unless_each_item_names_the_next(cluster, table):
+@pytest.mark.parametrize("prefix", ["", "NODE#"])
+def test_gets_in_a_row_could_be_a_batch_unless_each_item_names_the_next(cluster, table, prefix):
     for number in range(12):
-        table.put_item(Item={"pk": f"node{number}", "sk": 1, "next": f"node{number + 1}"})
+        table.put_item(Item={"pk": f"{prefix}node{number}", "sk": 1, "next": f"node{number + 1}"})
     for number in range(12):
-        table.get_item(Key={"pk": f"node{number}", "sk": 1})
+        table.get_item(Key={"pk": f"{prefix}node{number}", "sk": 1})
     assert rules(cluster) == []
     for number in range(12):
         table.get_item(Key={"pk": "ann", "sk": number})

@@ -29,6 +29,11 @@ def store(sku, count):
 
 def sell(sku):
     store(sku, count(sku) - 1)
+
+def view(sku):
+    add = {"Key": {"sku": sku}, "UpdateExpression": "ADD n :n", "ExpressionAttributeValues": {":n": 1}}
+    table().update_item(**add)  # advice: accept applied-twice
+    table().update_item(**add)  # chaos: accept lost_answer
 """
 TESTS = """
 import pytest
@@ -37,7 +42,11 @@ import shop
 pytestmark = pytest.mark.dynamodb(tables=[{
     "TableName": "stock", "BillingMode": "PAY_PER_REQUEST",
     "KeySchema": [{"AttributeName": "sku", "KeyType": "HASH"}],
-    "AttributeDefinitions": [{"AttributeName": "sku", "AttributeType": "S"}],
+    "AttributeDefinitions": [{"AttributeName": name, "AttributeType": "S"} for name in ("sku", "shelf")],
+    "GlobalSecondaryIndexes": [{
+        "IndexName": "by-shelf", "Projection": {"ProjectionType": "ALL"},
+        "KeySchema": [{"AttributeName": "shelf", "KeyType": "HASH"}],
+    }],
 }])
 
 @pytest.mark.parametrize("sku", ["tea", "ink"])
@@ -51,6 +60,10 @@ def test_what_a_test_does_is_no_mistake_of_the_code():
     for sku in "abcdefghijkl":
         assert shop.count(sku) == 1
     shop.store("l", 2)
+    shop.view("l")
+    with shop.table().batch_writer() as batch:
+        for number in range(100):
+            batch.put_item({"sku": str(number), "shelf": "top"})
     shop.table().update_item(Key={"sku": "a"}, UpdateExpression="ADD n :n", ExpressionAttributeValues={":n": 1})
 """
 
@@ -62,7 +75,7 @@ def test_pytest_ends_with_the_line_of_each_mistake_of_the_code_under_test(tmp_pa
     assert "3 passed" in output
     assert "[read-then-write] (stock, 2 times)\n  at:   shop.py:10 in test_shop.py::test_a_sale[" in output
     assert "  seen: GetItem at shop.py:7 found the item with sku=" in output
-    assert "\n1 finding in 32 requests\n" in output
+    assert "\n1 finding in 38 requests\n" in output
 
 
 def test_the_examples_get_no_wrong_advice(tmp_path):

@@ -1,6 +1,9 @@
 """Chaos shows only what DynamoDB may show: each answer is compared with those that the engine gives by itself."""
 
+import json
 from contextlib import asynccontextmanager
+from functools import partial
+from types import SimpleNamespace
 
 import orjson
 import pytest
@@ -11,6 +14,8 @@ from trinamo.gateway.chaos.behaviours import Behaviour, fitting
 from trinamo.gateway.chaos.chaos import Chaos
 from trinamo.gateway.http.protocol import DYNAMODB, ApiRequest
 from trinamo.model.requests.errors import ApiError
+from trinamo.server.control.advice_layer import Watcher
+from trinamo.usage.prices import PRICES
 from trinamo.world import seeded_random
 
 TABLE = {
@@ -67,9 +72,7 @@ class Bench:
 
 
 def request(operation, parameters):
-    return ApiRequest(
-        operation, DYNAMODB, orjson.loads(orjson.dumps(parameters)), "000000000000", "us-east-1"
-    )
+    return ApiRequest(operation, DYNAMODB, json.loads(json.dumps(parameters)), "000000000000", "us-east-1")
 
 
 @asynccontextmanager
@@ -203,6 +206,35 @@ async def test_a_request_that_is_invalid_gets_its_error_and_has_no_effect(autoju
             for behaviour in set(fitting(*each)) - {Behaviour.THROTTLE}:
                 assert str(await b.send(*each, behaviour, author="somebody")) == str(expected)
         assert (await b.send(*query()))["Count"] == 6
+
+
+def mutations(tree):
+    """Yield the tree with each of its values replaced by a wrong one."""
+    deep = {"S": "x"}
+    for _ in range(200):
+        deep = {"L": [deep]}
+    for name, value in tree.items() if isinstance(tree, dict) else enumerate(tree):
+        inner = mutations(value) if isinstance(value, dict | list) else ()
+        for wrong in (None, 5, "x", [], [5], {}, deep, *inner):
+            yield (
+                {**tree, name: wrong} if isinstance(tree, dict) else [*tree[:name], wrong, *tree[name + 1 :]]
+            )
+
+
+async def test_a_malformed_request_gets_an_answer_from_chaos_and_the_adviser(autojump_clock):
+    reads = [READS[1], READS[2], READS[7], ("ExecuteStatement", {"Statement": "SELECT * FROM rows"})]
+    writes = [("PutItem", {**ROWS, "Item": key(7)}), WRITES[1], puts(key(3), key(7)), WRITES[3]]
+    async with bench() as b:
+        chaos = RandomChaos(1.0, seeded_random(1), lambda: 0.0, lambda: 0)
+        watcher = Watcher(b.engine, SimpleNamespace(monotonic=lambda: 0.0), PRICES)
+        answered = 0
+        for operation, valid in writes + reads:
+            for parameters in mutations(valid):
+                sent = request(operation, parameters)
+                answer = await watcher.layer(partial(chaos, b.engine), sent)
+                answered += isinstance(answer, bytes)
+                assert isinstance(answer, bytes) or answer.status == 400 or "lost_answer" in str(sent.notes)
+        assert watcher.advice()["requests"] == answered > 0
 
 
 async def test_at_the_highest_rate_one_retry_absorbs_each_error_and_the_console_is_spared(autojump_clock):

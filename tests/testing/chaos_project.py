@@ -1,7 +1,7 @@
 """A user's project for `test_chaos.py`. A test that must fail has the behaviour in its name, and the line has it in a comment."""
 
 APP = """
-import asyncio, time
+import asyncio, os, time
 from contextlib import suppress
 from time import sleep
 
@@ -86,6 +86,29 @@ def note(event, notes):
         rows.put_item(Item={"id": "note", "n": next(notes)})  # duplicate_records
 
 
+def without_a_start_key():
+    found = []
+    for _ in range(100):
+        page = rows.query(KeyConditionExpression=GROUP)  # short_pages
+        found += page["Items"]
+        if "LastEvaluatedKey" not in page:
+            return found
+    os._exit(1)  # it would never end
+
+
+def only_a_warning(numbers):
+    writes = {"rows": [{"PutRequest": {"Item": key(n)}} for n in numbers]}
+    if left := db.batch_write_item(RequestItems=writes)["UnprocessedItems"]:  # unprocessed_items
+        print(left)
+    return len(numbers)
+
+
+def count_rows():
+    count = len(first_page())
+    add = {"UpdateExpression": "ADD v :v", "ExpressionAttributeValues": {":v": count}}
+    return rows.update_item(Key=key(0), ReturnValues="ALL_NEW", **add)["Attributes"]["v"]  # lost_answer
+
+
 # Correct code
 
 
@@ -146,6 +169,27 @@ def few():
     return rows.query(KeyConditionExpression=GROUP)["Items"]  # chaos: accept short_pages
 
 
+def few_on_several_lines():
+    return rows.query(
+        KeyConditionExpression=GROUP,
+    )["Items"]  # chaos: accept short_pages
+
+
+def query(**parameters):
+    return rows.query(**parameters)
+
+
+def whole_answer():
+    answer = query(KeyConditionExpression=GROUP)
+    return answer
+
+
+def show_and_mark(n):
+    item = get(n)
+    rows.put_item(Item={"id": "seen", "n": n})
+    return item
+
+
 def put_and_poll(n):
     put(n)
     while get(n) is None:
@@ -188,6 +232,27 @@ def all_or_error(numbers):
         raise TimeoutError("try again")
 
 
+def in_chunks(*chunks):
+    left = []
+    for numbers in chunks:
+        answer = db.batch_write_item(RequestItems={"rows": [{"PutRequest": {"Item": key(n)}} for n in numbers]})
+        for write in answer["UnprocessedItems"].get("rows", ()):
+            left.append(write)
+    return left
+
+
+class Importer:
+    def all_or_error(self, *chunks):
+        '''A text at the margin:
+it cannot be dedented.'''
+        is_whole = True
+        for numbers in chunks:
+            writes = {"rows": [{"PutRequest": {"Item": key(n)}} for n in numbers]}
+            is_whole &= not db.batch_write_item(RequestItems=writes)["UnprocessedItems"]
+        if not is_whole:
+            raise TimeoutError("try again")
+
+
 def with_back_off(numbers):
     left = {"rows": [{"PutRequest": {"Item": key(n)}} for n in numbers]}
     while left := db.batch_write_item(RequestItems=left)["UnprocessedItems"]:
@@ -210,6 +275,8 @@ def get_with(given):
 """
 
 CONFTEST = """
+from types import SimpleNamespace
+
 import pytest
 
 import app
@@ -224,6 +291,33 @@ ROWS = {
     "BillingMode": "PAY_PER_REQUEST",
     "StreamSpecification": {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"},
 }
+
+
+class TimeoutHooks:
+    "Those of pytest-timeout."
+
+    @pytest.hookspec(firstresult=True)
+    def pytest_timeout_set_timer(item, settings): ...
+
+    @pytest.hookspec(firstresult=True)
+    def pytest_timeout_cancel_timer(item): ...
+
+
+def pytest_addhooks(pluginmanager):
+    if not pluginmanager.has_plugin("timeout"):
+        pluginmanager.add_hookspecs(TimeoutHooks)
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_protocol(item):
+    if item.name == "test_each_run_has_its_own_timeout":
+        item.config.hook.pytest_timeout_set_timer(item=item, settings=SimpleNamespace(func_only=False))
+    return (yield)
+
+
+def pytest_timeout_set_timer(item):
+    item.runs_on_timer = 0
+    return True
 
 
 def fill():
@@ -252,6 +346,15 @@ from trinamo.testing import mock_dynamodb
 
 def test_short_pages_beyond_the_second(rows):
     assert len(app.two_pages()) == 4
+
+
+def test_short_pages_in_a_loop_that_would_never_end(rows):
+    assert len(app.without_a_start_key()) == 4
+
+
+def test_unprocessed_items_that_are_only_logged(rows):
+    assert app.only_a_warning([7, 8]) == 2
+    assert rows.scan()["Count"] == 6
 
 
 def test_short_pages_of_a_statement(rows):
@@ -315,6 +418,10 @@ def test_short_pages_in_a_block():
         app.client.create_table(**ROWS)
         app.with_batch_writer(range(2))
         assert len(app.first_page()) == 2
+
+
+def test_lost_answer_behind_a_bug_that_is_known(rows):
+    assert app.count_rows() == 4
 
 
 @mock_dynamodb
@@ -386,6 +493,43 @@ def test_a_cursor_for_the_caller(rows):
 
 def test_a_line_accepts(rows):
     assert len(app.few()) == 4
+    assert len(app.few_on_several_lines()) == 4
+
+
+def test_the_whole_answer_for_the_caller(rows):
+    assert app.whole_answer()["Count"] == 4
+
+
+def test_unprocessed_items_for_the_caller(rows):
+    assert app.in_chunks([7, 8], [9, 10]) == []
+
+
+def test_an_honest_error_after_all_chunks(rows):
+    app.Importer().all_or_error([7, 8], [9, 10])
+
+
+def test_a_write_that_does_not_depend_on_the_read(rows):
+    app.put(7)
+    assert app.show_and_mark(7)
+
+
+def test_a_budget(rows, dynamodb_cluster):
+    with dynamodb_cluster.usage() as used:
+        app.with_paginator()
+    assert used.requests == 1
+
+
+def test_a_library_that_is_installed_in_a_folder_of_the_project(rows, monkeypatch):
+    monkeypatch.syspath_prepend("vendor")
+    import mapper
+
+    assert len(mapper.items(rows)) == 4
+
+
+def test_each_run_has_its_own_timeout(rows, request):
+    request.node.runs_on_timer += 1
+    app.with_paginator()
+    assert request.node.runs_on_timer == 1
 
 
 @pytest.mark.dynamodb_chaos(accept=["short_pages"])
@@ -505,4 +649,11 @@ class TestSharedData:
         assert app.get(9)["v"] == 4
 """
 
-FILES = {"app.py": APP, "conftest.py": CONFTEST, "test_faulty.py": FAULTY, "test_correct.py": CORRECT}
+FILES = {
+    "app.py": APP,
+    "conftest.py": CONFTEST,
+    "test_faulty.py": FAULTY,
+    "test_correct.py": CORRECT,
+    "vendor/mapper/__init__.py": "def items(table): return table.scan()['Items']",
+    "vendor/mapper-1.dist-info/RECORD": "mapper/__init__.py,,\n",
+}

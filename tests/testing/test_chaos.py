@@ -132,7 +132,7 @@ def test_correct_code_raises_no_alarm(project):
         for name, text in failures.items()
         if f"def {name.partition('[')[0]}(" in FILES["test_correct.py"]
     }
-    assert len(correct) >= 27
+    assert len(correct) >= 34
     assert not any(correct.values()), output
 
 
@@ -140,6 +140,7 @@ def test_the_summary_says_which_tests_have_no_verdict(project):
     _, output, _ = project
     assert "tests that are exempt: 1\n" in output
     assert "tests that inject faults themselves: 1\n" in output
+    assert "tests that count requests with usage(): 1\n" in output
     assert "tests that continue with the data of other tests: 2\n" in output
     assert "so nothing is blamed: 3\n  test_correct.py::test_that_is_not_repeatable[once]\n" in output
 

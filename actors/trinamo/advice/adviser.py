@@ -47,6 +47,8 @@ class Adviser:
             rule.see(exchange)
 
     def _add(self, finding: Finding) -> None:
+        if finding.is_accepted:
+            return
         cause = finding.rule, finding.table, finding.subject, finding.sender.line
         if (known := self._findings.get(cause)) is not None:
             self._findings[cause] = attrs.evolve(known, times=known.times + 1)
@@ -61,7 +63,7 @@ class Adviser:
         return {
             "requests": self._requests,
             "dropped": self._dropped,
-            "findings": merged(each.tree() for each in findings),
+            "findings": merged(each.tree() for each in findings if not each.is_accepted),
             "indexes": self._indexes.counts(),
         }
 

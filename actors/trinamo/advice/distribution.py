@@ -61,7 +61,7 @@ class IndexUses:
             self._use(exchange.table.address, exchange.request["IndexName"]).reads += 1
         elif statement := exchange.request.get("Statement"):
             self._statement_reads(statement)
-        for access in exchange.accesses:
+        for access in exchange.accesses if exchange.sender.judged else ():
             written = _written_attributes(access)
             for index in access.table.indexes:
                 if written.issuperset(index.key):

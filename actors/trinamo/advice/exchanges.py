@@ -35,6 +35,8 @@ class Sender(NamedTuple):
     """The same for all requests during one call of a test into the code under test."""
     judged: bool = True
     """False for what a test does to arrange and to assert. That gets no advice, but counts as a follow-up."""
+    accepted: frozenset[str] = frozenset()
+    """The rules that comments in the user's code accept."""
 
 
 @attrs.frozen

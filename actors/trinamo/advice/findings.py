@@ -92,6 +92,10 @@ class Finding:
     cost: str | None = None
     times: int = 1
 
+    @property
+    def is_accepted(self) -> bool:
+        return self.rule.id in self.sender.accepted
+
     def tree(self) -> dict[str, Any]:
         return {
             "rule": self.rule.id,

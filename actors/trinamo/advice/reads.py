@@ -73,7 +73,7 @@ class Reads:
             or ", ".join(request.get("ScanFilter") or request.get("QueryFilter") or ())
         )
         counts = f"read {scanned:,} items and kept {kept:,}"
-        if exchange.operation == "Scan" and (better := _source_for_query(request, table)):
+        if exchange.operation == "Scan" and (better := _source_for_query(request, answer, table)):
             rule, subject = Rule.SCAN_FOR_QUERY, better
             evidence = f"the filter compares {better}; the Scan {counts}"
         elif scanned >= SCANNED_MIN and kept <= KEPT_SHARE_MAX * scanned:
@@ -103,7 +103,10 @@ class Reads:
 
 
 def _continues(gets: _Gets, exchange: Exchange, item: ItemId) -> bool:
-    """Requests that overlap come from several tasks, and a key that was in the last item could not be known earlier."""
+    """Requests that overlap come from several tasks, and a key that was in the last item could not be known earlier.
+
+    That item may have it without a prefix such as `USER#`.
+    """
     first = next(iter(gets.items))
     changed = [text for text, old in zip(item.key, first.key, strict=False) if text != old]
     return (
@@ -111,11 +114,11 @@ def _continues(gets: _Gets, exchange: Exchange, item: ItemId) -> bool:
         and 0 <= exchange.began - gets.ended <= GET_GAP_MAX_S
         and item.table == first.table
         and item not in gets.items
-        and not all(as_json(text) in gets.last_answer for text in changed)
+        and not all(as_json(text.rpartition("#")[2]) in gets.last_answer for text in changed)
     )
 
 
-def _source_for_query(request: dict[str, Any], table: TableFacts) -> str | None:
+def _source_for_query(request: dict[str, Any], answer: dict[str, Any], table: TableFacts) -> str | None:
     """Name the partition key that the filter compares with a value, if there is one."""
     legacy = {} if request.get("ConditionalOperator") == "OR" else request.get("ScanFilter") or {}
     fixed = {name for name, test in legacy.items() if test["ComparisonOperator"] == "EQ"}
@@ -130,6 +133,9 @@ def _source_for_query(request: dict[str, Any], table: TableFacts) -> str | None:
     for index in table.indexes:
         # Another index may lack attributes, and only the table has strong reads.
         can_replace = scanned is None and index.has_all_attributes and not request.get("ConsistentRead")
+        # It also lacks the items without its sort key.
+        needed = set(index.key) - set(table.key) - fixed
+        can_replace &= all(needed <= item.keys() for item in answer.get("Items", ()))
         if (index.name == scanned or can_replace) and fixed.issuperset(index.partition_key):
             return f"{', '.join(index.partition_key)}, the partition key of the index {index.name}"
     return None

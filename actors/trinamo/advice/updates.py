@@ -4,7 +4,7 @@ from typing import Any, Final, Literal, NamedTuple
 
 from trinamo.advice.exchanges import Access, attribute_of
 from trinamo.expressions.parser import parse_condition_text, parse_update_text
-from trinamo.expressions.syntax import Action, Call, Comparison, Node, Path, Sum, Value, nodes
+from trinamo.expressions.syntax import Action, Between, Call, Comparison, In, Node, Path, Sum, Value, nodes
 
 _SETS: Final = ("SS", "NS", "BS")
 
@@ -81,11 +81,12 @@ def fails_when_repeated(access: Access, effects: list[Effect]) -> bool:
     changed = {each.attribute for each in effects}
     counted = {each.attribute for each in effects if each.how in ("adds to", "appends to")}
     for node in condition_nodes(access):
-        if not isinstance(node, Call | Comparison):
+        if not isinstance(node, Call | Comparison | In | Between):
             continue
         named = {attribute_of(each, access.members) for each in nodes(node) if isinstance(each, Path)}
-        if isinstance(node, Comparison):
-            if named & (changed if node.operator == "=" else changed - counted):
+        if not isinstance(node, Call):
+            is_exact = isinstance(node, In) or (isinstance(node, Comparison) and node.operator == "=")
+            if named & (changed if is_exact else changed - counted):
                 return True
         elif node.function == "attribute_not_exists":
             if named & (changed | set(access.table.key)):

@@ -14,7 +14,9 @@ from trinamo.model.values.sizes import item_size, value_size
 READ_BEFORE_S: Final = 2.0  # a later write belongs to another piece of work
 GROWTHS_MIN: Final = 20
 GROWTH_SIZE_MIN: Final = 200  # bytes; a counter grows by a few
-SECONDS_MAX: Final = 10**11  # the year 5138; in milliseconds, 1973
+SECONDS_MAX: Final = (
+    10**12
+)  # in milliseconds, 2001; in seconds, later than the year 9999 that stands for never
 _TIMESTAMP_MIN: Final = 10**9
 _DERIVED: Final = (
     "N",
@@ -51,6 +53,8 @@ class Writes:
         self._growths: Recent[ItemId, _Growth] = Recent()
 
     def see(self, exchange: Exchange) -> None:
+        # A condition on one item that was read, such as the version of an order, guards its whole transaction.
+        is_guarded = any(each.is_conditional and self._reads.get(each.item_id) for each in exchange.accesses)
         for access in exchange.accesses:
             if exchange.operation == "GetItem" and exchange.sender.judged:
                 item = exchange.answer.get("Item")
@@ -63,7 +67,7 @@ class Writes:
                 self._growths.pop(access.item_id)
                 continue
             effects = effects_of(access) if access.kind == "Update" else []
-            if read is not None:
+            if read is not None and not is_guarded:
                 self._check_lost_update(exchange, access, effects, read)
             self._check_repetition(exchange, access, effects)
             self._check_expiry(exchange, access, effects)

@@ -6,12 +6,16 @@ the code under test.
 """
 
 import fnmatch
+import functools
 import inspect
 import linecache
 import os
+import re
 import sys
 import sysconfig
+import tokenize
 from collections.abc import Generator, Sequence
+from contextlib import suppress
 from enum import Enum, auto
 from pathlib import Path
 from types import CodeType, FrameType
@@ -27,6 +31,7 @@ _TEST_MODULES: Final = frozenset({"conftest", "factories", "fixtures", "testing"
 _SET_UP: Final = frozenset(
     {"setUp", "asyncSetUp", "tearDown", "asyncTearDown", "_callSetUp", "_callTearDown", "_callCleanup"}
 )
+_ACCEPT: Final = re.compile(r"# (?:chaos|advice): accept(.*)")
 _TRIGGERS: Final = "trinamo.server.triggers.functions"
 
 
@@ -56,6 +61,30 @@ class Line:
     @property
     def text(self) -> str:
         return linecache.getline(self.code.co_filename, self.number).strip()
+
+    @property
+    def accepted(self) -> frozenset[str]:
+        """The names in a comment `# chaos: accept …` or `# advice: accept …`, in or above this line's statement."""
+        return _accepted_in(self.code.co_filename).get(self.number, frozenset())
+
+
+@functools.cache
+def _accepted_in(filename: str) -> dict[int, frozenset[str]]:
+    """Formatters move a comment to the last line of its statement, so it counts for all of them."""
+    lines = linecache.getlines(filename)
+    found: dict[int, frozenset[str]] = {}
+    names: frozenset[str] = frozenset()
+    first = 1
+    with suppress(tokenize.TokenError, SyntaxError):  # the file has changed since its import
+        for token in (
+            tokenize.generate_tokens(iter(lines).__next__) if any(map(_ACCEPT.search, lines)) else ()
+        ):
+            if token.type == tokenize.COMMENT and (comment := _ACCEPT.search(token.string)):
+                names = names.union(re.findall(r"[\w-]+", comment[1]))
+            elif token.type == tokenize.NEWLINE:
+                found |= dict.fromkeys(range(first, token.end[0] + 1), names)
+                names, first = frozenset(), token.end[0] + 1
+    return found
 
 
 @attrs.frozen(eq=False)
@@ -126,7 +155,7 @@ class Sources:
         path, package = Path(os.path.realpath(filename)), module.partition(".")[0]
         if filename.startswith("<") or package in _SDKS:
             return Origin.LIBRARY, filename
-        if not _INSTALLED.isdisjoint(path.parts):
+        if not _INSTALLED.isdisjoint(path.parts) or _is_installed(path, module):
             if not any((self._root / place / package / "__init__.py").exists() for place in ("", "src")):
                 return Origin.LIBRARY, filename
         elif path.is_relative_to(os.path.realpath(sysconfig.get_path("stdlib"))):
@@ -139,3 +168,15 @@ class Sources:
             or any(fnmatch.fnmatch(path.name, each) or path.match(each) for each in self._patterns)
         )
         return Origin.TEST if is_test else Origin.UNDER_TEST, str(shown)
+
+
+def _is_installed(path: Path, module: str) -> bool:
+    """Whether an installer has put a module into some folder, as `pip install --target` does."""
+    depth = module.count(".") + (path.stem == "__init__")
+    return depth < len(path.parents) and path.parts[-1 - depth] in _installed_in(path.parents[depth])
+
+
+@functools.cache
+def _installed_in(folder: Path) -> set[str]:
+    records = (each.read_text(errors="replace") for each in folder.glob("*.dist-info/RECORD"))
+    return {name for text in records for name in re.findall(r"^[^/,\n]+", text, re.MULTILINE)}

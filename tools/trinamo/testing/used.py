@@ -17,6 +17,9 @@ _KEYS_MAX: Final = 3  # of a group
 
 Tree = dict[str, Any]
 
+on_read: Final[list[Callable[[], None]]] = []
+"""Called whenever a `Usage` is read. Chaos leaves such a test alone, since it changes the number of requests."""
+
 
 class HotKey(NamedTuple):
     """A partition key of a table or global index, as DynamoDB's JSON. `share` is its part of the load on that, from 0 to 1."""
@@ -59,6 +62,8 @@ class Usage:
     @property
     def report(self) -> Tree:
         """Everything by table, index and operation, as `GET /_trinamo/usage` has it."""
+        for notify in on_read:
+            notify()
         if self._final is not None:
             return self._final
         report = self._read(self._name)

@@ -9,6 +9,7 @@ import orjson
 
 from trinamo.gateway.chaos.behaviours import LAGS, Behaviour, fitting, writes
 from trinamo.gateway.chaos.chaos import Chaos
+from trinamo.gateway.chaos.engine import can_be_copied
 from trinamo.gateway.chaos.memory import Memory
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
@@ -38,7 +39,8 @@ class RandomChaos:
         if (version := self._tables_version()) != self._version:
             self._version = version
             self._chaos.forget_tables()
-        fits = [] if request.large else fitting(request.operation, request.parameters)
+        is_spared = request.large or not can_be_copied(request.parameters)
+        fits = [] if is_spared else fitting(request.operation, request.parameters)
         identity = _identity(request) if fits else None
         behaviour = None if not fits or self._refused.take(identity) else self._choose(request, fits)
         lags = bool(fits) and writes(request.operation, request.parameters) and self.draws()

@@ -76,7 +76,8 @@ EXPLANATIONS: Final[Mapping[Behaviour, Explanation]] = {
     Behaviour.INDEX_LAG: Explanation(
         "a global index lags behind its table",
         "DynamoDB updates a global index after it has answered the write, and no read of it is consistent.",
-        "Decide by the table: to keep a value unique, put an item with that key under attribute_not_exists.",
+        "Decide by the table: to keep a value unique, put an item with that key under attribute_not_exists."
+        " For a limit, count in an item under a condition.",
     ),
     Behaviour.REPLICA_LAG: Explanation(
         "a write has not reached another Region yet",
@@ -86,7 +87,8 @@ EXPLANATIONS: Final[Mapping[Behaviour, Explanation]] = {
     Behaviour.LOST_ANSWER: Explanation(
         "a write takes effect, its answer is lost, and it is sent again",
         "After a timeout or a 500 nobody knows whether a write was done, and SDKs send it again by themselves.",
-        "Make the repeat harmless: record an id under a condition, or use TransactWriteItems, which has a token.",
+        "Make the repeat harmless: record an id under a condition, or use TransactWriteItems, which has a token,"
+        " and retry its conflicts.",
     ),
     Behaviour.THROTTLE: Explanation(
         "a request is throttled once",

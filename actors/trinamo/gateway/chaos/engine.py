@@ -67,3 +67,12 @@ class Engine:
 def copied(tree: Mapping[str, Any]) -> Tree:
     copy: Tree = orjson.loads(orjson.dumps(tree))
     return copy
+
+
+def can_be_copied(tree: Mapping[str, Any]) -> bool:
+    """False for a request that is nested far more deeply than DynamoDB allows."""
+    try:
+        orjson.dumps(tree)
+    except orjson.JSONEncodeError:
+        return False
+    return True

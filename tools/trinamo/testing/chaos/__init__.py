@@ -5,6 +5,7 @@
     attempts   runs a test once more without telling pytest
     trial      the layer of one run: it disturbs requests and records them
     excuses    failures that are no fault of the code under test
+    syntax     what the source of that code does with an answer
     waiting    the sleeps of a test, of which back-off is skipped
     report     the text under a failure
 

@@ -12,6 +12,9 @@ from typing import Any, Final
 import pytest
 from _pytest.runner import call_and_report
 
+TIMEOUT: Final = pytest.StashKey[Any]()
+"""The settings with which pytest-timeout has started a timer for a test and its fixtures."""
+
 _HELD: Final = ("pytest_runtest_logreport", "pytest_exception_interact")
 
 
@@ -75,13 +78,23 @@ class Attempts:
         self.publish(outcome)
         return outcome.reports[-1].passed
 
-    def call(self, context: AbstractContextManager[object]) -> Outcome:
-        with context:
-            return self._phase("call")
+    def call(self, context: AbstractContextManager[object], *, is_shown: bool = True) -> Outcome:
+        """A traceback through an SDK takes longer than most tests, so it is only made if it may be shown."""
+        option = self._item.config.option
+        style = getattr(option, "tbstyle", "auto")
+        option.tbstyle = style if is_shown else "no"
+        try:
+            with context:
+                return self._phase("call")
+        finally:
+            option.tbstyle = style
 
     def begin_again(self) -> None:
         """Tear down the fixtures of the test, and set them up anew. Raises `NotRepeatable`."""
         item = self._item
+        if TIMEOUT in item.stash:  # each attempt gets the whole time
+            item.config.hook.pytest_timeout_cancel_timer(item=item)
+            item.config.hook.pytest_timeout_set_timer(item=item, settings=item.stash[TIMEOUT])
         teardown = self._phase("teardown", nextitem=item.parent)
         if self._first is None:
             self._first = list(item._report_sections), list(item.user_properties)

@@ -5,14 +5,13 @@ succeeds which has honestly said that it did not. Such a failure is not reported
 """
 
 import ast
-import inspect
-import textwrap
 import traceback
 from collections import Counter
-from collections.abc import Iterator
 from typing import Final
 
-from trinamo.gateway.chaos.behaviours import LAGS, PAGES, Behaviour
+from trinamo.faults.target import target_of
+from trinamo.gateway.chaos.behaviours import BATCHES, LAGS, PAGES, Behaviour
+from trinamo.testing.chaos.syntax import name_of, nodes_of, returns_answer, returns_member
 from trinamo.testing.chaos.trial import Disturbance, Sent, Trial, is_later_page
 
 _NAMES: Final = {
@@ -30,27 +29,52 @@ def is_excused(disturbance: Disturbance, trial: Trial, usual: Trial, error: Base
         return False
     later = trial.sent[trial.sent.index(sent) + 1 :]
     if behaviour in LAGS:
-        return not _trusts(sent, disturbance, later, usual)
+        return not _trusts(sent, disturbance, later, trial, usual)
     again = [each for each in later if each.place == sent.place or _continues(each, sent)]
     if behaviour is Behaviour.LOST_ANSWER:
         return not again  # it has passed on that the outcome is unknown
-    nodes = list(_syntax(sent))
-    names = {getattr(node, "attr", None) or _text(node) for node in nodes}
+    nodes = nodes_of(sent)
+    names = set(map(name_of, nodes))
     if behaviour in PAGES:  # it gives its caller a cursor
         followed = any(_continues(each, sent) and is_later_page(each.call.parameters) for each in later)
-        return (
-            bool(names & _CURSORS) and not followed and not any(isinstance(node, ast.While) for node in nodes)
-        )
+        has_cursor = bool(names & _CURSORS) and not any(isinstance(node, ast.While) for node in nodes)
+        repeated = any(_continues(each, sent) and _repeats(each, sent) for each in later)
+        return not followed and not repeated and (has_cursor or returns_answer(sent))
     if behaviour is Behaviour.TRANSACTION_CONFLICT:  # it tells its caller to try again
         return "TransactionConflict" in names and not again
-    return bool(names & _NAMES[behaviour]) and not again and _was_raised_in(sent, error)
+    raises = bool(names & _NAMES[behaviour]) and _was_raised_in(sent, error)
+    if behaviour not in BATCHES:
+        return raises and not again
+    resent = any(_continues(each, sent) and _shares_an_item(each, sent) for each in later)
+    return not resent and (raises or returns_answer(sent) or returns_member(sent, _NAMES[behaviour]))
 
 
 def _continues(later: Sent, sent: Sent) -> bool:
     return later.visit is sent.visit and later.call.operation == sent.call.operation
 
 
-def _trusts(read: Sent, disturbance: Disturbance, later: list[Sent], usual: Trial) -> bool:
+def _repeats(later: Sent, sent: Sent) -> bool:
+    return later.call.parameters == sent.call.parameters
+
+
+def _shares_an_item(*batches: Sent) -> bool:
+    first, second = (
+        [(part.table, part.attributes) for part in target_of(each.call.operation, each.call.parameters).parts]
+        for each in batches
+    )
+    return any(each in second for each in first)
+
+
+def _writes(requests: list[Sent], read: Sent) -> list[object]:
+    """Return the writes among some requests that belong to the visit of a read, in whichever run."""
+    return [
+        {**each.call.parameters, "ClientRequestToken": None}
+        for each in requests
+        if each.wrote and each.visit.name == read.visit.name
+    ]
+
+
+def _trusts(read: Sent, disturbance: Disturbance, later: list[Sent], trial: Trial, usual: Trial) -> bool:
     """Whether a call has missed its own write, or has written on the strength of a stale read.
 
     A call that only shows stale data, refuses, or leaves work for the next time has done no harm. Nor has one that stores
@@ -61,25 +85,12 @@ def _trusts(read: Sent, disturbance: Disturbance, later: list[Sent], usual: Tria
         return True
     if not any(each.wrote and each.visit is visit for each in later):
         return False
+    if _writes(trial.sent, read) == _writes(usual.sent, read):  # the read has had no effect on them
+        return False
     expected = next((each.written for each in usual.visits.values() if each.name == visit.name), Counter())
     if visit.written == expected:
         return disturbance.plan.behaviour is not Behaviour.INDEX_LAG
     return not visit.written < expected
-
-
-def _syntax(sent: Sent) -> Iterator[ast.AST]:
-    """Yield the syntax of the functions under test that have led to a request."""
-    for line in sent.place.lines:
-        if line.in_test:
-            return
-        try:
-            yield from ast.walk(ast.parse(textwrap.dedent(inspect.getsource(line.code))))
-        except (OSError, SyntaxError):  # such as a lambda in the middle of a statement
-            continue
-
-
-def _text(node: ast.AST) -> object:
-    return node.value if isinstance(node, ast.Constant) else None
 
 
 def _was_raised_in(sent: Sent, error: BaseException | None) -> bool:

@@ -13,13 +13,14 @@ from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.gateway.layers import Place
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.service.cluster import Cluster
-from trinamo.testing.chaos.attempts import Attempts, NotRepeatable, Outcome
+from trinamo.testing.chaos.attempts import TIMEOUT, Attempts, NotRepeatable, Outcome
 from trinamo.testing.chaos.report import Summary, explain
 from trinamo.testing.chaos.search import Finding, Run, Search
 from trinamo.testing.chaos.trial import Plan, Trial
 from trinamo.testing.senders import Calls
 from trinamo.testing.shared_cluster import SharedCluster
 from trinamo.testing.stacks import Line
+from trinamo.testing.used import on_read
 
 _NOTE: Final = "dynamodb_chaos"
 """The name of the mark, and the attribute of a report that says what chaos did to its test."""
@@ -97,6 +98,11 @@ class ChaosHooks:
             self._begin()
         return (yield)
 
+    @pytest.hookimpl(optionalhook=True, tryfirst=True)
+    def pytest_timeout_set_timer(self, item: pytest.Item, settings: Any) -> None:
+        if not settings.func_only:
+            item.stash[TIMEOUT] = settings
+
     def _begin(self) -> None:
         self._before = self._before or (self._shared.in_block, self._shared.fresh_blocks)
 
@@ -155,23 +161,30 @@ class ChaosHooks:
             return "no requests"
         if usual.has_faults:
             return "faults"
+        if usual.counts_requests:
+            return "counts"
         return "shared data" if in_block or fresh_blocks == self._shared.fresh_blocks else None
 
-    def _repeat(self, attempts: Attempts, usual: Trial, plans: Collection[Plan], sleeps: bool) -> Run:
+    def _repeat(self, attempts: Attempts, usual: Trial, plans: Collection[Plan], is_last: bool) -> Run:
         self._calls.repeating = True
         attempts.begin_again()
-        trial = Trial(self._calls, plans, skips_back_off=not sleeps)
+        trial = Trial(self._calls, plans, skips_back_off=not is_last)
         modules = (line.globals for sent in usual.sent for line in sent.place.lines)
-        return Run(trial, attempts.call(self._running(trial, modules)))
+        return Run(trial, attempts.call(self._running(trial, modules), is_shown=is_last))
 
     @contextmanager
     def _running(self, trial: Trial, modules: Iterable[dict[str, Any]] = ()) -> Iterator[None]:
+        def note_usage() -> None:
+            trial.counts_requests |= bool(self._calls.sources.stack().lines)  # not for --dynamodb-usage
+
         self._trial = trial
+        on_read.append(note_usage)
         try:
             with trial.waiting.watching(modules) if trial.behaviours else nullcontext():
                 yield
         finally:
             self._trial = None
+            on_read.remove(note_usage)
 
     # -- the summary ------------------------------------------------------------------------------------------
 

@@ -25,6 +25,7 @@ REASONS: Final = {
     "no requests": "send requests only from test code or fixtures, which are left alone",
     "nothing fits": "make no request that a behaviour could change",
     "faults": "inject faults themselves",
+    "counts": "count requests with usage()",
     "shared data": "continue with the data of other tests",
     "not repeatable": "fail at times without chaos when they run again, so nothing is blamed",
 }

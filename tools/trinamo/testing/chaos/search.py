@@ -3,7 +3,8 @@
 1. A behaviour is shown in all its places at once. Only if the test fails are they tried one by one.
 2. If a test meets many behaviours, those that concern different requests share that first run, to bound the time.
 3. A failure that is excused could hide a later one, so the places that were not reached get another run.
-4. Nothing is blamed before the test has passed without it and failed with it again. A test that fails every second time
+4. Places that other tests have been blamed for come last, so that one bug on a busy path does not hide the rest.
+5. Nothing is blamed before the test has passed without it and failed with it again. A test that fails every second time
    does not follow the order of these runs, and one that fails at random does so at most once in 128 times.
 """
 
@@ -56,7 +57,7 @@ class Finding(NamedTuple):
 
 
 Repeat = Callable[[Collection[Plan], bool], Run]
-"""Runs the test again, by some plans, and with real sleeps or not. Raises `NotRepeatable`."""
+"""Runs the test again, by some plans, and as the last run or not: only that has real sleeps and a traceback. Raises `NotRepeatable`."""
 
 
 class Search:
@@ -72,18 +73,23 @@ class Search:
 
     def find(self, behaviours: Sequence[Behaviour]) -> Finding | None:
         """Return the first finding. Its run is the last one. Raises `NotRepeatable`."""
-        met = [each for each in behaviours if any(plan.behaviour is each for plan in self._usual.candidates)]
+        plans = [plan for plan in self._usual.candidates if plan.behaviour in behaviours]
+        known = [plan for plan in plans if (plan.behaviour, plan.place.lines[0]) in self._proven]
+        return self._find_among([plan for plan in plans if plan not in known]) or self._find_among(known)
+
+    def _find_among(self, plans: list[Plan]) -> Finding | None:
+        met = [each for each in Behaviour if any(plan.behaviour is each for plan in plans)]
         sharing = _SHARING if len(met) > SEPARATE_MAX else ()
         groups = dict.fromkeys(
             frozenset(next((group for group in sharing if each in group), {each})).intersection(met)
             for each in met
         )
-        return next(filter(None, map(self._find, groups)), None)
+        return next(filter(None, (self._find(group, plans) for group in groups)), None)
 
-    def _find(self, behaviours: frozenset[Behaviour]) -> Finding | None:
+    def _find(self, behaviours: frozenset[Behaviour], candidates: list[Plan]) -> Finding | None:
         functions, lags = self._usual.candidates, behaviours <= LAGS
         writers = {visit.function for visit in self._usual.visits.values() if visit.written}
-        left = [plan for plan in functions if plan.behaviour in behaviours]
+        left = [plan for plan in candidates if plan.behaviour in behaviours]
         for _ in range(ROUNDS_MAX):
             # A function that only reads is excused, and would end the test before the others are reached.
             plans = [plan for plan in left if lags and functions[plan] in writers] or left

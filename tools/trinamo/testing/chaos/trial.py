@@ -20,6 +20,7 @@ from trinamo.gateway.chaos import pages
 from trinamo.gateway.chaos.batches import parts_of
 from trinamo.gateway.chaos.behaviours import BATCHES, LAGS, PAGES, Behaviour, fitting, writes
 from trinamo.gateway.chaos.chaos import Chaos
+from trinamo.gateway.chaos.engine import can_be_copied
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.service.chaos import reports_failures
@@ -33,6 +34,8 @@ _ONCE: Final = frozenset({Behaviour.LOST_ANSWER, Behaviour.THROTTLE, Behaviour.T
 _RELATIVE: Final = re.compile(r"[-+]|\bADD\b|\blist_append\b|\bREMOVE\b.*\[", re.IGNORECASE | re.DOTALL)
 """Matches an update that may change an item again when it is repeated."""
 _QUOTED: Final = re.compile(r"'[^']*'|\"[^\"]*\"")
+_SAME_PAGE_MAX: Final = 5
+"""So often a page is cut short. A loop that forgets ExclusiveStartKey would otherwise never end."""
 _DELIVERY: Final = "a batch of stream records"
 
 
@@ -100,6 +103,8 @@ class Trial:
         self.visits: dict[FrameType, Visit] = {}
         self.has_faults = False
         """Whether the test has disturbed the cluster itself."""
+        self.counts_requests = False
+        """Whether the test has read a `Usage`."""
         self.waiting = Waiting(calls.sources, skips_back_off=skips_back_off)
         self._calls = calls
         self._plans = plans
@@ -109,6 +114,7 @@ class Trial:
         self._recent: dict[str, list[tuple[Part, str]]] = {}  # the tested code's writes, with their Regions
         self._lost: dict[Hashable, bytes] = {}
         self._paged: dict[Visit, Plan] = {}
+        self._cut: Counter[Hashable] = Counter()
 
     def _is_chosen(self, plan: Plan) -> bool:
         if plan.behaviour not in self.behaviours:
@@ -123,7 +129,7 @@ class Trial:
             lambda: self.waiting.seconds(wall.now(), clock.monotonic())
         )
         call = self._calls.find(request.operation, request.parameters)
-        if call is None or not call.stack.under_test:
+        if call is None or not call.stack.under_test or not can_be_copied(call.parameters):
             if writes(request.operation, request.parameters):  # what a test arranges has long been there
                 for part in target_of(request.operation, request.parameters).parts:
                     self._recent.pop(part.table, None)
@@ -145,6 +151,7 @@ class Trial:
             self.disturbances.append(Disturbance(plan, result.disturbance, sent, missed))
             if plan.behaviour in PAGES:
                 self._paged[sent.visit] = plan
+                self._cut[_page_of(sent)] += 1
             else:
                 call.may_back_off = True
         self._record(sent, fits, answer)
@@ -161,6 +168,8 @@ class Trial:
 
     def _plan_for(self, behaviour: Behaviour, sent: Sent) -> Plan | None:
         """Return the plan by which a request meets a behaviour. Later pages follow that of the first."""
+        if behaviour in PAGES and self._cut[_page_of(sent)] >= _SAME_PAGE_MAX:
+            return None
         first = self._paged.get(sent.visit)
         if first is not None and first.behaviour is behaviour and is_later_page(sent.call.parameters):
             return first
@@ -222,7 +231,7 @@ class Trial:
             return reply
         plan = Plan(Behaviour.DUPLICATE_RECORDS, Place(_DELIVERY, (defined,)))
         lines = [defined, *(line for each in sent for line in each.place.lines)]
-        if any(_accepts(line, Behaviour.DUPLICATE_RECORDS) for line in lines):
+        if any(Behaviour.DUPLICATE_RECORDS in line.accepted for line in lines):
             return reply
         if not self.behaviours:
             self.candidates[plan] = None
@@ -249,9 +258,13 @@ def is_later_page(parameters: dict[str, Any]) -> bool:
     return bool(parameters.get("ExclusiveStartKey") or parameters.get("NextToken"))
 
 
+def _page_of(sent: Sent) -> Hashable:
+    return sent.place, orjson.dumps(sent.call.parameters)
+
+
 def _is_worth_showing(behaviour: Behaviour, call: Call) -> bool:
     """An SDK's retry hides a throttle, and also a lost answer unless the write has an effect each time."""
-    if any(_accepts(line, behaviour) for line in call.stack.lines):
+    if any(behaviour in line.accepted for line in call.stack.lines):
         return False
     if behaviour is Behaviour.THROTTLE:
         return call.retries_off
@@ -267,15 +280,13 @@ def _is_worth_showing(behaviour: Behaviour, call: Call) -> bool:
     return bool(_RELATIVE.search(str(text))) or b'"Action":"ADD"' in legacy
 
 
-def _accepts(line: Line, behaviour: Behaviour) -> bool:
-    """Whether a line has the comment `# chaos: accept NAME`."""
-    return behaviour in line.text.partition("# chaos: accept")[2]
-
-
 def _claims_keys(parameters: dict[str, Any]) -> bool:
     """Whether a transaction only puts new items. Whoever is in its way is taking the same key, so it would fail anyway."""
-    puts = [each.get("Put") for each in parameters.get("TransactItems", ())]
-    return all(puts) and any("attribute_not_exists" in put.get("ConditionExpression", "") for put in puts)
+    try:
+        puts = [each["Put"] for each in parameters["TransactItems"]]
+        return any("attribute_not_exists" in put.get("ConditionExpression", "") for put in puts)
+    except (KeyError, TypeError, AttributeError):  # another action, or a request that will be refused
+        return False
 
 
 def _may_cover(read: Part, write: Part) -> bool:

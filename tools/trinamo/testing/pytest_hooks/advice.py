@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from trinamo.server.service.cluster import Cluster
 
 _OUTPUT: Final = "dynamodb_advice"  # of a worker of xdist
+_RULES: Final = {"lost_answer": "applied-twice"}  # who accepts a behaviour of chaos needs no advice on it
 
 
 class AdviceHooks:
@@ -48,7 +49,8 @@ class AdviceHooks:
             return Sender(test=self._test, judged=False)
         if call.stack.entry is not self._entry:  # a number, since frames would keep the test's objects alive
             self._entry, self._entries = call.stack.entry, self._entries + 1
-        return Sender(str(call.stack.lines[0]), self._test, self._entries)
+        accepted = {_RULES.get(name, name) for line in call.stack.lines for name in line.accepted}
+        return Sender(str(call.stack.lines[0]), self._test, self._entries, accepted=frozenset(accepted))
 
     def pytest_runtest_logstart(self, nodeid: str) -> None:
         self._test, self._entry = nodeid, None
