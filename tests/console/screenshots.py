@@ -1,4 +1,4 @@
-"""Takes the pictures of docs/console.md and docs/backups.md, of a cluster with the orders of a shop.
+"""Takes the pictures of docs/console.md and other pages, of a cluster with the orders of a shop.
 
 Run `PYTHONPATH=tests python -m console.screenshots`, and then `pngquant --ext .png --force 96 docs/images/*.png`, which makes
 them four times smaller.
@@ -154,6 +154,32 @@ def take_history(browser: Browser, server: Server, dynamodb: Any) -> None:
     take(browser, "history")
 
 
+def take_regions(browser: Browser, server: Server) -> None:
+    """Take the picture of a global table that has lost a write, while one of its Regions is cut off."""
+    keys = {"aws_access_key_id": "any", "aws_secret_access_key": "any", "endpoint_url": server.url}
+    us, eu = (boto3.resource("dynamodb", each, **keys) for each in ("us-east-1", "eu-west-1"))
+    carts = us.create_table(
+        TableName="carts",
+        KeySchema=[{"AttributeName": "customer", "KeyType": "HASH"}],
+        AttributeDefinitions=[{"AttributeName": "customer", "AttributeType": "S"}],
+        BillingMode="PAY_PER_REQUEST",
+    )
+    for region in "eu-west-1", "ap-south-1":
+        carts.update(ReplicaUpdates=[{"Create": {"RegionName": region}}])
+    browser.open(f"{server.url}/#/regions")
+    browser.click("Cut off eu-west-1")
+    browser.wait_for("partition_regions")
+    for table, product in (carts, "Kettle"), (eu.Table("carts"), "Grinder"):
+        table.put_item(Item={"customer": "c-104", "product": product})
+    browser.click("Reconnect eu-west-1")
+    browser.wait_for("1 lost write")
+    browser.click("Cut off ap-south-1")
+    browser.wait_for("partition_regions")
+    for number in range(12):
+        carts.put_item(Item={"customer": f"c-{number}", "product": "Mug"})
+    take(browser, "regions", 3)
+
+
 def main() -> None:
     FOLDER.mkdir(exist_ok=True)
     with serving(*FLAGS) as server, browsing("--window-size=1200,800") as browser:
@@ -193,6 +219,7 @@ def main() -> None:
             stopped.set()
             shopping.join()
         take_history(browser, server, dynamodb)
+        take_regions(browser, server)
 
 
 if __name__ == "__main__":

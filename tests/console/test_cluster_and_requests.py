@@ -202,6 +202,9 @@ def test_all_pages_fit_into_700_pixels(browser: Browser) -> None:
                 return [...document.querySelectorAll("html, .grid, .cluster, .bar, .find")].filter(wide).map((each) => each.className);
                 """
             assert browser.script(too_wide) == [], page
+        for width in (1_001, 1_191):  # the narrowest windows with each wider form of the header
+            browser.resize(width, 900)
+            assert browser.script("return document.getElementById('top').offsetHeight") < 50, width
     finally:
         browser.resize(1200, 900)
 

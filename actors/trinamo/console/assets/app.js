@@ -106,8 +106,10 @@ function chooseNamespace(name) {
 
 // Begins with the account and Region that have the most tables.
 function chooseFirstNamespace() {
-  const [most] = [...countTables()].sort(([, a], [, b]) => b - a);
-  if (most && most[0] !== present() && !session.isChosen) chooseNamespace(most[0]);
+  const counts = countTables();
+  const [most] = [...counts].sort(([, a], [, b]) => b - a);
+  // The Regions of a global table have as many, and then the present one stays.
+  if (most && most[1] > (counts.get(present()) ?? 0) && !session.isChosen) chooseNamespace(most[0]);
 }
 
 // -- access

@@ -25,8 +25,8 @@ class RegionsPage {
     const [shown, { faults }] = await Promise.all([control("GET", "regions"), control("GET", "faults")]);
     this.shown = shown;
     this.faults = faults.filter((fault) => VERBS.includes(fault.verb));
-    const members = shown.tables.flatMap((each) => [...each.members, ...(each.witnesses ?? [])]);
-    this.regions = [...new Set([...members.map((each) => each.region), ...shown.down])].sort();
+    const named = shown.tables.flatMap(({ members, witness }) => [...members.map((each) => each.region), witness]);
+    this.regions = [...new Set([...named, ...shown.down])].filter(Boolean).sort();
     render(this.element, this.regions.length || this.faults.length ? this.overview() : invitation());
   }
 
@@ -76,7 +76,8 @@ class RegionsPage {
     );
   }
 
-  globalTable({ account, name, consistency, members, links, lost_writes: lost, last_lost_writes: last, complete }) {
+  globalTable({ account, name, consistency, members, witness, links, complete, ...more }) {
+    const { lost_writes: lost, last_lost_writes: last, without_quorum: refusing = [] } = more;
     const member = ({ region, status }) => h("span.tag", status === "ACTIVE" ? region : `${region} ${status}`);
     const isEventual = consistency === "EVENTUAL" && !this.shown.shared;
     const titles = ["From", "To", "", ["Lag", "number"], ["Last latency", "number"], ["Writes", "number"]];
@@ -88,12 +89,14 @@ class RegionsPage {
         h("h2", name),
         h("span.faint", `${consistency.toLowerCase()} consistency`),
         members.map(member),
+        witness && h("span.tag", `witness ${witness}`),
         h("span.space"),
-        isEventual && h("button", { onclick: () => this.delay(name, members) }, "Add lag…"),
+        links.length > 0 && h("button", { onclick: () => this.delay(name, members) }, "Add lag…"),
       ),
       !complete && h("p.problem", "A partition does not answer, so these numbers are too low."),
+      refusing.length > 0 && h("p.problem", `Without a quorum, and refusing writes: ${refusing.join(", ")}`),
+      links.length > 0 && table("table", titles, links.map(link)),
       isEventual && [
-        table("table", titles, links.map(link)),
         h("h3", lost ? count(lost, "lost write") : "Lost writes"),
         lost ? table("table.lost", ["Key", "Lost", "Overwritten by"], last.map(lostWrite)) : h("p.faint", NONE_LOST),
       ],
