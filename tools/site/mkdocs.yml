@@ -53,6 +53,7 @@ nav:
       - Faults: faults.md
       - Capacity and throttling: capacity.md
       - Auto scaling: auto-scaling.md
+      - Regions: regions.md
       - Transactions: transactions.md
       - Tables and their settings: tables.md
       - Backups: backups.md

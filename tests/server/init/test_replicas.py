@@ -196,6 +196,24 @@ async def test_shared_tables_describe_their_replicas_and_keep_their_own_settings
         await running.request("TransactWriteItems", {"TransactItems": [put]})
 
 
+@pytest.mark.parametrize("tool", ["cloudformation", "terraform"])
+@pytest.mark.parametrize("witnesses", [[], ["us-west-2"]])
+async def test_a_strong_table_gets_its_regions_first_and_then_its_items(running, tmp_path, tool, witnesses):
+    others = [each for each in ("us-east-2", "us-west-2") if each not in witnesses]
+    listed = [{"Region": each} for each in witnesses]
+    declared = template(US, *others, MultiRegionConsistency="STRONG", GlobalTableWitnesses=listed)
+    if tool == "terraform":
+        blocks = [f'replica {{\nregion_name = "{each}"\nconsistency_mode = "STRONG"\n}}' for each in others]
+        blocks += [f'global_table_witness {{ region_name = "{each}" }}' for each in witnesses]
+        lines = ['resource "aws_dynamodb_table" "books" {', 'name = "books"', "KEYS", *blocks, "}"]
+        declared = Project(tmp_path, {"main.tf": "\n".join(lines)}).main
+    await running.load(declared, ITEMS)
+    table = await described(running, US)
+    assert (table["MultiRegionConsistency"], await replicas(running, US)) == ("STRONG", others)
+    assert [each["RegionName"] for each in table.get("GlobalTableWitnesses", ())] == witnesses
+    assert (await ask(running, others[0], "Scan"))["Items"] == [ITEM]
+
+
 async def test_the_custom_resource_of_cdk_adds_a_replica_unless_its_condition_is_false(running, capsys):
     def replica(region, condition):
         properties = {
