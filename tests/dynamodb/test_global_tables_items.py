@@ -109,6 +109,18 @@ async def test_a_write_that_changes_nothing_and_the_delete_of_a_missing_item_win
         assert (await table.shown())["lost_writes"] == 2
 
 
+async def test_equal_results_are_a_lost_update_and_two_deletes_are_none(autojump_clock):
+    async with global_table(EU) as table:
+        add = {"UpdateExpression": "ADD n :one", "ExpressionAttributeValues": {":one": {"N": "1"}}}
+        table.cut()
+        for region in (US, EU):
+            await table.call(region, "UpdateItem", Key=key("counter"), **add)
+            await table.delete(region, "gone")
+        table.faults.clear()
+        (loss,) = (await table.shown())["last_lost_writes"]
+        assert loss["lost"]["item"] == loss["won"]["item"] == {**key("counter"), "n": {"N": "1"}}
+
+
 async def test_a_write_whose_condition_fails_does_not_win(autojump_clock):
     async with global_table(EU) as table:
         table.cut()

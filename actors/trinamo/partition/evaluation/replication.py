@@ -25,7 +25,6 @@ from trinamo.partition.messages.replication import (
     StampsDropped,
 )
 from trinamo.partition.messages.requests import AdvanceCursors, Done
-from trinamo.partition.state.feed import unchanged
 from trinamo.partition.state.replication import (
     LOST,
     LOST_COUNT,
@@ -100,11 +99,14 @@ def _is_missing(request: Replicate, key: bytes, replication: Replication, evalua
 
 
 def _record_loss(row: StampedRow, lost: bytes, evaluation: Evaluation) -> None:
-    """Record that a write of this Region is overwritten by one that has not seen it, unless both have the same result."""
+    """Record that a write of this Region is overwritten by one that has not seen it, unless both are deletes.
+
+    Equal items count too: two Regions that add 1 to a counter have lost an update.
+    """
     key, _, item, stamp = row
     current = evaluation.get(ITEM, key)
     old = None if current is None else current.data
-    if unchanged(old, item):
+    if old is None and item is None:
         return
     held = evaluation.get(Kind.REPLICATION, LOST_COUNT)
     number = 0 if held is None else int.from_bytes(held.data)
