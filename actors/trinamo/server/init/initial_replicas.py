@@ -6,8 +6,11 @@ from typing import Final
 import attrs
 
 from trinamo.gateway.http.protocol import DEFAULT_REGION
-from trinamo.server.init.declarations.reading import DeclaredReplica, Request, table_arn
+from trinamo.server.init.declarations.reading import DeclaredReplica, Request
 from trinamo.server.init.declarations.settings import TIME_TO_LIVE, split_request
+
+TABLE_ARN: Final = "TableArn"
+"""The ResourceArn that stands for a replica: its account is that of the server."""
 
 _ANY_KEY: Final = "alias/aws/dynamodb"
 _OVERRIDES: Final = (
@@ -69,7 +72,7 @@ def replicas_of(
                 f"{of_region[0].source}: the replica in {name} has no known key, so {_ANY_KEY} stands for it"
             )
         updates = [
-            *_updates(creation["TableName"], name, own),
+            *_updates(creation["TableName"], own),
             *(u for each in of_region for u in each.updates),
         ]
         others.append(InitialReplica(name, action, updates))
@@ -108,9 +111,9 @@ def _overrides(settings: Request) -> Request:
     }
 
 
-def _updates(name: str, region: str, settings: Request) -> list[tuple[str, Request]]:
+def _updates(name: str, settings: Request) -> list[tuple[str, Request]]:
     """Return the operations for the settings that are never copied."""
-    arn = {"ResourceArn": table_arn(region, name)}
+    arn = {"ResourceArn": TABLE_ARN}
     own, updates = split_request({**settings, "TableName": name, TIME_TO_LIVE: None})
     if own.get("Tags"):
         updates.append(("TagResource", {**arn, "Tags": own["Tags"]}))

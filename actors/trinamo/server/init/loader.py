@@ -21,7 +21,7 @@ from trinamo.model.requests.limits import BATCH_WRITES_MAX
 from trinamo.model.requests.operations import AUTO_SCALING, service_of
 from trinamo.server.init.declarations.settings import LATEST_STREAM
 from trinamo.server.init.initial_data import InitialTable, tell
-from trinamo.server.init.initial_replicas import InitialReplica
+from trinamo.server.init.initial_replicas import TABLE_ARN, InitialReplica
 from trinamo.world import Clock
 
 Perform = Callable[[ApiRequest], Awaitable[bytes | ApiError]]
@@ -92,8 +92,8 @@ class InitialLoader:
 
     async def _update(self, table: InitialTable, operation: str, request: dict[str, Any]) -> None:
         parameters = deepcopy(request)
-        if parameters.get("ResourceArn") == LATEST_STREAM:
-            parameters["ResourceArn"] = (await self._describe(table.name)).get(LATEST_STREAM)
+        if (member := parameters.get("ResourceArn")) in (LATEST_STREAM, TABLE_ARN):
+            parameters["ResourceArn"] = (await self._describe(table.name)).get(member)
         await self._ask(operation, parameters)
 
     async def _add_replicas(
