@@ -67,6 +67,7 @@ class FeedProgress:
         self._bytes = 0
         self._bytes_applied = 0
         self._collecting = trio.lowlevel.ParkingLot()  # the workers in `wait_until_urgent`
+        self._unasked = trio.lowlevel.ParkingLot()  # those in `wait_until_asked`
         state.subscribe(self._on_applied)
 
     def __repr__(self) -> str:
@@ -151,6 +152,11 @@ class FeedProgress:
         if not self.is_urgent:
             await self._collecting.park()
 
+    async def wait_until_asked(self) -> None:
+        """Return when a request waits."""
+        if not self._waiting:
+            await self._unasked.park()
+
     def index_applied(self, index: str, position: int) -> None:
         """Record that all partitions of an index have applied the entries up to `position`."""
         if position <= self._applied.get(index, 0):
@@ -203,6 +209,7 @@ class FeedProgress:
         else:
             self._waiting.append(_Waiting(index, self._needed(index), reply, now + INDEX_WAIT_MAX_S))
             self._collecting.unpark_all()
+            self._unasked.unpark_all()
 
     def find_overloaded_index(self, indexes: Iterable[str], share: float = 1.0) -> str | None:
         """Return the slowest of these consumers if its backlog exceeds the bounds, else None. `share` scales the bounds."""

@@ -202,7 +202,8 @@ class StateUpdate:
 
     def stamp_item(self, key: bytes, stamp: bytes) -> None:
         """Store the stamp of the item that is changed next."""
-        self.put(STAMP, key, stamp)
+        stored = self._written[STAMP, key] = encode_header(self.timestamp, self.index, 0) + stamp
+        self._batch.put(STAMP, key, stored)
         settings = self.state.settings
         if settings.feed:
             self._stamp = stamp

@@ -44,12 +44,14 @@ from trinamo.partition.state.stamps import is_from, member_of
 from trinamo.partition.state.state_machine import StateMachine
 from trinamo.partition.state.stored import item_of, version_of
 from trinamo.supervisor.feed.feed_workers import FeedRange, FeedWorker, FeedWorkers, read_entries
-from trinamo.supervisor.feed.indexer import CHANGES_AT_ONCE, COLLECTING_S
+from trinamo.supervisor.feed.indexer import CHANGES_AT_ONCE
 from trinamo.supervisor.feed.trailing_cursor import TrailingCursor
 from trinamo.supervisor.loop.control_context import ControlContext, LedPartition
 from trinamo.supervisor.loop.partition_workers import WorkerKey
 from trinamo.world import move_on_at
 
+COLLECTING_S: Final = 0.05
+"""After it has caught up, unless a request waits. A delivery costs as much as ten writes, and on AWS it takes far longer."""
 LAG_MIN_S: Final = 0.2
 LAG_MAX_S: Final = 0.8
 """The lag in realistic mode. DynamoDB: usually within a second. Each worker has its own, so partitions overtake each other."""
@@ -220,8 +222,8 @@ class PeerWorker(FeedWorker):
         if clock.monotonic() < since + lag_s:
             return since + lag_s - clock.monotonic()
         until, self._collecting_until = self._collecting_until, 0.0
-        if clock.monotonic() < until and not progress.is_urgent:
-            await move_on_at(clock, until, progress.wait_until_urgent)
+        if clock.monotonic() < until and not progress.has_waiting:
+            await move_on_at(clock, until, progress.wait_until_asked)
             return 0
         if self._is_held and self.context.region_faults.cut(link.led.table.region, link.target.region):
             return 0  # the cut came during the resync of this step
@@ -235,7 +237,7 @@ class PeerWorker(FeedWorker):
             early = [entry for entry, _, _ in changes.changes if now < progress.applied_at(entry) + lag_s]
             if early:
                 changes, is_last = changes.truncated(early[0] - 1), True
-        if is_last:
+        if is_last and link.resync.rest is None:  # a resync must not wait for the writes
             self._collecting_until = clock.monotonic() + COLLECTING_S
         await self._send_changes(link, changes)
         return 0
