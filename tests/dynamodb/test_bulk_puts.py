@@ -137,3 +137,16 @@ async def test_a_slow_bulk_put_is_cancelled_or_loses_its_table(autojump_clock):
         arn = await begin(jobs)
         await jobs.ask("DeleteTable", {"TableName": "tab"})
         assert (await jobs.ended(arn))["FailureCode"] == "DynamoDBResourceNotFoundException"
+
+
+async def test_a_bulk_put_into_a_strong_table_goes_through_its_journal(autojump_clock):
+    async with with_bucket(partitions=2) as jobs:
+        await jobs.create([])
+        replicas = [{"Create": {"RegionName": region}} for region in ("us-east-2", "us-west-2")]
+        await jobs.ask(
+            "UpdateTable",
+            {"TableName": "tab", "MultiRegionConsistency": "STRONG", "ReplicaUpdates": replicas},
+        )
+        jobs.objects["in"] = json_lines(items(30))
+        assert counts(await jobs.describe(await begin(jobs))) == ("COMPLETED", 30, 0)
+        assert await jobs.scan(ConsistentRead=True) == await jobs.scan() == items(30)

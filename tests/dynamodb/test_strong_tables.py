@@ -7,8 +7,14 @@ import trio
 
 from dynamodb.facts import fact
 from dynamodb.regions import BY_V, INDEXED, NAME, global_table, item, key
+from trinamo.gateway.caller import DEFAULT_ACCOUNT
+from trinamo.gateway.database import Action, Put
+from trinamo.gateway.usage_metrics import usage_metrics
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables import strong_updates
+from trinamo.model.tables.keys import encode_key_parameter
+from trinamo.model.tables.specs import TableAddress
+from trinamo.model.values.items import encode_item
 
 A, B, C = "us-east-1", "us-east-2", "us-west-2"
 STRONG = "global tables with MultiRegionConsistency set to STRONG"
@@ -130,6 +136,46 @@ async def test_each_kind_of_write_conflicts(autojump_clock):
             batch("n")["RequestItems"],
         ]
         assert set(await table.scan(C)) == {"n", "a", "b"}
+
+
+async def test_fault_makes_a_write_conflict(autojump_clock):
+    async with strong_table() as table:
+        table.faults.conflict(count=1)
+        assert (await table.refusal(B, "PutItem", Item=item("a", "1")))[0] == CONFLICT
+        assert await table.get(A, "a") is None
+
+
+@fact("strong.9")
+async def test_write_is_paid_once_in_each_region_and_uses_its_capacity(autojump_clock):
+    limit = {"OnDemandThroughput": {"MaxWriteRequestUnits": 1}}
+    async with strong_table(witness=True, settings=limit, throttling=True) as table:
+        await trio.sleep(10)
+        await table.put(A, "a", "x" * (390 * 1024 - 100))  # more than any burst
+        assert (await table.refusal(B, "PutItem", Item=item("b", "1")))[0] == "ThrottlingException"
+        await table.shown()
+        report = table.cluster.usage().report["tables"]
+        units = [
+            (each["region"], *map(each["totals"].get, ("write_units", "replicated_write_units")))
+            for each in report
+        ]
+        assert units == [(A, 390, None), (B, 0, 390)]
+        metrics = usage_metrics(table.cluster.usage().report)
+        assert not [
+            each for metric in metrics for each in metric.samples if "receiving_region" in each.labels
+        ]
+
+
+async def test_journal_is_split_and_keeps_its_items(autojump_clock):
+    async with strong_table() as table:
+        items = {str(number): "1" for number in range(8)}
+        for pk in items:
+            await table.put(B, pk, "1")
+        await table.cluster.split(NAME, region=f"{A}+{B}+{C}")
+        assert len(await journals(table)) == 2
+        assert await table.scan(C, ConsistentRead=True) == items
+        for pk in items:
+            await table.delete(C, pk)
+        assert await table.scan(A) == {}
 
 
 @fact("strong.5")
@@ -269,6 +315,41 @@ async def test_table_is_made_and_ended_and_keeps_all_items(regions, witness, opt
             A, "TransactWriteItems", TransactItems=[{"Put": {"TableName": NAME, "Item": key("a")}}]
         )
         await table.call(A, "DeleteTable")
+
+
+async def test_writes_during_the_making_and_the_ending_are_kept_or_refused(autojump_clock):
+    async with global_table(nodes=3) as table:
+        done = {}
+
+        async def write(pk, delay_s):
+            await trio.sleep(delay_s)
+            try:
+                await table.put(A, pk, "1")
+            except ApiError as error:
+                assert error.status == 503  # noqa: PT017  # either is right
+            else:
+                done[pk] = "1"
+
+        for name, request in (("making", making(B, C)), ("ending", updates("Delete", B, C))):
+            async with trio.open_nursery() as nursery:
+                for number in range(1, 20):
+                    nursery.start_soon(write, f"{name} {number}", 0.0005 * number**2)
+                await table.call(A, "UpdateTable", **request)
+            assert any(pk.startswith(name) for pk in done)
+            assert await table.scan(A, ConsistentRead=True) == await table.scan(A) == done
+
+
+async def test_replica_refuses_the_write_of_a_node_with_an_old_catalog(autojump_clock):
+    async with global_table() as table:
+        database = table.cluster._cluster.nodes[0].database
+        plain = await database.tables.get(TableAddress(DEFAULT_ACCOUNT, A, NAME))
+        await table.call(A, "UpdateTable", **making(B, C))
+        write = Put(encode_key_parameter(plain.spec.keys, key("a")), encode_item(item("a", "1")), 5)
+        with pytest.raises(ApiError, match="ServiceUnavailable"):
+            await database.items.write(plain, write)
+        with pytest.raises(ApiError, match="ServiceUnavailable"):
+            await database.transactions.write([Action(plain, write)], None)
+        assert await table.scan(A) == {}
 
 
 async def test_ending_waits_for_a_replica_that_lags(autojump_clock):

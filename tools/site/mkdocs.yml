@@ -96,6 +96,7 @@ nav:
       - Change feed: design/change-feed.md
       - Backups: design/backups.md
       - Regions: design/regions.md
+      - Strong consistency: design/strong.md
       - Time: design/time.md
       - Simulation: design/simulation.md
   - Contributing: contributing.md

@@ -49,6 +49,7 @@ from trinamo.gateway.http.protocol import ApiRequest
 from trinamo.model.requests.errors import (
     ApiError,
     internal_server_error,
+    replicated_write_conflict,
     service_unavailable,
     stream_limit_exceeded,
     throttled,
@@ -64,10 +65,14 @@ _PAGED: Final = frozenset({"Query", "Scan"})
 
 
 class Billing(NamedTuple):
-    """What decides a table's throttling error: whether it is on demand, and then has a maximum."""
+    """What decides a table's throttling error: whether it is on demand, and then has a maximum.
+
+    A table with strong consistency has another error for conflicts.
+    """
 
     on_demand: bool = False
     has_maximum: bool = False
+    is_strong: bool = False
 
 
 BillingOf = Callable[[TableAddress], Billing]
@@ -129,10 +134,13 @@ async def choose_effects(faults: Faults, clock: Clock, billing_of: BillingOf, re
 
 
 def _billing_of(database: ClusterDatabase, address: TableAddress) -> Billing:
-    spec = database.tables.known_spec(address)
-    if spec is None:
+    record = database.records.known(address)
+    if record is None:
         return Billing()
-    return Billing(spec.billing_mode is BillingMode.PAY_PER_REQUEST, bool(spec.on_demand))
+    spec = record.spec
+    return Billing(
+        spec.billing_mode is BillingMode.PAY_PER_REQUEST, bool(spec.on_demand), bool(record.journal)
+    )
 
 
 async def _apply(
@@ -161,7 +169,8 @@ async def _apply(
         case "throttle" if fault.fires():
             raise _throttling_error(fields, target, first, request, billing_of)
         case "conflict" if target.writes and fault.fires():
-            raise transaction_conflict()
+            is_strong = first is not None and billing_of(_address_of(first, request)).is_strong
+            raise replicated_write_conflict() if is_strong else transaction_conflict()
         case "fail_before" if fault.fires():
             raise _server_error(fields)
         case "fail_after" if fault.fires():
@@ -200,6 +209,12 @@ def _server_error(fields: dict[str, Any]) -> ApiError:
     return service_unavailable() if unavailable else internal_server_error()
 
 
+def _address_of(part: Part, request: ApiRequest) -> TableAddress:
+    return table_address(
+        str(request.parameters.get("TableName", part.table)), request.account, request.region
+    )
+
+
 def _throttling_error(
     fields: dict[str, Any],
     target: Target,
@@ -213,7 +228,7 @@ def _throttling_error(
     address = TableAddress(request.account, request.region, "")
     billing = Billing()
     if part is not None:
-        address = table_address(str(request.parameters.get("TableName", part.table)), *address[:2])
+        address = _address_of(part, request)
         billing = billing_of(address)
     code = fields.get("error") or THROTTLING_ERRORS[1 if billing.on_demand else 0]
     reason = fields.get("reason") or {

@@ -66,6 +66,7 @@ _SHORT_CODES: Final = {
     "ValidationException": "ValidationError",
     "ProvisionedThroughputExceededException": "ProvisionedThroughputExceeded",
     "TransactionConflictException": "TransactionConflict",
+    REPLICATED_WRITE_CONFLICT: "TransactionConflict",  # the API model has no code of its own for it
     "ThrottlingException": "ThrottlingError",
     "ResourceNotFoundException": "ResourceNotFound",
     "AccessDeniedException": "AccessDenied",

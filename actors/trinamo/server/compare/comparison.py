@@ -59,7 +59,12 @@ STALE_S: Final = 2.0  # DynamoDB: usually within a second
 STALE_ON_LOOPBACK_S: Final = 0.2
 _CHANGE_TABLES: Final = frozenset({"CreateTable", "UpdateTable", "StartBulkPutItems", "CreateGlobalTable"})
 _PASSING_CODES: Final = frozenset(
-    {"TransactionConflictException", "TransactionInProgressException", "LimitExceededException"}
+    {
+        "TransactionConflictException",
+        "ReplicatedWriteConflictException",
+        "TransactionInProgressException",
+        "LimitExceededException",
+    }
 )
 _PASSING_REASONS: Final = frozenset(
     {"TransactionConflict", "ThrottlingError", "ProvisionedThroughputExceeded", "RequestLimitExceeded"}

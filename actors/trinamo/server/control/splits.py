@@ -34,6 +34,7 @@ async def split_table(
     """
     node = live_node(cluster)
     named = (each for each in node.view.tables.values() if each.spec.name == table and each.is_visible)
+    named = (each for each in named if region or not each.is_journal)
     record = next((each for each in named if node.config.shared or region in (None, each.region)), None)
     if record is None:
         raise BadControlRequest(f"there is no table {table!r}" + (f" in {region}" if region else ""))

@@ -45,7 +45,7 @@ def _is_listed(record: TableRecord) -> bool:
 
 
 def _hidden(record: TableRecord) -> Iterator[tuple[PartitionRecord, str | None, str]]:
-    """Iterate over the partitions of a table that no request for items reaches, each with its index and its purpose."""
+    """Iterate over the partitions of a table that users do not see as such, each with its index and its purpose."""
     owners: list[tuple[TableRecord | IndexRecord, str | None]] = [(record, None)]
     owners += [(index, index.name) for index in record.indexes]
     for owner, name in owners:

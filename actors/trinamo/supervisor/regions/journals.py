@@ -9,6 +9,7 @@ from trinamo.cluster.replication import wait_replicated
 from trinamo.model.tables.specs import TableStatus
 from trinamo.supervisor.feed.partition_settings import configure_all
 from trinamo.supervisor.loop.control_context import ControlContext
+from trinamo.supervisor.regions.membership import announce
 
 
 async def end_journal(context: ControlContext, journal: TableRecord) -> None:
@@ -16,6 +17,7 @@ async def end_journal(context: ControlContext, journal: TableRecord) -> None:
     await configure_all(context.router, journal)
     for peer in journal.peers:
         await wait_replicated(context.router, journal, peer.member)
+    await announce(context)  # no node may go on reading from the journal
     context.failpoints.crash_point("strong: journal delivered, not removed")
 
     def decide(_: Counters, tables: Tables) -> Change | None:

@@ -36,13 +36,18 @@ async def complete_membership(context: ControlContext, table: TableRecord) -> Ta
             for route in table.partitions:
                 await wait_for_index(context.router, route, index.index_id)
         if table.is_journal:  # no node may go on reading strongly from the source
-            await context.catalog.announce(context.clock.monotonic() + ANNOUNCE_MAX_S, once=False)
+            await announce(context)
     elif member.leaving:
         if await _deliver_all(context, table.table_id):
             return without_group(table)
         _log.warning("replica not disassociated: its writes were not delivered", table=table.address.arn)
         return attrs.evolve(table, member=attrs.evolve(member, leaving=False))
     return table
+
+
+async def announce(context: ControlContext) -> None:
+    """Return when, in settled mode, no node begins a request with an older catalog than this node's."""
+    await context.catalog.announce(context.clock.monotonic() + ANNOUNCE_MAX_S, once=False)
 
 
 async def _deliver_all(context: ControlContext, table_id: str) -> bool:
