@@ -8,15 +8,14 @@ import structlog
 
 from dynamodb.facts import facts
 from trinamo.base.log import load_structlog
-from trinamo.server.launch.serve import COLLECTION_SIZE
 
 _passed: set[str] = set()
 _held: set[str] = set()
 
 
 def pytest_configure() -> None:
-    """Collect garbage as rarely as `trinamo dev` does. With thousands of tests in memory, a full collection takes a second."""
-    gc.set_threshold(COLLECTION_SIZE)
+    """Collect garbage rarely. With thousands of tests in memory, a full collection takes a second."""
+    gc.set_threshold(50_000)
 
 
 @pytest.fixture(autouse=True)

@@ -48,9 +48,10 @@ DESCRIPTOR_SHARES: Final = 3
 """A third of the file descriptors is for connections to the HTTP port, another for those to the TCP port, and the rest
 for the database."""
 
-COLLECTION_SIZE: Final = 50_000
-"""New objects after which the garbage collector looks for cycles. A batch of writes has some thousand, which are freed without it. With
-Python's default of 700, a few concurrent requests would start it again and again."""
+COLLECTOR_THRESHOLDS: Final = (10_000, 1, 100)
+"""For `gc.set_threshold`. A batch of writes has some thousand objects, which are freed without the collector: with Python's default
+of 700, a few concurrent requests would start it again and again. A collection pauses all requests for as long as it visits
+objects, so the middle generation stays small too. The oldest is visited after three million new objects at the earliest."""
 
 
 _log = Logger("trinamo.node")
@@ -201,7 +202,7 @@ async def _run(
 
             start_chaos(cluster)
         gc.freeze()  # modules, classes and nodes are never freed: the collector need not visit them
-        gc.set_threshold(COLLECTION_SIZE)
+        gc.set_threshold(*COLLECTOR_THRESHOLDS)
         gc.enable()  # the caller may have disabled it for a faster start
         where = "".join(f", calls at tcp://{other.addresses[0]}" for other in call_listeners)
         summary = config.summary(len(cluster.slots))
