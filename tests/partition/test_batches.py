@@ -1,5 +1,7 @@
 """How many requests a leader evaluates before it serves others."""
 
+from itertools import pairwise
+
 import pytest
 import trio
 from trio.testing import MockClock
@@ -13,16 +15,28 @@ KEY: Item = {"pk": {"S": "a"}}
 ADD = ExpressionText("ADD n :v", None, encode_item({":v": {"N": "1"}}))
 
 
+class Passes(trio.abc.Instrument):
+    """Counts the passes of the event loop."""
+
+    count = 0
+
+    def before_io_wait(self, timeout):
+        self.count += 1
+
+
 @pytest.mark.parametrize(("length", "most"), [(10, 20), (300_000, 1)])
 async def test_a_batch_of_updates_ends_when_much_was_read(
     autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch, length: int, most: int
 ) -> None:
     evaluated: list[int] = []
+    passes = Passes()
+    begun_in: list[int] = []
     evaluate = Proposer.evaluate
 
     def counted(self, envelopes, *more):  # type: ignore[no-untyped-def]
         answers, left = evaluate(self, envelopes, *more)
         evaluated.append(len(envelopes) - len(left))
+        begun_in.append(passes.count)
         return answers, left
 
     async with running() as cluster:
@@ -40,9 +54,13 @@ async def test_a_batch_of_updates_ends_when_much_was_read(
         async def send() -> None:
             results.append(await first.router.call(route, Write(route.epoch, (update,))))
 
+        trio.lowlevel.add_instrument(passes)
         async with trio.open_nursery() as nursery:
             for _ in range(20):
                 nursery.start_soon(send)
         assert all(result.results[0].error is None for result in results)
         assert sum(evaluated) == len(results) == 20
         assert max(evaluated) == most
+        assert all(later - earlier > 2 for earlier, later in pairwise(begun_in)), (
+            "others could wait for two batches"
+        )

@@ -122,7 +122,7 @@ def _index_charges(
                 Resource(table.address, name, True), WRITE_UNITS, consumed.local[name], (key,), attributes
             )
         elif name in consumed.global_:
-            entry = index.entry(new) or index.entry(old)
+            entry = new if old is None else index.entry(new) or old
             assert entry is not None, "units are consumed for an entry"
             prefix = item_prefix(attributes, entry)
             yield Charge(

@@ -73,6 +73,9 @@ so such reads continue during one."""
 EARLY_MAX_S: Final = 2.0
 """The maximum wait of a request until this leader can evaluate it. After 5 s its sender would no longer get the answer
 that it had no effect."""
+PASSES_BETWEEN: Final = 4
+"""Passes of the event loop between two long steps. Tasks run in any order within a pass, so with only one a client could wait for
+both steps. These suffice to answer it, and to replicate the entry of the first step."""
 
 _OUTSIDE_RANGE: Final = "the request has keys outside the partition's range"
 _READS: Final = frozenset(get_args(ReadRequest))
@@ -81,6 +84,11 @@ _log = Logger("trinamo.partition")
 
 Send = Callable[[NodeId, PartitionId, RaftMessage], None]
 """Sends a Raft message of a group to a peer. Heartbeats of many groups may be sent as one message."""
+
+
+async def _give_way() -> None:
+    for _ in range(PASSES_BETWEEN):
+        await trio.lowlevel.checkpoint()
 
 
 class ReplicaHost(SnapshotHost, Protocol):
@@ -148,6 +156,7 @@ class Replica(Actor):
         self._early: list[Envelope] = []  # requests that arrived before this leader could evaluate them
         self._early_since = 0.0  # when the first of them arrived
         self._draining = False
+        self._left_requests = False  # whether a batch took so long that it left requests to the next one
         self._used = False  # whether a request has arrived since the last tick
         self._snapshot_sender = SnapshotSender(self)
         self._snapshot_receiver = SnapshotReceiver(self)
@@ -204,6 +213,9 @@ class Replica(Actor):
         self.drain_ready()
         while True:
             messages = await self.mailbox.drain()
+            if self._left_requests:
+                self._left_requests = False
+                await _give_way()
             await trio.lowlevel.checkpoint_if_cancelled()  # it may have failed outside this task meanwhile
             size = 1 if self.host.failpoints.buggify("replica: batches of one") else BATCH_SIZE_MAX
             for start in range(0, len(messages), size):
@@ -212,7 +224,7 @@ class Replica(Actor):
                 with self.host.outbox:
                     self.receive(messages[start : start + size])
             while self.proposer.decoder.evaluated:
-                await trio.lowlevel.checkpoint()
+                await _give_way()
                 self.proposer.decoder.evaluated.pop()
 
     def receive(self, batch: list[Envelope]) -> None:
@@ -371,6 +383,7 @@ class Replica(Actor):
             for envelope in envelopes[: len(envelopes) - len(left)]:
                 self.load.count(envelope.message)
         if left:
+            self._left_requests = True
             self._put_back(left)
         if self.proposer.decoder.evaluated:
             self.mailbox.wake()  # `run` frees large items in steps
