@@ -1,6 +1,7 @@
 """The operations of Application Auto Scaling, with boto3. `test_auto_scaling_time.py` has what the targets do."""
 
 import pytest
+import trio
 from botocore.exceptions import ClientError
 
 from dynamodb import clients
@@ -8,7 +9,8 @@ from dynamodb.audit import Audit
 from dynamodb.facts import fact
 from dynamodb.scaling import creation, named, policy
 from dynamodb.server import serving
-from trinamo.testing.running import RunningCluster
+from trinamo.server.service.config import Config
+from trinamo.testing.in_process import serving as serving_in_process
 
 VE, NOT_FOUND = "ValidationException", "ObjectNotFoundException"
 
@@ -168,30 +170,22 @@ def test_new_limits_apply_at_once_and_activities_are_listed_newest_first(client,
 
 
 @pytest.mark.slow
-def test_targets_survive_a_restart_and_follow_the_load_on_all_processes_with_signatures(
-    tmp_path, monkeypatch
-):
-    for name in ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"):
-        monkeypatch.setenv(name, "test")
+def test_targets_need_signatures_and_stay_in_the_data_directory(tmp_path):
     credentials = tmp_path / "credentials"
     credentials.write_text("[default]\naws_access_key_id = test\naws_secret_access_key = test\n")
-    flags = "--data", str(tmp_path / "data"), "--auth", str(credentials)
-    with serving(*flags) as first:
-        clients.connect(first.url).create_table(**creation("kept"))
-        scaling = clients.connect(first.url, service="application-autoscaling")
+    with serving("--data", str(tmp_path / "data"), "--auth", str(credentials), "--nodes", "1") as server:
+        clients.connect(server.url).create_table(**creation("kept"))
+        scaling = clients.connect(server.url, service="application-autoscaling")
         scaling.register_scalable_target(**named("kept"), MinCapacity=1, MaxCapacity=7)
         scaling.put_scaling_policy(**policy("kept"))
-        stranger = clients.connect(first.url, service="application-autoscaling", account="other")
+        stranger = clients.connect(server.url, service="application-autoscaling", account="other")
         assert (
             refusal(stranger.deregister_scalable_target, **named("kept"))[0] == "UnrecognizedClientException"
         )
-        assert first.stop() == 0
-    with serving(*flags, "--processes") as second:
-        client, clock = clients.connect(second.url), RunningCluster(second.url, None, "us-east-1").clock
-        for _ in range(4):  # a real minute may end in between
-            client.put_item(TableName="kept", Item={"pk": {"S": "a"}, "v": {"S": "x" * 300_000}})
-            clock.advance("1m")
-        assert (
-            client.describe_table(TableName="kept")["Table"]["ProvisionedThroughput"]["WriteCapacityUnits"]
-            == 7
-        )
+        assert server.stop() == 0
+
+    async def open_again():
+        async with serving_in_process(Config(data=tmp_path / "data"), None) as (cluster, _):
+            return await cluster.request("application-autoscaling:DescribeScalingPolicies", named("kept"))
+
+    assert [each["PolicyName"] for each in trio.run(open_again)["ScalingPolicies"]] == ["tracking"]

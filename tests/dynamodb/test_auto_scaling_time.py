@@ -128,6 +128,56 @@ async def test_cooldowns_and_suspensions_hold_the_capacity(table, autojump_clock
     assert await table.units() == 8
 
 
+async def test_scaling_in_waits_for_its_cooldown_and_for_the_end_of_a_suspension(table, autojump_clock):
+    async def suspend(value):
+        state = {"SuspendedState": {"DynamicScalingInSuspended": value}}
+        await table.scaling("RegisterScalableTarget", named(TABLE) | state)
+
+    await table.track(ScaleInCooldown=600)
+    await suspend(True)
+    await table.advance("20m")
+    assert await table.units() == 5
+    await suspend(False)
+    await table.advance("1m")
+    assert await table.units() == 2
+    await table.set(9)
+    await table.advance("9m")
+    assert await table.units() == 9
+    await table.advance("1m")
+    assert await table.units() == 2
+
+
+async def test_a_schedule_does_nothing_while_it_is_suspended_or_after_its_end(table, autojump_clock):
+    async def minimum_after(by, *, suspended):
+        state = {"SuspendedState": {"ScheduledScalingSuspended": suspended}}
+        await table.scaling("RegisterScalableTarget", named(TABLE) | state | {"MinCapacity": 2})
+        await table.advance(by)
+        return (await table.scaling("DescribeScalableTargets", {"ServiceNamespace": "dynamodb"}))[
+            "ScalableTargets"
+        ][0]["MinCapacity"]
+
+    end = table.cluster._cluster.wall_clock.now() + 2.5 * 3600
+    action = {"ScheduledActionName": "a", "Schedule": "rate(1 hour)", "EndTime": end}
+    await table.scaling(
+        "PutScheduledAction", named(TABLE) | action | {"ScalableTargetAction": {"MinCapacity": 7}}
+    )
+    assert await minimum_after("70m", suspended=True) == 2
+    assert await minimum_after("10m", suspended=False) == 2, "what was due meanwhile is not made up for"
+    assert await minimum_after("50m", suspended=False) == 7
+    assert await minimum_after("5h", suspended=False) == 2
+
+
+async def test_targets_survive_a_restart(autojump_clock):
+    async with cluster(nodes=1) as running:
+        table = Scaled(running)
+        await running.load(creation(TABLE))
+        await table.track()
+        await running.faults.crash("n1")
+        await running.faults.restart("n1")
+        await table.minutes(*[390] * 4)  # a real minute may end in between
+        assert await table.units() == 12
+
+
 @fact("scaling.15", "scaling.16", "scaling.17")
 async def test_a_capacity_set_by_hand_stays_until_the_policy_acts_within_the_quota(table, autojump_clock):
     await table.set(1)

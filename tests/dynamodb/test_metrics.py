@@ -1,17 +1,17 @@
 """The counterparts of CloudWatch's metrics in `GET /_trinamo/metrics`."""
 
+import pytest
+import trio
 from prometheus_client.parser import text_string_to_metric_families
 
 from cluster.clusters import running
 from dynamodb.facts import fact
+from dynamodb.regions import EU, NAME, US, global_table
 from trinamo.gateway.connections import ServerStatistics
 from trinamo.gateway.control_routes import ControlPolicy
 from trinamo.gateway.http.requests import RequestReader
-from trinamo.model.tables.specs import TableAddress
 from trinamo.server.service.control_api import make_router
-from trinamo.usage import charges
-from trinamo.usage.charges import Charge, Resource
-from usage.shop import ACCOUNT, ORDERS, PLAIN, REGION, STREAM, get, item, provisioned, put, read_stream, send
+from usage.shop import ORDERS, PLAIN, STREAM, get, item, provisioned, put, read_stream, send
 
 
 async def scrape(cluster):
@@ -95,8 +95,8 @@ async def test_errors(autojump_clock):
         assert found["system_errors"] == {"plain GetItem": 1}
 
 
-@fact("metrics.12", "metrics.13", "metrics.14")
-async def test_expiry_streams_and_replication(autojump_clock):
+@fact("metrics.12", "metrics.13")
+async def test_expiry_and_streams(autojump_clock):
     async with running() as cluster:
         await cluster.ask("CreateTable", PLAIN | STREAM)
         expiry = {"Enabled": True, "AttributeName": "until"}
@@ -107,10 +107,17 @@ async def test_expiry_streams_and_replication(autojump_clock):
         await send(cluster, "DeleteItem", get("c"))
         await cluster.wall_clock.advance(3600)
         assert len(await read_stream(cluster)) == 6
-        source = Resource(TableAddress(ACCOUNT, REGION, "plain"))
-        cluster.meter.add(Charge(source, charges.REPLICATION_SECONDS, 0.5, detail="eu-west-1"), "Replication")
         found = await scrape(cluster)
         assert found["time_to_live_deleted_items"] == {"plain TimeToLive": 2}
         assert found["returned_records"] == {"plain GetRecords": 6}
         assert found["returned_bytes"]["plain GetRecords"] > 600
-        assert found["replication_latency_seconds"] == {"plain eu-west-1": 0.5}
+
+
+@fact("metrics.14")
+async def test_replication(autojump_clock):
+    async with global_table(EU) as table:
+        table.faults.replication_lag(to=EU, lag_ms=3_000)
+        await table.put(US, "a", "1")
+        await trio.sleep(5)
+        found = await scrape(table.cluster._cluster)
+        assert found["replication_latency_seconds"] == {f"{NAME} {EU}": pytest.approx(3, abs=0.3)}

@@ -4,11 +4,9 @@ import pytest
 
 from cluster.clusters import running
 from dynamodb.facts import fact
-from trinamo.model.tables.specs import TableAddress
+from dynamodb.regions import EU, INDEXED, US, global_table
 from trinamo.triggers import mapping_of
-from trinamo.usage import charges
-from trinamo.usage.charges import Charge, Resource
-from usage.shop import ACCOUNT, ORDERS, PLAIN, REGION, STREAM, get, item, provisioned, put, read_stream, send
+from usage.shop import ORDERS, PLAIN, STREAM, get, item, provisioned, put, read_stream, send
 
 IA = {"TableClass": "STANDARD_INFREQUENT_ACCESS"}
 
@@ -111,7 +109,10 @@ async def test_streams_are_paid_by_the_call_but_triggers_and_expiry_are_free(aut
 
 
 @fact("prices.8", "prices.16")
-async def test_vector_indexes_are_paid_by_the_byte(autojump_clock):
+@pytest.mark.parametrize(
+    ("settings", "unit", "write", "search"), [({}, 0.625, 0.52, 0.002), (IA, 0.78, 0.65, 0.0025)]
+)
+async def test_vector_indexes_are_paid_by_the_byte(autojump_clock, settings, unit, write, search):
     index = {
         "IndexName": "near",
         "VectorAttribute": {"AttributeName": "v"},
@@ -121,18 +122,34 @@ async def test_vector_indexes_are_paid_by_the_byte(autojump_clock):
     }
     vector = [{"N": "1"}, {"N": "2"}]
     async with running() as cluster:
-        await cluster.ask("CreateTable", PLAIN | {"VectorIndexes": [index]})
+        await cluster.ask("CreateTable", PLAIN | {"VectorIndexes": [index]} | settings)
         await send(cluster, "PutItem", {"TableName": "plain", "Item": item(pk="a") | {"v": {"L": vector}}})
-        assert await million(cluster) == pytest.approx(0.625 + 0.52 * 1e6 / 1024**2)
+        assert await million(cluster) == pytest.approx(unit + write * 1e6 / 1024**2)
         await cluster.ask(
             "SearchVectors", {"TableName": "plain", "IndexName": "near", "SearchVector": vector, "TopK": 1}
         )
-        assert await million(cluster) == pytest.approx(0.002 * 1e6 / 1024**2)
+        assert await million(cluster) == pytest.approx(search * 1e6 / 1024**2)
 
 
 @fact("prices.7")
-async def test_replicated_writes_cost_as_much_as_others(autojump_clock):
-    async with running() as cluster:
-        replica = Resource(TableAddress(ACCOUNT, REGION, "plain"))
-        cluster.meter.add(Charge(replica, charges.REPLICATED_WRITE_UNITS, 4), "Replication")
-        assert await million(cluster) == pytest.approx(2.50)
+@pytest.mark.parametrize(("settings", "expected"), [({}, 5.00), (IA, 6.24)])
+async def test_replicated_writes_cost_as_much_as_others(autojump_clock, settings, expected):
+    async with global_table(EU, settings=INDEXED | settings) as table:
+        await table.call(US, "PutItem", Item=item(1500, pk="a", v="new"))
+        assert await million(table.cluster._cluster) == pytest.approx(expected)
+
+
+@fact("prices.22")
+async def test_an_expired_item_is_paid_where_its_deletion_is_replicated(autojump_clock):
+    async with global_table(EU) as table:
+        cluster = table.cluster._cluster
+        await table.call(
+            US, "UpdateTimeToLive", TimeToLiveSpecification={"Enabled": True, "AttributeName": "until"}
+        )
+        await table.call(
+            US, "PutItem", Item=item(pk="a") | {"until": {"N": str(int(cluster.wall_clock.now()) + 60)}}
+        )
+        await million(cluster)
+        await cluster.wall_clock.advance(3600)
+        totals = (await cluster.routes["GET", "usage"]({}))["totals"]
+        assert (totals["write_units"], totals["replicated_write_units"]) == (0, 1)

@@ -9,6 +9,7 @@ from botocore.config import Config
 from botocore.exceptions import ClientError
 
 from dynamodb.facts import fact
+from dynamodb.scaling import named, policy
 from dynamodb.server import serving
 from trinamo.testing import cluster_in_thread, mock_dynamodb
 from trinamo.testing.running import RunningCluster
@@ -81,7 +82,7 @@ def test_wrong_options_are_named(options, text):
 
 
 @pytest.mark.slow
-def test_all_processes_share_the_capacity_of_a_table():
+def test_all_processes_share_the_capacity_of_a_table_and_their_load_scales_it():
     with serving("--throttling", "--processes", "--partitions", "3") as server:
         clients = [connect(server.url) for _ in range(6)]  # their connections reach different processes
         clients[0].create_table(**TABLE)
@@ -92,6 +93,16 @@ def test_all_processes_share_the_capacity_of_a_table():
         assert admitted in (3, 4)  # 300 units, and what the time of the requests adds
         server.change("clock", advance="2m")
         assert put(clients[5], "later")
+        cluster = RunningCluster(server.url, "key", "us-east-1")
+        limits = {"MinCapacity": 5, "MaxCapacity": 7}
+        cluster.request("application-autoscaling:RegisterScalableTarget", named("orders") | limits)
+        cluster.request("application-autoscaling:PutScalingPolicy", policy("orders"))
+        server.change("clock", advance="5m")
+        for _ in range(4):  # a real minute may end in between
+            assert all(put(each, "load", kb=60) for each in clients)
+            server.change("clock", advance="1m")
+        described = clients[0].describe_table(TableName="orders")["Table"]
+        assert described["ProvisionedThroughput"]["WriteCapacityUnits"] == 7
 
 
 @pytest.mark.slow

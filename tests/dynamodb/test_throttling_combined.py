@@ -116,3 +116,51 @@ async def test_a_node_that_starts_again_has_what_its_tables_have_saved(autojump_
         await t.cluster.faults.restart("n1")
         for each in t, other:
             assert 41 <= await admitted(each.put) <= 45
+
+
+@fact("throttling.18")
+async def test_the_rest_of_a_cost_reaches_the_buckets_on_another_node(autojump_clock):
+    async with table(nodes=3, **units(1, 100)) as t:
+        await t.put("large", kb=80)
+        await t.cluster.faults.transfer("ttt", "n2")
+        assert await admitted(lambda _: t.get("large")) == 1
+        await t.advance(15)
+        assert (await refusal(t.get("small"))).code == PROVISIONED
+
+
+async def test_a_token_that_has_expired_does_not_get_a_transaction_admitted(autojump_clock):
+    async with table(mode="realistic", **units(1, 1)) as t:
+        await trio.sleep(10)
+        await t.transact(item("a"), ClientRequestToken="token")
+        await t.advance("9m50s")
+        await t.put("large", kb=390)
+        await t.advance(11)
+        error = await refusal(t.transact(item("a"), ClientRequestToken="token"))
+        assert error.code == "TransactionCanceledException"
+
+
+@fact("throttling.52")
+async def test_lowering_both_numbers_is_one_decrease_and_a_refused_one_is_none(autojump_clock):
+    async with table(**units(9, 9)) as t:
+
+        async def decreases():
+            return (await t.ask("DescribeTable"))["Table"]["ProvisionedThroughput"]["NumberOfDecreasesToday"]
+
+        for each in (8, 7, 6, 5):
+            await t.ask("UpdateTable", **units(each, each))
+        assert (await refusal(t.ask("UpdateTable", **units(4, 4)))).code == "LimitExceededException"
+        assert await decreases() == 4
+        await t.advance("15h59m")  # the test begins at 08:00 UTC
+        assert await decreases() == 4
+        await t.advance("1m")
+        assert await decreases() == 0
+
+
+@fact("throttling.53")
+async def test_a_table_stays_as_warm_as_it_was_on_demand(autojump_clock):
+    async with table(**units(5, 5)) as t:
+        await t.ask("UpdateTable", BillingMode="PAY_PER_REQUEST")
+        await t.ask("UpdateTable", BillingMode="PROVISIONED", **units(2, 2))
+        warm = (await t.ask("DescribeTable"))["Table"]["WarmThroughput"]
+        assert (warm["ReadUnitsPerSecond"], warm["WriteUnitsPerSecond"]) == (12_000, 4_000)
+        assert await admitted(t.put) in (2, 3)

@@ -55,6 +55,9 @@ async def test_an_account_sees_only_its_own_keys_and_requests(autojump_clock):
             text = json.dumps(await cluster.routes["GET", "usage"](query | {"account": OTHER}))
             assert f"key of {OTHER}" in text
             assert ACCOUNT not in text
+        await cluster.reset(account=OTHER)
+        text = json.dumps(await cluster.routes["GET", "usage"]({"series": "1"}))
+        assert (f"key of {ACCOUNT}" in text, OTHER in text) == (True, False)
 
 
 async def test_wrong_control_requests_name_their_fault(autojump_clock):
