@@ -94,7 +94,8 @@ def _read_blocks(module: Module, blocks: list[Block]) -> None:
         elif kind == REPLICA:
             for body in _optional_instances(module, block):
                 with reading.optional("this replica"):
-                    region = body.get("region") or (module.provider(body) or {}).get("region")
+                    provider = module.provider(body)
+                    region = body.get("region") or (None if provider is None else provider.get("region"))
                     read_replica(reading, block.source, region, body, _default_tags(module, body))
         elif is_without_effect(kind):
             reading.note(f"{block.source}: this has no effect here; {'.'.join(block.labels)} is left out")
