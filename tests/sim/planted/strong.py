@@ -12,7 +12,12 @@ CALM = whole_cluster("strong", nodes=3, faults=("heal",))
 
 @plant("a strong read of a strong table is answered by the replica of its Region", CALM)
 def _strong_read_is_local(patch: pytest.MonkeyPatch) -> None:
-    rewrite(patch, ClusterItems._get_all, "table.is_strong and consistent", "False")
+    rewrite(
+        patch,
+        ClusterItems._get_all,
+        "table = await self._strong.find(table)",
+        "await self._strong.find(table)",
+    )
 
 
 @plant("a Region counts itself among those that it reaches, and needs no other", CALM)

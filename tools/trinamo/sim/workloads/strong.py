@@ -111,8 +111,12 @@ class Strong(Register):
         context, rng = self.context, self.context.rng
         with rng.for_task("operator"), trio.move_on_at(until):
             if rng.random() < ENDING_RATE:
-                await context.sleep(rng.uniform(0.4, 0.9) * (until - context.now()))
-                self._survivor = rng.choice(self.replicas)
+                await context.sleep(rng.uniform(0.3, 0.7) * (until - context.now()))
+                survivor = rng.choice(self.replicas)
+                lag = {"verb": "replication_lag", "to": survivor, "lag_ms": 1000, "seconds": 1.5}
+                await self.sender.control("operator", "faults", lag, PATIENCES_S[-1])
+                await context.sleep(rng.uniform(0.0, 0.8))  # so that it lacks writes
+                self._survivor = survivor
                 await self.until(self._end)
 
     async def _inject_faults(self, until: float) -> None:
@@ -160,7 +164,9 @@ class Strong(Register):
         client = f"{operation.client} {region}"
         outcome = await self.senders[region].ask(client, node, *request_of(operation), patience_s)
         if isinstance(outcome, Done | ConditionFailed) and self._was_cut_off(region, cut):
-            self.violations.append(f"{region} was cut off, and has answered {operation}")
+            self.violations.append(
+                f"{region} was cut off, and has answered #{operation.number} with {outcome}"
+            )
         return outcome
 
     def _was_cut_off(self, region: str, cut: _Cut) -> bool:
