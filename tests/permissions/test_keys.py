@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+from concurrent.futures import ThreadPoolExecutor
 
 import orjson
 import pytest
@@ -57,6 +58,16 @@ def test_acting_as_judges_clients_of_any_age_until_its_block_ends(cluster):
         cluster.load(DOCS)
         assert Caller(cluster).code("GetItem", get("bob")) == DENIED
     older.get_item(**get("bob"))
+    assert not layers(cluster).active
+
+
+def test_a_block_that_ends_in_one_thread_does_not_end_that_of_another(cluster):
+    def act(_):
+        with cluster.acting_as(policy()):
+            return Caller(cluster).code("ListTables", {})
+
+    with ThreadPoolExecutor(2) as threads:
+        assert set(threads.map(act, range(100))) == {DENIED}
     assert not layers(cluster).active
 
 

@@ -1,9 +1,10 @@
 """The methods of test clusters for permissions. Each kind of cluster only says how it performs a control request."""
 
+import threading
 from collections.abc import AsyncIterator, Iterator, Mapping
 from contextlib import asynccontextmanager, contextmanager
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, TypedDict, Unpack
+from typing import TYPE_CHECKING, Any, Final, TypedDict, Unpack
 
 import trio
 
@@ -11,6 +12,10 @@ if TYPE_CHECKING:
     from trinamo.server.init.policy_files import GivenPolicy
 
 Tree = dict[str, Any]
+
+_CHANGING_BLOCKS: Final = (
+    threading.Lock()
+)  # or the end of one thread's block could undo the start of another's
 
 
 class PrincipalOptions(TypedDict, total=False):
@@ -71,8 +76,9 @@ class PermissionMethods:
         policy, and `request` and `load` have none. Raises `ValueError` for a policy that cannot be evaluated.
         """
         described = _described(policy, options)
-        self._control_request("POST", "acting", described)
-        self._acting.append(described)
+        with _CHANGING_BLOCKS:
+            self._control_request("POST", "acting", described)
+            self._acting.append(described)
         try:
             yield
         except Exception as error:
@@ -80,7 +86,8 @@ class PermissionMethods:
                 _explain(error, self._control_request("GET", "permissions", {}))
             raise
         finally:
-            self._control_request(*self._acting.end(described))
+            with _CHANGING_BLOCKS:
+                self._control_request(*self._acting.end(described))
 
     def credentials(self, policy: "GivenPolicy", **options: Unpack[PrincipalOptions]) -> dict[str, str]:
         """Return the `AccessKeyId` and `SecretAccessKey` of a new key whose requests are judged by a policy."""
