@@ -181,5 +181,10 @@ def test_another_account_needs_both_policies(root, having):
     backup = root.ask("CreateBackup", {**T, "BackupName": "copy"})["BackupDetails"]["BackupArn"]
     assert foreign.ask("DescribeBackup", {"BackupArn": backup})["Message"] == "Access is denied"
     assert root.code("UpdateTable", {**T, "SSESpecification": {"Enabled": True}}) == ""
-    assert root.ask("DescribeTable", T)["Table"]["SSEDescription"]["Status"] == "ENABLED"
+    managed = root.ask("DescribeTable", T)["Table"]["SSEDescription"]["KMSMasterKeyArn"]
     assert foreign.code("GetItem", asked) == DENIED
+    for key_id, code in (("alias/own", ""), (managed, DENIED)):
+        encryption = {"SSEType": "KMS", "KMSMasterKeyId": key_id}
+        assert root.code("UpdateTable", {**T, "SSESpecification": encryption}) == ""
+        assert root.ask("DescribeTable", T)["Table"]["SSEDescription"]["Status"] == "ENABLED"
+        assert foreign.code("GetItem", asked) == code

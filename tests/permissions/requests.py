@@ -83,7 +83,8 @@ class Caller:
             "Authorization": f"AWS4-HMAC-SHA256 Credential={self.key}/20260101/us-east-1/dynamodb/aws4_request,"
             f" SignedHeaders=host, Signature={'0' * 64}",
         }
-        answer = self.cluster.send("POST", "/", headers, json.dumps(parameters).encode())
+        body = parameters if isinstance(parameters, str) else json.dumps(parameters)
+        answer = self.cluster.send("POST", "/", headers, body.encode())
         assert answer.status in (200, 400), answer
         tree = json.loads(answer.body or b"{}")
         return tree if answer.status == 200 else {"Code": tree.pop("__type").rpartition("#")[2], **tree}

@@ -239,3 +239,73 @@ def test_without_auth_a_key_without_a_policy_is_not_judged_by_that_of_a_table(cl
     assert caller_with(cluster, allow()).code("Scan", T) == DENIED
     assert caller_with(cluster, allow(), context={"aws:SourceVpce": "vpce-1"}).code("Scan", T) == ""
     assert Caller(cluster).code("Scan", T) == ""
+
+
+def test_a_transaction_returns_no_attribute_that_a_policy_hides(cluster):
+    shown = {"dynamodb:Select": "SPECIFIC_ATTRIBUTES", "dynamodb:ReturnValues": "NONE"}
+    caller = caller_with(
+        cluster, allow(Condition=only("Attributes", "pk", "sk", "kind") | {"StringEqualsIfExists": shown})
+    )
+    for projection, code in (({"ProjectionExpression": "pk"}, ""), ({"AttributesToGet": ["pk"]}, DENIED)):
+        assert caller.code("TransactGetItems", {"TransactItems": [{"Get": get("bob") | projection}]}) == code
+    check = {"Statement": f"EXISTS(SELECT pk FROM docs {WHERE} AND kind = 'x')", "Parameters": [BOB]}
+    insert = {"Statement": "INSERT INTO docs VALUE {'pk': 'cay', 'sk': '1'}"}
+    for more, reason in (({}, "ConditionalCheckFailed"), (OLD, "AccessDenied")):
+        answer = caller.ask("ExecuteTransaction", {"TransactStatements": [check | more, insert]})
+        assert answer["CancellationReasons"][0]["Code"] == reason
+
+
+@pytest.mark.parametrize("piece", [" ", "${", "${a,", "${a, '"])
+def test_a_long_text_that_only_begins_a_variable_is_read(cluster, piece):
+    """A pattern that backtracks would stop the server for hours."""
+    condition = {"StringEquals": {"aws:username": "${" + piece * (20_000 // len(piece))}}
+    text = json.dumps(policy(deny(Principal="*", Condition=condition)))
+    assert Caller(cluster).code("PutResourcePolicy", {"ResourceArn": ARN + "docs", "Policy": text}) == ""
+    assert caller_with(cluster, allow()).code("Scan", T) == ""
+
+
+def test_a_member_that_a_policy_has_twice_is_refused(cluster, tmp_path):
+    """JSON keeps only the last, so the first condition would be lost."""
+    condition = {"StringEquals": {"aws:username": "a"}, "Second": {"dynamodb:Select": "COUNT"}}
+    own, attached = (
+        json.dumps(policy(allow(Condition=condition, **more))).replace("Second", "StringEquals")
+        for more in ({}, {"Principal": "*"})
+    )
+    (tmp_path / "p.json").write_text(own)
+    for given in (own, tmp_path / "p.json", [own]):
+        with pytest.raises(ValueError, match="an object has StringEquals twice"):
+            cluster.credentials(given)
+    with pytest.raises(ValueError, match="an object has StringEquals twice"):
+        read_principal({"policy": own}, "0" * 12)
+    answer = Caller(cluster).ask("PutResourcePolicy", {"ResourceArn": ARN + "docs", "Policy": attached})
+    assert "an object has StringEquals twice" in answer["message"]
+
+
+def test_the_condition_keys_of_other_services_are_missing(cluster):
+    def code(operator):
+        guard = deny(Condition={operator: {"iam:PassedToService": "lambda.amazonaws.com"}}) | {"Action": "*"}
+        return caller_with(cluster, allow(), guard).code("Scan", T)
+
+    assert (code("StringEquals"), code("StringNotEquals")) == ("", DENIED)
+
+
+def test_a_deeply_nested_member_is_no_failure_of_the_server(cluster):
+    deep = "[" * 1_000 + "]" * 1_000
+    keys = "dynamodb:LeadingKeys", "dynamodb:Attributes", "aws:TagKeys"
+    caller = caller_with(cluster, allow(), *(deny(Condition={"StringEquals": {each: "x"}}) for each in keys))
+    for operation, parameters in (
+        ("GetItem", {**get("ann"), "AttributesToGet": ["DEEP"]}),
+        ("GetItem", {**T, "Key": {"pk": {"L": "DEEP"}}}),
+        ("UntagResource", {"ResourceArn": ARN + "docs", "TagKeys": ["DEEP"]}),
+        ("ExecuteStatement", {**SELECT, "Parameters": ["DEEP"]}),
+    ):
+        assert caller.code(operation, json.dumps(parameters).replace('"DEEP"', deep))
+    for document in (
+        {**policy(), "Version": "DEEP"},
+        policy(allow(Sid="DEEP")),
+        {**policy(allow()), "Id": "DEEP"},
+    ):
+        text = json.dumps(document).replace('"DEEP"', deep)
+        assert caller.code("PutResourcePolicy", {"ResourceArn": ARN + "docs", "Policy": text})
+        with pytest.raises(ValueError, match="must be a text"):
+            read_principal({"policy": text}, "0" * 12)

@@ -4,7 +4,8 @@ import json
 
 import pytest
 
-from permissions.requests import ARN, DENIED, Caller, allow, get, policy, put, query
+from permissions.requests import ARN, DENIED, DOCS, Caller, allow, deny, get, policy, put, query
+from trinamo.permissions.policies import read_policy
 from trinamo.server.init.policy_files import describe_principal
 from trinamo.server.launch.credentials import read_credentials
 
@@ -149,6 +150,73 @@ def test_a_file_without_the_policy_is_one_line(tmp_path, text, role, line):
         describe_principal(tmp_path / "f", role=role)
 
 
+def test_the_role_of_a_service_has_its_boundary_and_attached_policies(tmp_path):
+    (tmp_path / "serverless.yml").write_text(
+        SERVERLESS.replace("    role:\n", "    role:\n      permissionsBoundary: !Ref Limit\n")
+        + """
+resources:
+  Resources:
+    Limit:
+      Type: AWS::IAM::ManagedPolicy
+      Properties: {PolicyDocument: {Statement: {Effect: Allow, Action: "dynamodb:Get*", Resource: "*"}}}
+    Guard:
+      Type: AWS::IAM::Policy
+      Properties:
+        Roles: [!Ref IamRoleLambdaExecution]
+        PolicyDocument: {Statement: {Effect: Deny, Action: "*", Resource: "*"}}
+"""
+    )
+    shared, own = (describe_principal(tmp_path / "serverless.yml", role=each) for each in ("shared", "own"))
+    assert [each["Id"] for each in (*shared["policy"], *shared["boundary"])] == ["shared", "Guard", "Limit"]
+    assert [each["Id"] for each in own["policy"]] == ["own"]
+
+
+def role_with(*statements, **properties):
+    policies = [{"PolicyDocument": policy(*statements)}]
+    return {"Type": "AWS::IAM::Role", "Properties": {"Policies": policies, **properties}}
+
+
+def test_a_policy_is_attached_to_a_role_by_a_name_that_is_computed():
+    name = {"Fn::Sub": "${AWS::StackName}-app"}
+    guard = {"Type": "AWS::IAM::Policy", "Properties": {"Roles": [name], "PolicyDocument": policy(deny())}}
+    resources = {
+        "App": role_with(allow(), RoleName=name),
+        "Other": role_with(RoleName={"Fn::ImportValue": "unknown"}),
+        "Guard": guard,
+    }
+    described = describe_principal({"Resources": resources}, role="App")
+    assert [each["Id"] for each in described["policy"]] == ["App", "Guard"]
+
+
+def test_the_stacks_of_cdk_know_their_exports_and_keep_their_roles_apart(tmp_path):
+    table = {"Type": "AWS::DynamoDB::Table", "Properties": DOCS | {"StreamSpecification": None}}
+    export = {"Value": {"Fn::GetAtt": ["Docs", "Arn"]}, "Export": {"Name": "Data:Docs"}}
+    stacks = {
+        "App": {"Resources": {"Role0A1B2C3D": role_with(allow("Scan", {"Fn::ImportValue": "Data:Docs"}))}},
+        "Data": {
+            "Resources": {"Docs": table, "Role0A1B2C3D": role_with(allow())},
+            "Outputs": {"Arn": export},
+        },
+    }
+    (tmp_path / "manifest.json").write_text("{}")
+    for name, stack in stacks.items():
+        (tmp_path / f"{name}.template.json").write_text(json.dumps(stack))
+    with pytest.raises(ValueError, match="choose one; there are App/Role0A1B2C3D, Data/Role0A1B2C3D"):
+        describe_principal(tmp_path, role="Role")
+    [document] = describe_principal(tmp_path, role="App/Role")["policy"]
+    assert document["Statement"] == [allow("Scan", [ARN + "docs"])]
+
+
+def test_managed_policies_allow_auto_scaling_and_none_that_denies_is_left_out():
+    def managed(name):
+        role = role_with(ManagedPolicyArns=[f"arn:aws:iam::aws:policy/{name}"])
+        return read_policy(describe_principal({"Resources": {"App": role}})["policy"]).statements
+
+    assert managed("AdministratorAccess")[0].has_action("application-autoscaling:PutScalingPolicy")
+    with pytest.raises(ValueError, match="AWSDenyAll are only known on AWS"):
+        managed("AWSDenyAll")
+
+
 KEY = "[a]\naws_access_key_id = a\naws_secret_access_key = b\n"
 
 
@@ -177,11 +245,23 @@ def test_a_key_of_the_auth_file_has_a_policy_in_a_file_or_in_its_place(tmp_path)
         (KEY + "[DEFAULT]\npolicy = p.json", "profile DEFAULT has no aws_access_key_id"),
         (KEY + 'policy = {"Statement": []}\n' + KEY.replace("[a]", "[b]"), "but another policy"),
         (KEY + "context = tenant", "its context must be a JSON object"),
+        (KEY + "context = " + "[" * 10_000, "its context must be a JSON object"),
+        (KEY + "role = Orders", "has a role, but no policy"),
+        (KEY + "boundary =", "has an empty boundary"),
+        (KEY + "permissions_boundary = p.json", "the setting is named boundary"),
+        (KEY + "boundry = p.json", "the setting is named boundary"),
+        (KEY + "  boundary = p.json", "its boundary is indented"),
         ("Access key ID,Secret access key,Policies\na,b,p.json", "is named policy"),
     ],
-    ids=range(9),
+    ids=range(15),
 )
 def test_a_policy_of_the_auth_file_is_never_ignored(tmp_path, text, line):
     (tmp_path / "keys").write_text(text)
     with pytest.raises(ValueError, match=line):
         read_credentials(tmp_path / "keys")
+
+
+def test_a_boundary_alone_limits_a_key_of_the_auth_file(tmp_path):
+    (tmp_path / "keys").write_text(f"{KEY}boundary = {json.dumps(policy(allow('Scan')))}")
+    principal = read_credentials(tmp_path / "keys")["a"].principal
+    assert (principal.policy, principal.boundary.statements[0].actions) == (None, ("dynamodb:scan",))

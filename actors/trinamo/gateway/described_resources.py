@@ -7,6 +7,7 @@ import orjson
 
 from trinamo.gateway.http.protocol import DYNAMODB, Handle, JudgedRequest
 from trinamo.model.requests.errors import ApiError
+from trinamo.model.tables.encryption import uses_managed_key
 from trinamo.model.tables.resource_policies import policy_of
 from trinamo.model.tables.specs import TableSpec
 from trinamo.model.tables.tags import tags_of
@@ -27,14 +28,12 @@ def resource_of(spec: TableSpec | None, need: Need) -> Resource:
         each.name: [key.name for key in each.partition]
         for each in (*spec.local_indexes, *spec.global_indexes)
     }
-    stored, encryption = policy_of(spec, stream), spec.encryption
+    stored = policy_of(spec, stream)
     return Resource(
         None if stored is None else stored_policy(stored.document),
         [spec.keys.partition.name] if index is None else keys.get(index),
         {tag.key: tag.value for tag in tags_of(spec, stream)},
-        has_managed_key=encryption is not None
-        and encryption.enabled
-        and encryption.key in (None, "alias/aws/dynamodb"),
+        has_managed_key=need.table is not None and uses_managed_key(spec.encryption, need.table),
         table_exists=True,
     )
 

@@ -59,6 +59,10 @@ _ORIGINS: Final = {
 }
 
 
+# Their keys are in no request to DynamoDB. They are named, so that a misspelled `dynamodb` is still refused.
+_OTHER_SERVICES: Final = ("cloudformation", "iam", "kms", "s3", "secretsmanager", "sns", "sqs", "sts")
+
+
 def origin_of(key: str) -> Origin | None:
     """Return where the value of a key comes from, None for a key that is not known here."""
     provider, _, claim = key.partition(":")
@@ -66,5 +70,7 @@ def origin_of(key: str) -> Origin | None:
         "." in provider or provider == "saml"
     ):  # of an identity provider: `accounts.google.com:sub`
         return Origin.ACCOUNT
+    if claim and provider in _OTHER_SERVICES:
+        return Origin.REQUEST
     kind, slash, tag = key.partition("/")
     return None if slash and not tag else _ORIGINS.get(kind + slash)

@@ -110,7 +110,7 @@ class Condition:
         if not found:
             return self.if_exists or (self.quantifier == FOR_ALL if self.quantifier else kind.negated)
         filled = [text.filled(values, as_pattern=kind.has_wildcards) for text in self.wanted]
-        wanted = [each for each in filled if each is not None]
+        wanted = {kind.read(each) for each in filled if each is not None}
         results = (_matches(kind, value, wanted) != kind.negated for value in found)
         return (
             any(results) if self.quantifier == FOR_ANY or (denies and not self.quantifier) else all(results)
@@ -128,12 +128,12 @@ class Unevaluable:
         raise Undecided(self.reason)
 
 
-def _matches(kind: Operator, value: str, wanted: Sequence[str]) -> bool:
+def _matches(kind: Operator, value: str, wanted: set[Any]) -> bool:
     try:
         read = kind.read(value)
     except ValueError:
         return False
-    return any(kind.test(read, kind.read(each)) for each in wanted)
+    return read in wanted if kind.test is operator.eq else any(kind.test(read, each) for each in wanted)
 
 
 def read_conditions(tree: Any, *, variables: bool) -> Iterator[Condition]:

@@ -13,7 +13,8 @@ from trinamo.base import frozen
 Values = Callable[[str], Sequence[str]]
 """Returns the values of a condition key, given in lower case; none if it is missing. Raises `Undecided`."""
 
-_VARIABLE: Final = re.compile(r"\$\{\s*([^},]+?)\s*(?:,\s*'([^']*)'\s*)?\}")
+# No two parts can match the same characters, or a text of blanks would take cubic time.
+_VARIABLE: Final = re.compile(r"\$\{([^{},]+)(?:,\s*'([^']*)'\s*)?\}")
 _SPECIAL: Final = re.compile(r"[*?[]")
 _CHARACTERS: Final = ("*", "?", "$")  # `${*}` is a star that is no wildcard
 
@@ -57,7 +58,7 @@ def read_text(written: str, *, variables: bool) -> Text:
     pieces = _VARIABLE.split(written) if variables else [written]
     parts: list[str | Variable] = [pieces[0]]
     for key, default, after in zip(pieces[1::3], pieces[2::3], pieces[3::3], strict=True):
-        parts += [Variable(key, default), after]
+        parts += [Variable(key.strip(), default), after]
     return Text(written, tuple(parts))
 
 

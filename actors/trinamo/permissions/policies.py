@@ -10,14 +10,13 @@ import orjson
 
 from trinamo.base import frozen
 from trinamo.model.requests.errors import invalid_parameters
+from trinamo.model.tables.policy_documents import OF_DOCUMENT, VERSIONS, listed, repetition_in
 from trinamo.permissions.conditions import Condition, Unevaluable, check_keys, read_conditions
 from trinamo.permissions.errors import BadPolicy
 from trinamo.permissions.patterns import Text, is_like, pattern_of, read_text
 
 VERSION: Final = "2012-10-17"  # the earlier one has no variables
 SERVICES: Final = ("dynamodb", "application-autoscaling")
-_VERSIONS: Final = (VERSION, "2008-10-17")
-_OF_DOCUMENT: Final = ("Version", "Id", "Statement")
 _OF_STATEMENT: Final = ("Sid", "Effect", "Action", "NotAction", "Resource", "NotResource", "Condition")
 _PRINCIPALS: Final = ("Principal", "NotPrincipal")
 _ACTION: Final = re.compile(r"\*|[a-z0-9*?-]+:[a-z0-9*?_-]+")
@@ -86,21 +85,26 @@ def check_resource_policy(text: str) -> None:
 
 def _tree_of(document: Any) -> dict[str, Any]:
     if isinstance(document, str):
+        if (reason := repetition_in(document)) is not None:
+            raise BadPolicy(reason)
         try:
             document = orjson.loads(document)
         except orjson.JSONDecodeError as error:
             raise BadPolicy(f"the policy is not JSON: {error}") from None
     if not isinstance(document, dict) or "Statement" not in document:
         raise BadPolicy('a policy is an object such as {"Version": "2012-10-17", "Statement": [...]}')
-    _check_members(document, _OF_DOCUMENT, "a policy")
-    if document.get("Version", VERSION) not in _VERSIONS:
+    _check_members(document, OF_DOCUMENT, "a policy")
+    for name in ("Version", "Id"):
+        if not isinstance(document.get(name, ""), str):
+            raise BadPolicy(f"the {name} of a policy must be a text")
+    if document.get("Version", VERSION) not in VERSIONS:
         raise BadPolicy(f'the Version of a policy is "{VERSION}", not {document["Version"]!r}')
     return document
 
 
 def _label(tree: Any, position: int) -> str:
     sid = tree.get("Sid") if isinstance(tree, dict) else None
-    return f"statement {sid or position}"
+    return f"statement {sid if sid and isinstance(sid, str) else position}"
 
 
 def _check_members(tree: Mapping[str, Any], known: Sequence[str], what: str) -> None:
@@ -116,6 +120,8 @@ def _read_statement(label: str, tree: Any, document: Mapping[str, Any], *, of_re
         _check_members(tree, _OF_STATEMENT + _PRINCIPALS, "a statement")
     else:
         _check_members(tree, _OF_STATEMENT, "a statement of an identity-based policy")
+    if not isinstance(tree.get("Sid", ""), str) and not of_resource:  # stored ones may have any
+        raise BadPolicy("its Sid must be a text")
     variables = document.get("Version") == VERSION
     statement = _without_conditions(label, tree, variables=variables, of_resource=of_resource)
     if not of_resource:
@@ -180,11 +186,6 @@ def _read_principals(given: Any) -> frozenset[str]:
     if isinstance(given, dict):
         return frozenset(_texts(given["AWS"], "Principal") if "AWS" in given else ())
     return frozenset(_texts(given, "Principal"))
-
-
-def listed(value: Any) -> list[Any]:
-    """Return a value that may be one or a list, as a list."""
-    return value if isinstance(value, list) else [value]
 
 
 @lru_cache(_STORED_MAX)

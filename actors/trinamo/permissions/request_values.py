@@ -96,7 +96,7 @@ class RequestValues:
             return _tag(self._request_tags(), key.removeprefix(REQUEST_TAG))
         match key:
             case "aws:tagkeys" if self._action == "UntagResource":
-                return [str(each) for each in member(self._need.part, "TagKeys", list)]
+                return _texts(self._need.part, "TagKeys")
             case "aws:tagkeys":
                 return list(self._request_tags())
             case "aws:currenttime":
@@ -132,6 +132,9 @@ class RequestValues:
             case "dynamodb:returnvalues" if action in (*_RETURNING, "PartiQLUpdate", "PartiQLDelete"):
                 on_failure = member(part, "ReturnValuesOnConditionCheckFailure", str, "NONE")
                 return [each for each in (self._return_values(), on_failure) if each != "NONE"] or ["NONE"]
+            case "dynamodb:returnvalues" if operation == "ExecuteTransaction":  # EXISTS can return its item
+                on_failure = member(part, "ReturnValuesOnConditionCheckFailure", str, "NONE")
+                return [] if on_failure == "NONE" else [on_failure]
             case "dynamodb:returnconsumedcapacity" if not is_partiql:
                 return [member(self._call.parameters, "ReturnConsumedCapacity", str, "NONE")]
         if key == FULL_TABLE_SCAN and action == "PartiQLSelect":
@@ -216,9 +219,13 @@ class RequestValues:
             if name.endswith("Expression"):
                 yield from (self._top_level(node) for node in self._nodes(name) if isinstance(node, Path))
             elif name == "AttributesToGet":
-                yield from map(str, member(self._need.part, name, list, []))
+                yield from self._attributes_to_get()
             else:
                 yield from member(self._need.part, name, dict, {})
+
+    def _attributes_to_get(self) -> list[str]:
+        """A transaction ignores this member, and returns all attributes."""
+        return [] if self._call.operation in IN_TRANSACTIONS else _texts(self._need.part, "AttributesToGet")
 
     def _nodes(self, name: str) -> list[Node]:
         if isinstance(self._need.part, dict) and self._need.part.get(name) is None:
@@ -244,9 +251,7 @@ class RequestValues:
         if self._need.statement is not None:
             has_projection = self._statement.has_columns
         else:
-            has_projection = bool(
-                self._nodes("ProjectionExpression") or member(part, "AttributesToGet", list, [])
-            )
+            has_projection = bool(self._nodes("ProjectionExpression") or self._attributes_to_get())
         if has_projection:
             implied = "SPECIFIC_ATTRIBUTES"
         else:
@@ -270,6 +275,14 @@ class RequestValues:
 _MISMATCH: Final = "The provided key element does not match the schema"
 _NOT_ON_ITEMS: Final = ("UpdateTable", "RestoreTableFromBackup", "RestoreTableToPointInTime")
 """They need actions on items, and name none."""
+
+
+def _texts(part: Any, name: str) -> list[str]:
+    """Return a member that is a list of texts. The operations take a number for its text."""
+    found = member(part, name, list, [])
+    if any(isinstance(each, list | dict) for each in found):
+        raise malformed(f"{name} is invalid")
+    return [str(each) for each in found]
 
 
 def _tag(tags: Mapping[str, str], key: str) -> list[str]:

@@ -57,6 +57,11 @@ def key_arn(encryption: Encryption | None, address: TableAddress) -> str | None:
     return f"{owner}:key/{digits[:8]}-{digits[8:12]}-4{digits[13:16]}-8{digits[17:20]}-{digits[20:32]}"
 
 
+def uses_managed_key(encryption: Encryption | None, address: TableAddress) -> bool:
+    """Whether a table has the key that AWS manages, by whichever name."""
+    return key_arn(encryption, address) == key_arn(Encryption(True, "KMS", None), address)
+
+
 def with_encryption(
     spec: TableSpec, given: Request, address: TableAddress, now: float, *, limited: bool
 ) -> TableSpec:

@@ -4,7 +4,10 @@ Documents that differ in blanks, in the order of members, in a list of one again
 against the ARN of its root have the same canonical form. The texts of the errors are ours.
 """
 
+import json
 import re
+from collections import Counter
+from contextlib import suppress
 from typing import Any, Final
 
 import orjson
@@ -13,8 +16,8 @@ from trinamo.model.requests.errors import ApiError, invalid_parameters
 from trinamo.model.requests.limits import RESOURCE_POLICY_SIZE_MAX
 
 _DEFAULT_VERSION: Final = "2008-10-17"
-_VERSIONS: Final = ("2012-10-17", _DEFAULT_VERSION)
-_OF_DOCUMENT: Final = ("Version", "Id", "Statement")
+VERSIONS: Final = ("2012-10-17", _DEFAULT_VERSION)
+OF_DOCUMENT: Final = ("Version", "Id", "Statement")
 _OF_STATEMENT: Final = (
     *("Sid", "Effect", "Principal", "NotPrincipal"),
     *("Action", "NotAction", "Resource", "NotResource", "Condition"),
@@ -35,6 +38,8 @@ def canonical_document(document: str, partition: str = "aws") -> str:
     except orjson.JSONDecodeError as error:
         raise _invalid(str(error)) from None
     _check_document(tree)
+    if (reason := repetition_in(document)) is not None:
+        raise _invalid(reason)
     return orjson.dumps(_canonical(tree, partition)).decode()
 
 
@@ -51,20 +56,32 @@ def shown_document(stored: str, partition: str) -> str:
 # --- checks
 
 
+def repetition_in(text: str) -> str | None:
+    """Return why IAM refuses a JSON text that has a member twice. A parser keeps the last, and so drops a condition."""
+    repeated: list[str] = []
+
+    def note(pairs: list[tuple[str, Any]]) -> None:
+        repeated.extend(name for name, count in Counter(name for name, _ in pairs).items() if count > 1)
+
+    with suppress(ValueError, RecursionError):  # other checks refuse these
+        json.loads(text, object_pairs_hook=note)
+    return f"an object has {repeated[0]} twice" if repeated else None
+
+
 def _invalid(reason: str) -> ApiError:
     return invalid_parameters(f"Invalid policy document: {reason}")
 
 
 def _check_document(tree: Any) -> None:
-    _check_members(tree, _OF_DOCUMENT, "a policy")
-    if tree.get("Version", _DEFAULT_VERSION) not in _VERSIONS:
-        raise _invalid(f"its Version must be {' or '.join(_VERSIONS)}")
+    _check_members(tree, OF_DOCUMENT, "a policy")
+    if tree.get("Version", _DEFAULT_VERSION) not in VERSIONS:
+        raise _invalid(f"its Version must be {' or '.join(VERSIONS)}")
     if not isinstance(tree.get("Id", ""), str):
         raise _invalid("its Id must be a string")
     if not tree.get("Statement"):
         raise _invalid("it has no Statement")
     sids: set[str] = set()
-    for statement in _listed(tree["Statement"]):
+    for statement in listed(tree["Statement"]):
         _check_statement(statement)
         if sid := statement.get("Sid"):
             if sid in sids:
@@ -94,7 +111,7 @@ def _check_statement(statement: Any) -> None:
     if not isinstance(condition, dict) or not all(map(_is_operands, condition.values())):
         raise _invalid("a Condition must have operators, each with keys and their values")
     principal = statement.get("Principal", {})
-    is_public = principal == "*" or "*" in _listed(principal.get("AWS"))
+    is_public = principal == "*" or "*" in listed(principal.get("AWS"))
     if is_public and statement["Effect"] == "Allow" and not condition:
         raise _invalid("it grants public access: an Allow for the principal * needs a Condition")
 
@@ -113,19 +130,19 @@ def _check_principal(principal: Any) -> None:
     _check_members(principal, _KINDS_OF_PRINCIPALS, "a principal other than *")
     if not principal or not all(map(_is_text, principal.values())):
         raise _invalid("a principal must be named by a string or a list of strings")
-    for name in _listed(principal.get("AWS", [])):
+    for name in listed(principal.get("AWS", [])):
         if not _PRINCIPAL.fullmatch(name):
             raise _invalid(f"the principal {name} is neither an account nor the ARN of a user or role")
 
 
 def _is_text(value: Any) -> bool:
     """Whether a value is a string, or a list of strings that is not empty."""
-    return value != [] and all(isinstance(each, str) for each in _listed(value))
+    return value != [] and all(isinstance(each, str) for each in listed(value))
 
 
 def _is_operands(keys: Any) -> bool:
     return isinstance(keys, dict) and all(
-        isinstance(each, str | int | float) for values in keys.values() for each in _listed(values)
+        isinstance(each, str | int | float) for values in keys.values() for each in listed(values)
     )
 
 
@@ -133,8 +150,8 @@ def _is_operands(keys: Any) -> bool:
 
 
 def _canonical(tree: Tree, partition: str) -> Tree:
-    statements = [_canonical_statement(each, partition) for each in _listed(tree["Statement"])]
-    return _ordered({**tree, "Statement": statements}, _OF_DOCUMENT)
+    statements = [_canonical_statement(each, partition) for each in listed(tree["Statement"])]
+    return _ordered({**tree, "Statement": statements}, OF_DOCUMENT)
 
 
 def _canonical_statement(statement: Tree, partition: str) -> Tree:
@@ -142,7 +159,7 @@ def _canonical_statement(statement: Tree, partition: str) -> Tree:
     for name in ("Principal", "NotPrincipal"):
         principal = canonical.get(name)
         if isinstance(principal, dict) and "AWS" in principal:
-            principal["AWS"] = _unwrapped([_as_arn(each, partition) for each in _listed(principal["AWS"])])
+            principal["AWS"] = _unwrapped([_as_arn(each, partition) for each in listed(principal["AWS"])])
     return _ordered(canonical, _OF_STATEMENT)
 
 
@@ -161,5 +178,6 @@ def _ordered(tree: Tree, order: tuple[str, ...]) -> Tree:
     return {name: tree[name] for name in order if name in tree} | tree
 
 
-def _listed(value: Any) -> list[Any]:
+def listed(value: Any) -> list[Any]:
+    """Return a value that may be one or a list, as a list."""
     return value if isinstance(value, list) else [value]

@@ -1,16 +1,19 @@
 """The policies that users give: as objects, as files, or as a role or function of a template."""
 
 import os
-from collections.abc import Callable, Mapping, Sequence
+from collections import Counter
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 import orjson
 
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
+from trinamo.model.tables.policy_documents import repetition_in
 from trinamo.permissions.principals import read_principal
 from trinamo.server.init.declarations import Declared, Given, guarded, read_declaration
+from trinamo.server.init.declarations.cloudformation import Template
 from trinamo.server.init.declarations.cloudformation.roles import FUNCTIONS, ROLE, read_role, resources_of
 from trinamo.server.init.declarations.documents import parse, read_source
 
@@ -58,17 +61,28 @@ def _parsed(given: Any) -> Any:
     """Return the tree of a JSON text, and anything else as it is."""
     if not isinstance(given, str) or _is_path(given):
         return given
+    if (reason := repetition_in(given)) is not None:
+        raise ValueError(f"the policy: {reason}")
     try:
         return orjson.loads(given)
     except orjson.JSONDecodeError as error:
         raise ValueError(f"the policy is not JSON: {error}") from None
 
 
+def _read(path: Path) -> Any:
+    source = read_source(path)
+    tree = parse(source)
+    is_template = isinstance(tree, dict) and "Resources" in tree  # IAM never sees its text
+    if not is_template and (reason := repetition_in(source.text)) is not None:
+        raise ValueError(f"{path}: {reason}")
+    return tree
+
+
 def _documents(given: Any, *, in_list: bool = False) -> list[Any] | None:
     """Return the policies that are given, None for a template."""
     tree = _parsed(given)
     if _is_path(given):
-        tree = {"Resources": {}} if Path(given).is_dir() else parse(read_source(Path(given)))
+        tree = {"Resources": {}} if Path(given).is_dir() else _read(Path(given))
     if isinstance(tree, list | tuple) and not in_list:
         if _is_path(given) and not all(isinstance(each, dict) for each in tree):
             raise ValueError(f"{given}: this is no policy")
@@ -92,32 +106,54 @@ def _of_template(template: Declared, wanted: str | None, parameters: Mapping[str
     described: Tree = {}
 
     def read() -> None:
-        functions: dict[str, Callable[[], Tree]] = {}
-        roles: dict[str, Callable[[], Tree]] = {}
+        exports = {}
+        for stack in found.stacks if len(found.stacks) > 1 else ():
+            exports |= stack.exports()
         for stack in found.stacks:
-            functions |= stack.functions()
-            for logical_id, resource in resources_of(stack, ROLE, *FUNCTIONS):
-                (roles if resource["Type"].value == ROLE else functions)[logical_id] = partial(
-                    read_role, logical_id, resource
-                )
-        described.update((roles | functions)[_chosen(name, wanted, list(functions), list(roles))]())
+            stack.imports = exports
+        choices = [each for stack in found.stacks for each in _choices_in(stack)]
+        described.update(_chosen(name, wanted, choices).read())
 
     guarded(name, read)
     return described
 
 
-def _chosen(template: str, wanted: str | None, functions: list[str], roles: list[str]) -> str:
-    """Return the logical id that is meant. CDK appends eight characters to the ids that its users write."""
-    known = [*functions, *roles]
-    meant = functions or roles if wanted is None else [each for each in known if each == wanted]
-    meant = meant or [each for each in known if each[:-8] == wanted]
+class _Choice(NamedTuple):
+    """A function or role of a stack."""
+
+    stack: str
+    logical_id: str
+    is_function: bool
+    read: Callable[[], Tree]
+
+    @property
+    def names(self) -> tuple[str, str]:
+        return self.logical_id, f"{self.stack}/{self.logical_id}"
+
+
+def _choices_in(stack: Template) -> Iterator[_Choice]:
+    name = Path(stack.source.name).name.partition(".")[0] if stack.resource is None else stack.stack_name()
+    for function, read in stack.functions().items():
+        yield _Choice(name, function, True, read)
+    for logical_id, resource in resources_of(stack, *FUNCTIONS, ROLE):
+        yield _Choice(
+            name, logical_id, resource["Type"].value != ROLE, partial(read_role, logical_id, resource)
+        )
+
+
+def _chosen(template: str, wanted: str | None, choices: list[_Choice]) -> _Choice:
+    """Return the one that is meant. CDK appends eight characters to the ids that its users write."""
+    if wanted is None:
+        meant = [each for each in choices if each.is_function] or choices
+    else:
+        meant = [each for each in choices if wanted in each.names]
+        meant = meant or [each for each in choices if wanted in (name[:-8] for name in each.names)]
     if len(meant) == 1:
         return meant[0]
-    if not known:
+    if not choices:
         raise ValueError(f"{template} has no function and no role")
-    problem = (
-        "has several functions or roles: choose one"
-        if wanted is None
-        else f"has no function or role {wanted}"
-    )
+    problem = "has several functions or roles: choose one" if meant else f"has no function or role {wanted}"
+    counts = Counter(each.logical_id for each in choices)
+    shown = choices if wanted is None else meant or choices
+    known = (each.names[counts[each.logical_id] > 1] for each in shown)
     raise ValueError(f"{template} {problem}; there are {', '.join(known)}")

@@ -14,6 +14,7 @@ No error text contains the content of a line, which may be a secret.
 import configparser
 import csv
 import difflib
+import itertools
 import json
 import re
 from collections.abc import Mapping
@@ -34,7 +35,8 @@ _COLUMNS: Final = {
     "session token": _TOKEN,
     "policy": "policy",
 }
-_OF_PRINCIPAL: Final = ("policy", "context", "principal")
+_LIMITING: Final = ("policy", "boundary")
+_OF_PRINCIPAL: Final = (*_LIMITING, "context", "principal")
 _MEMBERS: Final = {
     "role": "role",
     "boundary": "boundary",
@@ -76,13 +78,17 @@ def read_credentials(path: Path) -> Credentials:
 
 def _check_spelling(path: Path, profile: str, settings: Mapping[str, str]) -> None:
     """Refuse what may be meant as a policy. Ignoring it would leave a key that may do everything."""
-    for name, value in settings.items():
-        if name != "policy" and ("polic" in name or difflib.get_close_matches(name, ["policy"], cutoff=0.8)):
-            raise ValueError(f"{path}: profile {profile} has {name}; the setting is named policy")
-        if name == "policy" and not value and not profile.startswith(_ROW):
-            raise ValueError(f"{path}: profile {profile} has an empty policy")
-        if name != "policy" and re.search(r"^policy\s*[=:]", value, re.MULTILINE | re.IGNORECASE):
-            raise ValueError(f"{path}: profile {profile}: its policy is indented, and so a part of {name}")
+    where = f"{path}: profile {profile}"
+    for (name, value), meant in itertools.product(settings.items(), _LIMITING):
+        if name == meant:
+            if not value and not profile.startswith(_ROW):
+                raise ValueError(f"{where} has an empty {meant}")
+        elif meant.removesuffix("y") in name or difflib.get_close_matches(name, [meant], cutoff=0.8):
+            raise ValueError(f"{where} has {name}; the setting is named {meant}")
+        elif re.search(rf"^{meant}\s*[=:]", value, re.MULTILINE | re.IGNORECASE):
+            raise ValueError(f"{where}: its {meant} is indented, and so a part of {name}")
+    if settings.get("role") and not settings.get("policy") and not profile.startswith(_ROW):
+        raise ValueError(f"{where} has a role, but no policy that names its template")
 
 
 def _with_principal(secret: Secret, key: str, settings: Mapping[str, str], directory: Path) -> Secret:
@@ -97,7 +103,7 @@ def _with_principal(secret: Secret, key: str, settings: Mapping[str, str], direc
     for name in ("context", "parameters"):
         try:
             more |= {name: dict(json.loads(settings[name]))} if settings.get(name) else {}
-        except (ValueError, TypeError):
+        except (ValueError, TypeError, RecursionError):
             raise ValueError(f"its {name} must be a JSON object") from None
     if "boundary" in more:
         more["boundary"] = located(more["boundary"])

@@ -25,9 +25,7 @@ PUT_SHAPE: Final = Structure(
     _ARN,
     Member("Policy", String(), required=True),
     _EXPECTED,
-    Member(
-        "ConfirmRemoveSelfResourceAccess", Boolean()
-    ),  # not needed: the owner always has access to the policy
+    Member("ConfirmRemoveSelfResourceAccess", Boolean()),  # for `trinamo.gateway.authorization`
 )
 GET_SHAPE: Final = Structure("GetResourcePolicyInput", _ARN)
 DELETE_SHAPE: Final = Structure("DeleteResourcePolicyInput", _ARN, _EXPECTED)

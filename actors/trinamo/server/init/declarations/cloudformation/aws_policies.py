@@ -4,11 +4,12 @@ from collections.abc import Mapping
 from typing import Final
 
 Grant = tuple[str, tuple[str, ...]]
-"""Actions, separated by blanks, and what follows the ARN of the table in each resource."""
+"""Actions, separated by blanks and of DynamoDB unless they name a service, and what follows the ARN of the table in each resource."""
 
 _WITH_INDEXES: Final = ("", "/index/*")
 _READ: Final = "GetItem BatchGetItem Query Scan"
 _WRITE: Final = "PutItem UpdateItem BatchWriteItem"
+_READ_SCALING: Final = "application-autoscaling:Describe*"
 READ_STREAM: Final = "DescribeStream GetRecords GetShardIterator"
 
 POLICY_TEMPLATES: Final[Mapping[str, tuple[Grant, ...]]] = {
@@ -39,10 +40,11 @@ STREAM_READER: Final = "AWSLambdaDynamoDBExecutionRole"
 MANAGED: Final[Mapping[str, str]] = {
     **dict.fromkeys(
         ("AdministratorAccess", "PowerUserAccess", "AmazonDynamoDBFullAccess", "AmazonDynamoDBFullAccess_v2"),
-        "*",
+        "* application-autoscaling:*",
     ),
-    "AmazonDynamoDBReadOnlyAccess": f"{_READ} Describe* List* GetResourcePolicy PartiQLSelect",
-    "ReadOnlyAccess": f"{_READ} Describe* List* Get* PartiQLSelect",
+    "DatabaseAdministrator": "*",
+    "AmazonDynamoDBReadOnlyAccess": f"{_READ} Describe* List* GetResourcePolicy PartiQLSelect {_READ_SCALING}",
+    "ReadOnlyAccess": f"{_READ} Describe* List* Get* PartiQLSelect {_READ_SCALING}",
     **dict.fromkeys((STREAM_READER, "AWSLambdaInvocation-DynamoDB"), f"{READ_STREAM} ListStreams"),
 }
 """The actions that each allows on all resources."""

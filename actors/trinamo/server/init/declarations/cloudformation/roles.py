@@ -6,16 +6,20 @@ read is an error, since a policy without it would be another one.
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from typing import Any, Final
 
-from trinamo.permissions.policies import VERSION, is_served, listed
+from trinamo.model.tables.policy_documents import listed
+from trinamo.permissions.policies import VERSION, is_served
 from trinamo.server.init.declarations.cloudformation import aws_policies
 from trinamo.server.init.declarations.cloudformation.template import TABLES, Node, Template
 from trinamo.server.init.declarations.reading import table_arn
+from trinamo.server.init.declarations.source import Unresolved
 
 Tree = dict[str, Any]
 
 ROLE: Final = "AWS::IAM::Role"
+ROLE_OF_SERVICE: Final = "IamRoleLambdaExecution"  # the Serverless Framework makes it
 _OF_SAM: Final = ("AWS::Serverless::Function", "AWS::Serverless::StateMachine")
 FUNCTIONS: Final = ("AWS::Lambda::Function", *_OF_SAM)
 _ATTACHED: Final = {
@@ -54,18 +58,29 @@ def read_role(logical_id: str, resource: Node) -> Tree:
         documents = [*_of_sam(properties, logical_id), *_of_connectors(template, logical_id)]
         if boundary.value is None:
             boundary = template.root["Globals"]["Function"]["PermissionsBoundary"].chosen()
-    found = {"policy": [*documents, *_attached(template, role)], "principal": role}
+    found = {"policy": [*documents, *attached(template, role)], "principal": role}
     return found if boundary.value is None else found | {"boundary": list(managed(boundary))}
 
 
 def _role_named(arn: Node) -> Tree:
     name = arn.text().rpartition("/")[2]
+    wanted = _ids_by_name(arn.template).get(name, name)
     for logical_id, resource in resources_of(arn.template, ROLE):
-        if name in (logical_id, resource["Properties"]["RoleName"].value):
+        if logical_id == wanted:
             return read_role(logical_id, resource)
     raise ValueError(
         f"{arn.source}: the role {name} is not in this template: give its policy, or its own template"
     )
+
+
+def _ids_by_name(template: Template) -> dict[str, str]:
+    """Return the logical ids of the roles that have a RoleName."""
+    ids = {}
+    for logical_id, resource in resources_of(template, ROLE):
+        with suppress(Unresolved):  # whatever names that role is not known either
+            if (name := resource["Properties"]["RoleName"].evaluate()) is not None:
+                ids[str(name)] = logical_id
+    return ids
 
 
 def document_of(document: Node, name: str) -> Tree:
@@ -104,7 +119,7 @@ def allowing(name: str, table: str, *grants: aws_policies.Grant) -> Tree:
     statements = [
         {
             "Effect": "Allow",
-            "Action": [f"dynamodb:{action}" for action in actions.split()],
+            "Action": [each if ":" in each else f"dynamodb:{each}" for each in actions.split()],
             "Resource": [table + suffix for suffix in suffixes],
         }
         for actions, suffixes in grants
@@ -122,11 +137,12 @@ def managed(arn: Node) -> Iterator[Tree]:
     of_aws = _OF_AWS.fullmatch(text)
     if of_aws is not None and of_aws[1] in aws_policies.MANAGED:
         yield allowing(of_aws[1], "*", (aws_policies.MANAGED[of_aws[1]], ("",)))
-    elif of_aws is None or "dynamodb" in text.lower():
+    elif of_aws is None or re.search("dynamodb|deny", text, re.IGNORECASE):
         raise ValueError(f"{arn.source}: the statements of the policy {text} are only known on AWS")
 
 
-def _attached(template: Template, role: str) -> Iterator[Tree]:
+def attached(template: Template, role: str) -> Iterator[Tree]:
+    """Yield the policies that name a role, given by its logical id."""
     for logical_id, resource in resources_of(template, *_ATTACHED):
         properties = resource["Properties"]
         roles = properties[_ATTACHED[resource["Type"].text()]]
@@ -136,12 +152,12 @@ def _attached(template: Template, role: str) -> Iterator[Tree]:
 
 def _role_ids(roles: Node) -> Iterator[str]:
     template = roles.template
-    of_sam = {f"{name}Role" for name, _ in resources_of(template, *_OF_SAM)}
-    ids = {str(each["Properties"]["RoleName"].value): name for name, each in resources_of(template, ROLE)}
+    implicit = {ROLE_OF_SERVICE, *(f"{name}Role" for name, _ in resources_of(template, *_OF_SAM))}
+    ids = _ids_by_name(template)
     is_list = isinstance(roles.value, Sequence) and not isinstance(roles.value, str)
     for written in (roles.child(*each) for each in enumerate(roles.value)) if is_list else [roles]:
         match written.value:
-            case {"Ref": str(name)} if name in of_sam:  # SAM's roles are no resources
+            case {"Ref": str(name)} if name in implicit:  # these roles are no resources
                 yield name
             case _:
                 yield from (ids.get(each.text(), each.text()) for each in _one_or_many(written))

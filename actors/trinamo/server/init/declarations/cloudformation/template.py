@@ -171,6 +171,8 @@ class Node:
                 return template.reading.join(source, "", [orjson.dumps(value).decode()])
             case "Fn::Base64", str(text):
                 return template.reading.join(source, "", [base64.b64encode(text.encode()).decode()])
+            case "Fn::ImportValue", str(export) if export in template.imports:
+                return template.reading.given.parameters.get(export, template.imports[export])
             case "Fn::ImportValue", str(export):
                 return template.reading.require(export, source, f"the export {export} is only known on AWS")
         raise ValueError(
@@ -241,6 +243,8 @@ class Template:
     invented_names: dict[str, "Template"] = attrs.field(factory=dict)  # of all stacks, with their owners
     functions: Callable[[], dict[str, Callable[[], dict[str, Any]]]] = dict
     """Returns the functions that are no resources, each with what reads its role."""
+    imports: Mapping[str, str] = attrs.field(factory=dict)
+    """The exports of other stacks, as far as they are known."""
     _nested: dict[str, "Template"] = attrs.field(factory=dict, init=False)
     _conditions: dict[str, bool] = attrs.field(factory=dict, init=False)
 
@@ -262,6 +266,16 @@ class Template:
                     continue
                 with self.reading.part():
                     found.update(attrs.evolve(section, value={key: written[key]}).entries())
+        return found
+
+    def exports(self) -> dict[str, str]:
+        """Return the values that this stack exports, without those that cannot be evaluated here."""
+        found = {}
+        for _, member in self.root["Outputs"].entries():
+            with self.reading.optional("this export"):
+                output = member()
+                if output["Export"].value is not None:
+                    found[output["Export"]["Name"].text()] = output["Value"].text()
         return found
 
     def include(self, location: Node) -> tuple[Source, Any]:

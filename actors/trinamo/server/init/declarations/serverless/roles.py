@@ -7,7 +7,9 @@ from trinamo.permissions.policies import VERSION
 from trinamo.server.init.declarations.cloudformation import Node, Template, aws_policies
 from trinamo.server.init.declarations.cloudformation.roles import (
     ROLE,
+    ROLE_OF_SERVICE,
     allowing,
+    attached,
     document_of,
     managed,
     read_role,
@@ -22,7 +24,7 @@ from trinamo.server.init.declarations.source import Source
 def read_function_role(
     template: Template, variables: Variables, source: Source, functions: Mapping[str, Any], name: str
 ) -> dict[str, Any]:
-    """Return the `policy` and `principal` of a function. Raises `ValueError`."""
+    """Return the `policy`, `boundary` and `principal` of a function. Raises `ValueError`."""
     provider = Node(template, variables.lookup("provider"), source.at("provider"))
     function = Node(template, functions[name], source.at("functions", name))
     shared = provider["iam"]["role"].chosen()
@@ -51,4 +53,12 @@ def read_function_role(
         arn = stream["arn"].evaluate() if isinstance(stream.value, Mapping) else stream.value
         if arn is not None and (table := table_of_stream(arn)) is not None:
             documents.append(allowing(name, table_arn(template.region, table), aws_policies.STREAM_CONNECTOR))
-    return {"policy": documents, "principal": name}
+    found = {
+        "policy": documents if own else [*documents, *attached(template, ROLE_OF_SERVICE)],
+        "principal": name,
+    }
+    of_shared = shared["permissionsBoundary"], provider["rolePermissionsBoundary"]
+    for boundary in (function["iamPermissionsBoundary"],) if own else of_shared:
+        if boundary.chosen().value is not None:
+            return found | {"boundary": list(managed(boundary))}
+    return found
