@@ -1,5 +1,6 @@
 """Global tables with strong consistency."""
 
+import json
 from contextlib import asynccontextmanager
 
 import pytest
@@ -466,6 +467,12 @@ async def test_local_settings_are_each_regions_own_and_indexes_are_everywhere(au
         await table.call(B, "UpdateTable", DeletionProtectionEnabled=True)
         recovery = {"PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": True}}
         await table.call(B, "UpdateContinuousBackups", **recovery)
+        allow = {"Effect": "Allow", "Principal": {"AWS": "111122223333"}, "Action": "dynamodb:GetItem"}
+        policy = json.dumps({"Version": "2012-10-17", "Statement": [allow | {"Resource": arns[B]}]})
+        await table.call(B, "PutResourcePolicy", ResourceArn=arns[B], Policy=policy)
+        assert (await table.refusal(A, "GetResourcePolicy", ResourceArn=arns[A]))[
+            0
+        ] == "PolicyNotFoundException"
         for region, is_set in ((A, False), (B, True)):
             assert (
                 bool((await table.call(region, "ListTagsOfResource", ResourceArn=arns[region]))["Tags"])
