@@ -16,6 +16,7 @@ from trinamo.client import Key as OwnKey
 db = boto3.resource("dynamodb")
 client, rows = db.meta.client, db.Table("rows")
 errors = client.exceptions
+session = get_session()
 GROUP = Key("id").eq("a")
 
 
@@ -49,13 +50,13 @@ def two_pages():
 
 
 async def first_page_with_aiobotocore():
-    async with get_session().create_client("dynamodb") as aio:
+    async with session.create_client("dynamodb") as aio:
         return (await aio.scan(TableName="rows"))["Items"]  # short_pages
 
 
 async def add_with_aiobotocore():
     add = {"UpdateExpression": "ADD v :v", "ExpressionAttributeValues": {":v": {"N": "1"}}}
-    async with get_session().create_client("dynamodb") as aio:
+    async with session.create_client("dynamodb") as aio:
         await aio.update_item(TableName="rows", Key={"id": {"S": "a"}, "n": {"N": "0"}}, **add)  # lost_answer
 
 
@@ -283,13 +284,16 @@ import app
 
 ROWS = {
     "TableName": "rows",
-    "AttributeDefinitions": [{"AttributeName": name, "AttributeType": kind} for name, kind in (("id", "S"), "nN", "vN")],
-    "GlobalSecondaryIndexes": [
-        {"IndexName": "by-v", "KeySchema": [{"AttributeName": "v", "KeyType": "HASH"}], "Projection": {"ProjectionType": "ALL"}}
-    ],
+    "AttributeDefinitions": [{"AttributeName": name, "AttributeType": kind} for name, kind in (("id", "S"), "nN")],
     "KeySchema": [{"AttributeName": "id", "KeyType": "HASH"}, {"AttributeName": "n", "KeyType": "RANGE"}],
     "BillingMode": "PAY_PER_REQUEST",
     "StreamSpecification": {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"},
+}
+INDEXED = {
+    "AttributeDefinitions": [*ROWS["AttributeDefinitions"], {"AttributeName": "v", "AttributeType": "N"}],
+    "GlobalSecondaryIndexes": [
+        {"IndexName": "by-v", "KeySchema": [{"AttributeName": "v", "KeyType": "HASH"}], "Projection": {"ProjectionType": "ALL"}}
+    ],
 }
 
 
@@ -320,10 +324,9 @@ def pytest_timeout_set_timer(item):
     return True
 
 
-def fill():
-    app.client.create_table(**ROWS)
-    for n in range(4):
-        app.put(n)
+def fill(**more):
+    app.client.create_table(**ROWS | more)
+    app.with_batch_writer(range(4))
     assert len(app.first_page()) == 4
 
 
@@ -459,7 +462,7 @@ import pytest
 from botocore.config import Config
 
 import app
-from conftest import fill
+from conftest import INDEXED, fill
 
 
 def test_a_paginator(rows):
@@ -573,7 +576,12 @@ def test_a_worker_may_leave_a_job_for_the_next_time(rows):
     assert rows.scan()["Count"] == 8
 
 
-def test_a_report_from_an_index(rows):
+@pytest.fixture
+def indexed(dynamodb_url):
+    fill(**INDEXED)
+
+
+def test_a_report_from_an_index(indexed):
     app.put(7, v=1)
     assert app.store_a_report() == 1
 
