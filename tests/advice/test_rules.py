@@ -159,6 +159,13 @@ def test_an_update_is_applied_twice_unless_its_condition_fails_the_second_time(c
     assert rules(cluster) == ["applied-twice"] * twice
 
 
+def test_a_write_long_after_a_read_is_other_work(cluster, table, monkeypatch):
+    monkeypatch.setattr("trinamo.advice.writes.READ_BEFORE_S", -1)
+    table.get_item(Key=KEY)
+    table.put_item(Item=KEY)
+    assert rules(cluster) == []
+
+
 @pytest.mark.parametrize(("locked", "found"), [(2, []), (3, ["read-then-write"])])
 def test_a_transaction_may_guard_a_write_by_another_item_that_was_read(cluster, table, locked, found):
     fill(table, 4, version=1)

@@ -132,6 +132,16 @@ async def test_a_stale_answer_is_the_one_that_the_engine_gave_before_the_write(a
     assert len(stale) == len(READS)
 
 
+async def test_the_consistent_part_of_a_batch_is_never_stale(autojump_clock):
+    asked = {"rows": {"Keys": [key(7)], "ConsistentRead": True}, "more": {"Keys": [key(7)]}}
+    async with bench() as b:
+        await b.send("CreateTable", {**TABLE, "TableName": "more"})
+        for table in asked:
+            await b.send("PutItem", {"TableName": table, "Item": key(7)}, author="somebody")
+        answer = await b.send("BatchGetItem", {"RequestItems": asked}, Behaviour.STALE_READS)
+    assert answer["Responses"] == {"rows": [key(7)], "more": []}
+
+
 async def test_a_write_is_settled_by_time_and_by_a_later_one_that_is_not_recorded(autojump_clock):
     get = "GetItem", {**ROWS, "Key": key(7)}
     async with bench() as b:

@@ -63,7 +63,9 @@ def project(tmp_path_factory, request):
     """Sleeps of an hour in it would end the run, unless they are skipped."""
     folder = tmp_path_factory.mktemp("chaos")
     write(folder, FILES)
-    return folder, *run(folder, "--dynamodb-chaos", "-n", request.param, "--dist", "loadfile")
+    return folder, *run(
+        folder, "--dynamodb-chaos", "--dynamodb-usage", "-n", request.param, "--dist", "loadfile"
+    )
 
 
 def test_of_all_examples_exactly_the_faulty_library_fails(examples):

@@ -42,7 +42,7 @@ class Rule(Enum):
     APPLIED_TWICE = Wording(
         "A retry would apply this update twice",
         "SDKs repeat a request whose answer was lost. If the result must be exact, add a condition that fails the second"
-        " time, or use TransactWriteItems, whose token makes it happen once.",
+        " time, or use TransactWriteItems, whose token makes it happen once, and retry its conflicts.",
     )
     NEVER_EXPIRES = Wording(
         "An item will not expire",
