@@ -19,7 +19,13 @@ class Logger:
     def __getattr__(self, method: str) -> Any:
         if method.startswith("_"):  # tools that inspect modules ask for such names
             raise AttributeError(method)
-        return getattr(load_structlog().get_logger(*self._names, **self._context), method)
+        structlog = load_structlog()
+        if structlog.is_configured():
+            return getattr(structlog.get_logger(*self._names, **self._context), method)
+        # The default traceback draws all local variables: keys, and requests so large that it takes minutes.
+        *steps, _ = structlog.get_config()["processors"]
+        plain = structlog.dev.ConsoleRenderer(colors=False, exception_formatter=structlog.dev.plain_traceback)
+        return getattr(structlog.wrap_logger(None, [*steps, plain], **self._context), method)
 
 
 def before_first_event(configure: Callable[[], None]) -> None:
