@@ -188,3 +188,11 @@ def test_another_account_needs_both_policies(root, having):
         assert root.code("UpdateTable", {**T, "SSESpecification": encryption}) == ""
         assert root.ask("DescribeTable", T)["Table"]["SSEDescription"]["Status"] == "ENABLED"
         assert foreign.code("GetItem", asked) == code
+
+
+def test_a_role_acts_in_the_account_of_the_key_that_it_stands_in_for(running, root):
+    other = Caller(running, OTHER)
+    assert other.code("CreateTable", DOCS) == ""
+    with running.acting_as(policy(OWN_KEYS)):
+        assert (root.code("GetItem", get("ann")), other.code("GetItem", get("ann"))) == ("", "")
+        assert other.code("GetItem", get("ann", ARN + "docs")) == DENIED

@@ -392,3 +392,4 @@ def test_the_policies_of_caller_resource_and_boundary_act_together():
     assert is_allowed(everything, boundary=policy(allow("GetItem")))
     assert not is_allowed(everything, boundary=policy(allow("PutItem")))
     assert not is_allowed(nothing, boundary=everything)
+    assert not is_allowed(everything, boundary=policy(allow(), deny("GetItem")))

@@ -309,3 +309,11 @@ def test_a_deeply_nested_member_is_no_failure_of_the_server(cluster):
         assert caller.code("PutResourcePolicy", {"ResourceArn": ARN + "docs", "Policy": text})
         with pytest.raises(ValueError, match="must be a text"):
             read_principal({"policy": text}, "0" * 12)
+
+
+@pytest.mark.parametrize("member", [{"Action": "GetItem"}, {"Resource": "docs"}], ids=["action", "resource"])
+def test_a_table_refuses_a_deny_that_could_never_match(cluster, member):
+    text = json.dumps(policy(deny(Principal="*") | member))
+    answer = Caller(cluster).ask("PutResourcePolicy", {"ResourceArn": ARN + "docs", "Policy": text})
+    assert "Invalid policy document: statement 1" in answer["message"]
+    assert len(stored_policy(text).statements) == 1

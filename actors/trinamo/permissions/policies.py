@@ -124,7 +124,7 @@ def _read_statement(label: str, tree: Any, document: Mapping[str, Any], *, of_re
         raise BadPolicy("its Sid must be a text")
     variables = document.get("Version") == VERSION
     statement = _without_conditions(label, tree, variables=variables, of_resource=of_resource)
-    if not of_resource:
+    if statement.denies or not of_resource:
         _check_forms(statement)
     if not statement.not_action and not any(map(is_served, statement.actions)):
         return attrs.evolve(statement, resources=())  # it never matches, so its keys need not be known
