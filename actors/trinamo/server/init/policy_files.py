@@ -106,7 +106,7 @@ def _of_template(template: Declared, wanted: str | None, parameters: Mapping[str
     described: Tree = {}
 
     def read() -> None:
-        exports = {}
+        exports: dict[str, str] = {}
         for stack in found.stacks if len(found.stacks) > 1 else ():
             exports |= stack.exports()
         for stack in found.stacks:
