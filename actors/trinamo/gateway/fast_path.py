@@ -16,13 +16,12 @@ That costs a dozen coroutines and two switches of tasks, although most requests 
 
 from collections.abc import Callable, Iterable
 from functools import partial
-from itertools import repeat
-from typing import Any, Final, NamedTuple
+from typing import Any, Final
 
 import trio
 
 from trinamo.actor import Outbox
-from trinamo.base import OperatingError, OutcomeUnknown, PartitionId
+from trinamo.base import OperatingError, OutcomeUnknown, PartitionId, immutable
 from trinamo.base.log import Logger
 from trinamo.cluster import CatalogView, PartitionRecord, Router
 from trinamo.cluster.view import Routes
@@ -50,6 +49,7 @@ _Check = Callable[[Request], Expressions]
 _MakeWrite = Callable[[Request, Expressions, Table], Put | Delete | Update]
 _Render = Callable[[Any], bytes | ApiError | None]
 """Turns what a partition has answered for one request, or its error, into the argument of `Done`."""
+_Waiter = tuple[_Render, Done]
 _Step = tuple[PartitionRecord, Get | ItemWrite, _Render, bool]
 """A partition, what a request asks of it, the function for the answer, and whether it may share its message."""
 Track = Callable[[str, Done], Done]
@@ -71,12 +71,13 @@ class _MustWait(Exception):
         self.render = render
 
 
-class _Call(NamedTuple):
+@immutable
+class _Call:
     """One message to a partition: a `Get`, or writes. Each of them has a request that waits."""
 
     route: PartitionRecord
     parts: list[Any]
-    waiting: list[tuple[_Render, Done]]
+    waiting: list[_Waiter]
 
 
 def _untracked(_operation: str, done: Done) -> Done:
@@ -149,13 +150,14 @@ class FastPath:
                 steps.append((step, done))
                 continue
             route, part, render, may_share = step
-            call = shared.get(route.partition) if may_share else None
-            if call is None:
-                steps.append(call := _Call(route, [], []))
+            waiter = render, track(request.operation, done)
+            if may_share and (call := shared.get(route.partition)) is not None:
+                call.parts.append(part)
+                call.waiting.append(waiter)
+            else:
+                steps.append(call := _Call(route, [part], [waiter]))
                 if may_share:
                     shared[route.partition] = call
-            call.parts.append(part)
-            call.waiting.append((render, track(request.operation, done)))
 
     def _prepare(self, request: ApiRequest) -> _Step | bytes | None:
         """Return what a request asks of a partition, its result if nothing, or None for the general path."""
@@ -176,9 +178,9 @@ class FastPath:
         return found
 
     def _send(self, call: _Call) -> None:
-        route, parts, waiting = call
+        route, parts = call.route, call.parts
         message = parts[0] if isinstance(parts[0], Get) else Write(route.epoch, tuple(parts))
-        self.in_flight += len(waiting)
+        self.in_flight += len(parts)
         try:
             self._router.call_once(route, message, partial(self._on_answer, call))
         except Exception:
@@ -186,16 +188,16 @@ class FastPath:
             raise
 
     def _on_answer(self, call: _Call, answer: object) -> None:
-        waiting = call.waiting.copy()
-        call.waiting.clear()  # only the first answer counts
-        self.in_flight -= len(waiting)
         if isinstance(answer, OperatingError):
             self._router.forget_leader(call.route.partition)
-        answers = answer.results if isinstance(answer, WriteResults) else repeat(answer)
-        for (render, done), each in zip(waiting, answers, strict=False):
-            self._finish(render, each, done)
+        waiting = call.waiting
+        while waiting:  # only the first answer finds them
+            part = answer.results[-len(waiting)] if isinstance(answer, WriteResults) else answer
+            self._finish(waiting.pop(0), part)
 
-    def _finish(self, render: _Render, answer: object, done: Done) -> None:
+    def _finish(self, waiter: _Waiter, answer: object) -> None:
+        render, done = waiter
+        self.in_flight -= 1
         try:
             result = render(answer)
         except _MustWait as later:
