@@ -8,10 +8,19 @@ from threading import Event
 
 import boto3
 import pytest
+import trio
+import trio.testing
 
 from cli.calls import error_of, output_of, run_in_process
 from dynamodb.server import command, wait_until
 from s3.moto_server import serving_s3
+from trinamo.cli.data import copier
+from trinamo.client.caller import Caller
+from trinamo.client.environment import SystemEnvironment
+from trinamo.client.retries import Policy
+from trinamo.copying.definitions import find_table
+from trinamo.copying.progress import CopyFailed
+from upstream.engines import scripted
 
 KEY = [{"AttributeName": "id", "KeyType": "HASH"}]
 TYPES = [{"AttributeName": "id", "AttributeType": "N"}]
@@ -145,12 +154,63 @@ def test_a_side_is_a_url_or_a_region(sides):
     assert "the target: give a URL such as" in error_of("copy", sides.server.url, "localhost:8000", status=2)
 
 
+@pytest.mark.parametrize("count", [0, 1])
+def test_a_table_is_not_copied_into_itself(sides, count):
+    sides.fill(count)
+    again = sides.server.url.replace("127.0.0.1", "127.1")
+    assert "is the source's table itself" in error_of("copy", sides.server.url, again, status=1)
+
+
+def test_a_copy_waits_for_a_table_that_throttles_and_says_so(sides, monkeypatch):
+    monkeypatch.setattr(copier, "_RETRIES", Policy(tries_max=1))
+    monkeypatch.setattr(copier, "THROTTLED_PAUSE_S", 0.0)
+    sides.fill(1)
+    sides.server.change("faults", verb="throttle", operation="BatchWriteItem", count=3)
+    ended = run_in_process(*sides.words)
+    assert (ended.status, ended.stderr.count("the target throttles")) == (0, 1)
+    assert sides.are_equal()
+    monkeypatch.setattr(copier, "THROTTLED_MAX_S", 0.0)
+    sides.server.change("faults", verb="throttle", operation="Scan")
+    ended = run_in_process(*sides.words, "--table", "orders=again")
+    assert (ended.status, "Scan at the target: Throttling" in ended.stderr) == (1, True)
+
+
+def test_the_session_token_is_taken_out_of_errors(sides, monkeypatch):
+    def quote(_, headers):
+        text = f"The Canonical String should have been {headers['x-amz-security-token']}"
+        return 400, json.dumps({"__type": "x#InvalidSignatureException", "message": text}).encode()
+
+    keys = {"AWS_ACCESS_KEY_ID": "a", "AWS_SECRET_ACCESS_KEY": "b", "AWS_SESSION_TOKEN": "the/session/token"}
+    for name, value in keys.items():
+        monkeypatch.setenv(name, value)
+    sides.fill(0)
+    with scripted(quote) as (url, received):
+        received.append("ListTables")
+        assert error_of("copy", sides.server.url, url, status=1).endswith("have been [redacted]\n")
+    monkeypatch.setenv("AWS_SESSION_TOKEN", "the/session\ntoken")
+    assert "line break in a header" in error_of(*sides.words, status=1)
+
+
+def test_the_wait_for_a_table_has_an_end():
+    class Creating:
+        async def call(self, operation, parameters):
+            return {"Table": {"TableStatus": "CREATING"}}
+
+    async def find():
+        with trio.fail_after(86_400):
+            await find_table(Caller(Creating(), SystemEnvironment(), Policy()), "orders")
+
+    with pytest.raises(CopyFailed, match="orders is still CREATING"):
+        trio.run(find, clock=trio.testing.MockClock(autojump_threshold=0))
+
+
 def interrupted(sides):
     sides.fill(30)
     create(sides.target)
     words = command(*sides.words, "--rate", "5", "--segments", "1")
     with subprocess.Popen(words, stderr=subprocess.PIPE) as process:
         wait_until(lambda: len(items(sides.target)) >= 3, "items arrive", 60)
+        assert "is in use by another copy" in error_of(*sides.words, status=1)
         process.send_signal(signal.SIGINT)
         assert b"the same command continues the copy" in process.communicate(timeout=60)[1]
     assert process.returncode == 130

@@ -2,7 +2,7 @@
 
 import zlib
 from collections.abc import Mapping
-from typing import Any, Protocol
+from typing import Any, Final, Protocol
 
 from trinamo.client.destination import Destination
 from trinamo.client.environment import Environment
@@ -11,6 +11,8 @@ from trinamo.client.http_client import ANSWER_S_MAX, HttpClient, Response
 from trinamo.client.transport import Lost, dump, load
 from trinamo.model.requests.operations import SERVICES, STREAMS
 from trinamo.model.requests.signing import Credentials, sign, stamp
+
+_SECRET_SIZE_MIN: Final = 8  # `test` and `any` are words of messages, and no secrets
 
 
 class CredentialSource(Protocol):
@@ -68,4 +70,17 @@ class HttpTransport:
         checksum = response.headers.get("x-amz-crc32")
         if checksum is not None and checksum != str(zlib.crc32(response.body)):
             raise Lost("the answer is corrupt: its checksum does not match")
+        if (
+            response.status != 200 and credentials.token is not None
+        ):  # DynamoDB quotes it if a signature is wrong
+            return Response(response.status, response.headers, redacted(response.body, credentials.token))
         return response
+
+
+def redacted(error: bytes, secret: str) -> bytes:
+    """Return the body of an error without a secret. One with items of the user stays as it is."""
+    if len(secret) < _SECRET_SIZE_MIN or b'"Item"' in error:
+        return error
+    for written in secret, secret.replace("/", "\\/"):
+        error = error.replace(written.encode(), b"[redacted]")
+    return error

@@ -15,6 +15,7 @@ from trinamo.server.init.declarations.api_files import request_like
 Warn = Callable[[str], None]
 
 POLL_S: Final = 0.25
+WAIT_MAX_S: Final = 600.0  # only a restore or an import takes longer to create a table
 _INDEXES: Final = ("GlobalSecondaryIndexes", "LocalSecondaryIndexes", "VectorIndexes")
 _OPTIONAL: Final = (
     "SSEDescription",  # first, since a key belongs to one account and Region
@@ -46,6 +47,13 @@ class Table:
         """What differs for a later table of this name. Some servers give no id."""
         return str(self.described.get("TableId") or self.described.get("CreationDateTime"))
 
+    def is_same(self, other: "Table") -> bool:
+        """Whether both are one table, perhaps by two addresses, or in two Regions of a server that has none."""
+        members = "TableName", "TableId", "CreationDateTime"
+        return "CreationDateTime" in self.described and all(
+            self.described.get(each) == other.described.get(each) for each in members
+        )
+
     @property
     def key(self) -> dict[str, str]:
         """The type of each key attribute, the partition key first."""
@@ -61,7 +69,8 @@ class Table:
 
 
 async def find_table(caller: Caller, name: str) -> Table | None:
-    """Return a table when it can be read and written, None if there is none."""
+    """Return a table when it can be read and written, None if there is none. Raises `CopyFailed`."""
+    until = caller.environment.monotonic() + WAIT_MAX_S
     while True:
         try:
             described = (await caller.call("DescribeTable", {"TableName": name}))["Table"]
@@ -69,6 +78,10 @@ async def find_table(caller: Caller, name: str) -> Table | None:
             return None
         if described["TableStatus"] not in ("CREATING", "DELETING"):
             return Table(caller, described)
+        if caller.environment.monotonic() > until:
+            raise CopyFailed(
+                f"{name} is still {described['TableStatus']} after {WAIT_MAX_S / 60:.0f} minutes"
+            )
         await caller.environment.sleep(POLL_S)
 
 
@@ -138,7 +151,9 @@ async def copy_settings(source: Table, target: Table, expiry: str | None, warn: 
         lacking += await _try(target, "UpdateTimeToLive", request, "time to live")
     if tags := await _tags(source, warn):
         request = {"ResourceArn": target.described.get("TableArn"), "Tags": tags}
-        lacking += await _try(target, "TagResource", request, "tags")
+        if failed := await _try(target, "TagResource", request, "tags"):
+            found = await _tags(target, lambda _: None)  # dynalite takes them, and answers no object
+            lacking += [] if all(tag in found for tag in tags) else failed
     for setting_name in lacking:
         warn(f"{target.name} in the target lacks a setting of the source: {setting_name}")
     if others := await _other_settings(source, warn):
@@ -153,11 +168,11 @@ async def _try(target: Table, operation: str, request: dict[str, Any], setting: 
     return []
 
 
-async def _tags(source: Table, warn: Warn) -> list[dict[str, str]]:
+async def _tags(table: Table, warn: Warn) -> list[dict[str, str]]:
     tags: list[dict[str, str]] = []
-    request = {"ResourceArn": source.described.get("TableArn")}
+    request = {"ResourceArn": table.described.get("TableArn")}
     while True:
-        answer = await _ask(source, "ListTagsOfResource", request, warn)
+        answer = await _ask(table, "ListTagsOfResource", request, warn)
         tags += [tag for tag in answer.get("Tags", ()) if not tag["Key"].startswith("aws:")]  # AWS's own
         if not answer.get("NextToken"):
             return tags

@@ -19,6 +19,7 @@ from trinamo.model.values.numbers import canonical
 Item = dict[str, Any]
 
 PAGE_ITEMS_MAX: Final = 500
+_BATCH_SIZE_MAX: Final = 4 << 20  # of JSON. A request may have 16 MB, and one item of 400 KB can take 3 MB
 _PAGES_A_SECOND: Final = 10  # with a rate, so that the load is even
 
 
@@ -64,7 +65,20 @@ async def scan(
 
 
 async def put_all(table: Table, items: Iterable[Item]) -> None:
-    await write_all(table.caller, table.name, [{"PutRequest": {"Item": item}} for item in items])
+    await _write(table, [{"PutRequest": {"Item": item}} for item in items])
+
+
+async def _write(table: Table, writes: Iterable[dict[str, Any]]) -> None:
+    some: list[dict[str, Any]] = []
+    size = 0
+    for write in writes:
+        more = len(orjson.dumps(write))
+        if size + more > _BATCH_SIZE_MAX:
+            await write_all(table.caller, table.name, some)
+            some, size = [], 0
+        some.append(write)
+        size += more
+    await write_all(table.caller, table.name, some)
 
 
 async def read_keys(table: Table, keys: Sequence[Item]) -> dict[bytes, Item]:
@@ -86,7 +100,7 @@ async def synchronize(source: Table, target: Table, keys: Sequence[Item], pace: 
             else {"PutRequest": {"Item": item}}
             for key in some
         ]
-        await write_all(target.caller, target.name, writes)
+        await _write(target, writes)
 
 
 def key_of(item: Item, names: Iterable[str]) -> Item:

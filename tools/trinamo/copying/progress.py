@@ -1,6 +1,9 @@
 """How far a copy has come, and the file from which another run continues."""
 
+import fcntl
 import os
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, Final
 
@@ -41,6 +44,28 @@ class TableProgress:
 
 Progress = dict[str, TableProgress]
 """By the name of the table in the target."""
+
+
+@contextmanager
+def locked(path: Path) -> Iterator[None]:
+    """Keep other runs from the progress in a file: the scan of one would undo what the other follows. Raises `CopyFailed`."""
+    lock = path.with_name(f"{path.name}.lock")  # the file itself is replaced
+    try:
+        file = lock.open("ab")
+    except OSError as error:
+        raise CopyFailed(f"{path}: {error.strerror}") from None
+    with file:
+        try:
+            fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            is_ours = os.fstat(file.fileno()).st_nlink > 0  # else its run has ended only now
+        except BlockingIOError:
+            is_ours = False
+        if not is_ours:
+            raise CopyFailed(f"{path} is in use by another copy")
+        try:
+            yield
+        finally:
+            lock.unlink(missing_ok=True)
 
 
 def read_progress(path: Path, between: str) -> Progress:

@@ -47,6 +47,10 @@ async def check_target(source: Table, name: str, plan: Plan, progress: Progress)
         raise CopyFailed(f"--follow needs a stream on {source.name} in the source; any view type will do")
     if target is None:
         return None
+    if target.is_same(source):
+        raise CopyFailed(
+            f"{name} in the target is the source's table itself: give another target, or --table {name}=NEW"
+        )
     if known is not None and known.target_identity == target.identity:
         if (known.source, known.source_identity) != (source.name, source.identity):
             raise CopyFailed(
@@ -143,6 +147,9 @@ class TableCopy:
     async def verify(self, *, repair: bool, on_items: Callable[[int], None] = lambda _: None) -> Verdict:
         """Compare the tables. After a repair the result is that of a second comparison."""
         plan = self.plan
+        if repair:
+            await _check_identity(self.source, "source")
+            await _check_identity(self.target, "target")
         verification = Verification(self.source, self.target, self.expiry, plan.pace, plan.segments, on_items)
         verdict = await verification.run(repair=repair)
         if repair and verdict.differing:
@@ -151,17 +158,27 @@ class TableCopy:
         return verdict
 
 
+async def _check_identity(table: Table, side: str) -> None:
+    found = await find_table(table.caller, table.name)
+    if found is None or found.identity != table.identity:
+        raise CopyFailed(
+            f"{table.name} in the {side} was deleted or replaced during the copy: nothing is repaired"
+        )
+
+
 async def _newest_position(source: Table) -> str:
     """Return a position in the stream from which no later change is missed.
 
-    LATEST cannot be saved: it would mean the moment of the resumption. So the stream is read from its beginning. To stop
-    too early is harmless, so the clocks need not agree.
+    LATEST cannot be saved: it would mean the moment of the resumption. So the stream is read from its beginning, until a
+    round through its shards has no old change: an old position could be trimmed during the scan. To stop too early loses
+    nothing, so the clocks need not agree.
     """
     begun = source.caller.environment.wall()
     stream = Stream(source.caller, source.name, "oldest", POLL_S)
+    recent: set[str] = set()  # the shards that have answered since the last old change
     try:
-        while (changes := await stream.next_changes()) and changes[-1].at < begun:
-            pass
+        while (changes := await stream.next_changes()) and changes[-1].shard not in recent:
+            recent = recent | {changes[-1].shard} if changes[-1].at >= begun else set()
     except StopAsyncIteration:
         raise CopyFailed(f"the stream of {source.name} was disabled") from None
     return stream.checkpoint

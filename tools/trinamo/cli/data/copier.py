@@ -20,32 +20,46 @@ from trinamo.cli.common.values import display_item
 from trinamo.client.client import Client
 from trinamo.client.connection import over_http
 from trinamo.client.environment import SystemEnvironment
-from trinamo.client.errors import ClientError
+from trinamo.client.errors import ClientError, Throttled
 from trinamo.client.retries import Policy
 from trinamo.copying.definitions import Table, find_table
 from trinamo.copying.items import Pace
-from trinamo.copying.progress import CopyFailed, Progress, read_progress, write_progress
+from trinamo.copying.progress import CopyFailed, Progress, locked, read_progress, write_progress
 from trinamo.copying.table_copy import Plan, TableCopy, check_target
 
 SAVE_S: Final = 1.0
 FOLLOWING: Final = "trinamo: following the source; stop its writers, then press Ctrl-C to finish and verify"
 _RETRIES: Final = Policy(tries_max=30, pause_s=0.05)
-"""About a minute: a small provisioned table throttles, and a copy should outlast a restart of either side."""
+"""About a minute, so that a copy outlasts a restart of either side."""
+THROTTLED_MAX_S: Final = 1_800.0  # an item of 400 KB takes a write unit 400 s, and the scans compete for it
+THROTTLED_PAUSE_S: Final = 1.0
 
 
 class _Side(Client):
-    """A client whose errors say to which side they belong."""
+    """A client that waits for a table with little capacity, and whose errors say to which side they belong."""
 
     side = ""
     place = ""
     """Names the tables that it reaches."""
+    _has_warned = False
 
     async def call(self, operation: str, parameters: Mapping[str, Any]) -> dict[str, Any]:
-        try:
-            return await super().call(operation, parameters)
-        except ClientError as error:
-            error.add_note(f"{operation} at the {self.side}")
-            raise
+        until = self.environment.monotonic() + THROTTLED_MAX_S
+        while True:
+            try:
+                return await super().call(operation, parameters)
+            except ClientError as error:
+                if not isinstance(error, Throttled) or self.environment.monotonic() >= until:
+                    error.add_note(f"{operation} at the {self.side}")
+                    raise
+            except ValueError as error:  # credentials that no header can hold
+                raise CopyFailed(f"{operation} at the {self.side}: {error}") from None
+            if not self._has_warned:
+                self._has_warned = True
+                warn(
+                    f"the {self.side} throttles {operation}; the copy waits, and is faster with more capacity"
+                )
+            await self.environment.sleep(THROTTLED_PAUSE_S)
 
 
 @attrs.frozen
@@ -118,6 +132,7 @@ class Copier:
             # Commands for different tables may run side by side, so each has a file of its own.
             digest = hashlib.sha256(ascii((between, sorted(self.tables.items()))).encode()).hexdigest()
             path = self.state or Path(f"trinamo-copy-{digest[:8]}.json")
+            stack.enter_context(locked(path))
             self._progress = read_progress(path, between)
             save = partial(self._save, path, between)
             plan = Plan(target, Pace(target.environment, self.rate), self.segments, self.follow, warn)
