@@ -5,6 +5,7 @@ import pytest
 from console.browser import Browser
 from console.calls import make_table, put
 from dynamodb.server import Server, serving
+from upstream.engines import as_remote
 
 
 @pytest.fixture(autouse=True)
@@ -17,7 +18,7 @@ def _state(monkeypatch, tmp_path, server: Server) -> None:
 def test_the_console_says_where_it_is_connected_and_resets_its_own_tables(
     browser: Browser, server: Server
 ) -> None:
-    target = server.url.replace("127.0.0.1", "0.0.0.0")
+    target = as_remote(server.url)
     with serving("--upstream", target) as front:
         browser.open(f"{front.url}/#/cluster")
         browser.wait_for(f"Connected to {target}, which is not this machine. Only tables of this run")

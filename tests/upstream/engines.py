@@ -31,8 +31,8 @@ def puts(name, count):
 
 
 def as_remote(url):
-    """The same server by an address that does not count as loopback. The kernel takes it for this machine."""
-    return url.replace("127.0.0.1", "0.0.0.0")
+    """The same server by a short form of 127.0.0.1, which the resolver knows and Trinamo does not take for loopback."""
+    return url.replace("127.0.0.1", "127.1")
 
 
 def names(engine):

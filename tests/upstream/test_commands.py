@@ -176,10 +176,10 @@ def test_the_differences_of_all_workers_are_reported_once(moto_url, tmp_path):
         ("--upstream http://127.0.0.1:1 --nodes 3", "--nodes needs Trinamo's own nodes"),
         ("--upstream http://127.0.0.1:1 --compare http://127.0.0.1:1", "--compare needs Trinamo's own nodes"),
         ("--compare http://127.0.0.1:1 --processes", "--processes does not work with --compare"),
-        ("--compare http://0.0.0.0:1 --host 0.0.0.0", "listening beyond loopback needs --auth"),
+        ("--compare http://127.1:1 --host 0.0.0.0", "listening beyond loopback needs --auth"),
         ("--upstream http://127.0.0.1:1 --processes", "--processes needs Trinamo's own nodes"),
-        ("--upstream http://0.0.0.0:1 --host 0.0.0.0", "listening beyond loopback needs --auth"),
-        ("--upstream http://0.0.0.0:1 --cors *", "--cors '*' needs --auth"),
+        ("--upstream http://127.1:1 --host 0.0.0.0", "listening beyond loopback needs --auth"),
+        ("--upstream http://127.1:1 --cors *", "--cors '*' needs --auth"),
     ],
 )
 def test_wrong_flags_are_refused_in_one_line(flags, line):

@@ -188,6 +188,72 @@ async def test_an_endpoint_that_does_not_answer_fails_no_request(engine, tmp_pat
         assert (lost.fired, paths(cluster)) == (1, [])
 
 
+@pytest.mark.parametrize(
+    ("operation", "read"),
+    [
+        ("Query", QUERY | {"IndexName": "kinds", "Limit": 2}),
+        ("ExecuteStatement", {"Statement": "SELECT * FROM events WHERE id = 'a' ORDER BY \"at\""}),
+    ],
+)
+async def test_another_order_is_a_difference_where_one_was_asked_for(engine, tmp_path, operation, read):
+    async with comparing(engine.url, tmp_path) as cluster:
+        await fill_events(cluster)
+        await cluster.request(operation, read)
+        assert paths(cluster) == []
+        mirror = cluster._cluster.mirror
+        send = mirror.engine.send
+
+        async def backwards(operation, parameters):
+            page = orjson.loads(await send(operation, parameters))
+            return orjson.dumps(page | {"Items": page["Items"][::-1]})
+
+        mirror.engine.send = backwards
+        await cluster.request(operation, read)
+        assert [name for name, _ in paths(cluster)] == [operation]
+
+
+async def test_what_the_prefix_changes_is_no_difference(engine, tmp_path):
+    async with comparing(engine.url, tmp_path) as cluster:
+        for start in 5, "a", "orders":
+            await call(cluster, "ListTables", {"ExclusiveStartTableName": start})
+        await cluster.request("CreateTable", table("x" * 255))
+        assert paths(cluster) == []
+        assert shown(cluster)["not_compared"] == {"the name of the table has no room for the prefix": 1}
+
+
+@pytest.mark.parametrize("depth", [251, 300])
+async def test_a_write_that_is_nested_too_deeply_to_be_kept_is_counted(engine, tmp_path, depth):
+    async with comparing(engine.url, tmp_path) as cluster:
+        await cluster.load(table("orders"))
+        body = b'{"TableName":"orders","Item":{"id":{"S":"a"}},"Unknown":%b}' % (b"[" * depth + b"]" * depth)
+        assert await cluster.call("PutItem", body) == (200, b"{}")
+        await cluster.request("GetItem", GET)
+        assert paths(cluster) == []
+        assert shown(cluster)["not_compared"] == {"a request is nested too deeply": 2}
+
+
+async def test_a_write_that_is_cancelled_between_both_makes_no_difference(engine, tmp_path):
+    async with comparing(engine.url, tmp_path) as cluster:
+        await cluster.load(table("orders"))
+        mirror = cluster._cluster.mirror
+        send = mirror.engine.send
+        with trio.CancelScope() as scope:
+
+            async def cancel(*_):
+                scope.cancel()
+                await trio.sleep_forever()
+
+            mirror.engine.send = cancel
+            await cluster._cluster.ask("PutItem", {"TableName": "orders", "Item": key()})
+        mirror.engine.send = send
+        assert await cluster.request("GetItem", GET) == {"Item": key()}
+        assert paths(cluster) == []
+
+
+def consumed(index, units):
+    return {"ConsumedCapacity": {"GlobalSecondaryIndexes": {index: {"CapacityUnits": units}}}}
+
+
 def event(kind, at):
     return {"kind": {"S": kind}, "at": {"S": at}}
 
@@ -207,6 +273,10 @@ def event(kind, at):
         ({"Items": [event("x", "1"), event("y", "2")]}, {"Items": [event("y", "2"), event("x", "1")]}, Rule("all", ["kind"]), True),
         ({"Items": [event("x", "1")]}, {"Items": [event("y", "2"), event("x", "1")]}, Rule("some", []), False),
         ({"Items": [event("x", "1")]}, {"Items": [event("y", "2")]}, Rule("some", []), True),
+        ({"Items": [event("x", "1")]}, {"Items": [event("y", "2"), event("x", "1")]}, Rule("some", ["kind"]), True),
+        ({"Items": [event("x", "1")]}, {"Items": [event("x", "2"), event("x", "1")]}, Rule("some", ["kind"]), False),
+        (consumed("Status", 1), consumed("Status", 2), Rule(), True),
+        (consumed("byDateTime", 1), consumed("byDateTime", 2), Rule(), True),
     ],
 )  # fmt: skip
 def test_only_what_dynamodb_leaves_open_may_differ(ours, theirs, rule, differs):

@@ -1,9 +1,13 @@
 """Trinamo in front of another engine: what passes, what is injected, and what is refused."""
 
+import random
+
 import orjson
 import pytest
 import trio
 
+from trinamo.gateway.chaos.at_random import RandomChaos
+from trinamo.gateway.layers import Place
 from trinamo.model.requests.signing import Credentials
 from trinamo.server.control.live_cluster import NeedsNodes
 from trinamo.server.upstream.forwarder import RemoteFailed
@@ -42,11 +46,27 @@ async def test_answers_and_errors_are_the_engines(engine, tmp_path):
             assert await call(cluster, operation, request) == (direct.status, direct.body)
 
 
+@pytest.mark.parametrize("chaos", [False, True])
+async def test_odd_requests_get_the_engines_answers(engine, tmp_path, chaos):
+    nested = b'{"M":{"a":' * 200 + b'{"S":"x"}' + b"}}" * 200
+    async with front(engine.url, tmp_path, temporary=True) as cluster:
+        await cluster.load(table("orders"))
+        if chaos:
+            at_random = RandomChaos(1e-9, random.Random(0), lambda: 0.0, lambda: 0)
+            cluster._cluster.layers.set(Place.CHAOS, at_random)
+        put = b'{"TableName":"orders","Item":{"id":{"S":"a"}%b}%b}'
+        status, body = await cluster.call("PutItem", put % (b',"v":' + nested, b""))
+        assert (status, b"Nesting Levels have exceeded" in body) == (400, True)
+        assert await cluster.call("PutItem", put % (b"", b',"Unknown":' + nested)) == (200, b"{}")
+
+
 async def test_usage_is_what_the_engine_has_consumed(engine, tmp_path):
     async with front(engine.url, tmp_path) as cluster:
         await cluster.load(table("orders"))
         await call(cluster, "PutItem", {**PUT, "Item": key() | {"text": {"S": "x" * 2500}}})
         assert cluster._cluster.meter.snapshot().total(WRITE_UNITS, table="orders") == 3
+        ignored = {"Statement": 5, "Statements": [1]}
+        assert await cluster.request("GetItem", {"TableName": "orders", "Key": key("b"), **ignored}) == {}
 
 
 async def test_a_write_without_an_answer_is_sent_once(tmp_path):

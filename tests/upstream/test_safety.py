@@ -72,6 +72,7 @@ UNCLEAR = [
     ("UpdateTable", {"TableName": "mine", "replicaUpdates": []}),
     ("DeleteBackup", {"BackupArn": ["any"]}),
     ("BatchWriteItem", {"RequestItems": [{"theirs": []}]}),
+    ("BatchWriteItem", {"RequestItems": {f"table{n}": [] for n in range(101)}}),  # a DescribeTable for each
     ("TransactWriteItems", {"TransactItems": [{"put": {"TableName": "theirs"}}]}),
     ("TransactWriteItems", {"TransactItems": [[{"Put": {"TableName": "theirs"}}]]}),
     ("ExecuteStatement", {"Statement": "SELECT * FROM mine; DELETE FROM theirs WHERE id = 'a'"}),
@@ -243,11 +244,15 @@ async def test_the_replicas_of_a_temporary_table_are_removed_with_it(tmp_path):
         assert (await engine.describe())["tables"] == []
 
 
-async def test_the_tables_of_a_run_that_has_ended_are_nobodys(engine, tmp_path):
-    async with front(engine.url, tmp_path) as cluster:
+@pytest.mark.parametrize("is_remote", [False, True])
+async def test_the_tables_of_a_run_that_has_ended_are_nobodys(engine, tmp_path, is_remote):
+    url = as_remote(engine.url) if is_remote else engine.url
+    async with front(url, tmp_path) as cluster:
         await cluster.load(table("orders"))
-        assert await cluster._cluster.finish() == [f"these tables stay at {engine.url}: orders"]
-    async with front(engine.url, tmp_path) as cluster:
+        stay, later = await cluster._cluster.finish()
+        assert stay == f"these tables stay at {url}: orders"
+        assert ("no reset of a later run" in later, "--allow-writes" in later) == (True, is_remote)
+    async with front(url, tmp_path) as cluster:
         await cluster.reset()
     assert names(engine) == ["orders"]
 

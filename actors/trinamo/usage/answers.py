@@ -31,6 +31,7 @@ from trinamo.usage.meter import Meter
 
 _NAME: Final = re.compile(r"[a-zA-Z0-9_.-]{3,255}")
 _WRITING_STATEMENT: Final = re.compile(r"\s*(?:insert|update|delete|exists)\b", re.IGNORECASE)
+_STATEMENTS: Final = {"BatchExecuteStatement": "Statements", "ExecuteTransaction": "TransactStatements"}
 _NAME_SIZE_MAX: Final = 1_024  # of an ARN
 
 
@@ -95,7 +96,7 @@ def _charges(
     operation: str, table: TableAddress, parameters: dict[str, Any], answer: dict[str, Any]
 ) -> Iterator[Charge]:
     consumed = answer.get("ConsumedCapacity") or []
-    writes = operation in WRITES or _has_writing_statement(parameters)
+    writes = operation in WRITES or _has_writing_statement(operation, parameters)
     first: Resource | None = None
     for each in consumed if isinstance(consumed, list) else [consumed]:
         address = table_address(each.get("TableName", table.name), table.account, table.region)
@@ -130,6 +131,10 @@ def _consumed(table: TableAddress, consumed: dict[str, Any], measure: str) -> It
         yield Charge(Resource(table), VECTOR_SEARCH_BYTES, consumed["VectorSearchRequestBytes"])
 
 
-def _has_writing_statement(parameters: dict[str, Any]) -> bool:
-    statements = parameters.get("Statements") or parameters.get("TransactStatements") or [parameters]
+def _has_writing_statement(operation: str, parameters: dict[str, Any]) -> bool:
+    """The engine has checked only the members that the operation has."""
+    if operation == "ExecuteStatement":
+        statements = [parameters]
+    else:
+        statements = parameters.get(_STATEMENTS[operation], ()) if operation in _STATEMENTS else []
     return any(_WRITING_STATEMENT.match(each.get("Statement", "")) for each in statements)

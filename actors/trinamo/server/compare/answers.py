@@ -17,7 +17,7 @@ _MASK: Final = "(varies)"
 _VARYING: Final = frozenset(
     {
         *("TableId", "TableStatus", "IndexStatus", "Status", "ItemCount", "TableSizeBytes", "IndexSizeBytes"),
-        *("LatestStreamArn", "LatestStreamLabel", "KMSMasterKeyArn", "SizeEstimateRangeGB"),
+        *("LatestStreamArn", "LatestStreamLabel", "KMSMasterKeyArn"),
     }
 )
 _PASSING: Final = frozenset({"Backfilling", "LastIncreaseDateTime", "LastDecreaseDateTime", "NextToken"})
@@ -37,7 +37,7 @@ class Rule(NamedTuple):
     """How the `Items` of two answers are compared."""
 
     pages: str = "one"
-    """`one`: a page with the same page. `all`: all pages of both. `some`: a page with all pages of the other."""
+    """`one`: a page with the same page. `all`: all pages of both. `some`: a first page with all pages of the other."""
     order: Sequence[str] | None = None
     """The attributes by which items are in order. None: all items have their place."""
 
@@ -63,8 +63,16 @@ def mismatches(ours: Tree, theirs: Tree, rule: Rule = Rule()) -> list[Mismatch]:
         return [Mismatch("Error", _outcome(ours), _outcome(theirs))]
     if rule.pages == "some" and "Error" not in ours:
         extra = _bag(ours.get("Items")) - _bag(theirs.get("Items"))
-        return [Mismatch("Items", orjson.loads(item), MISSING) for item in extra]
+        if extra:
+            return [Mismatch("Items", orjson.loads(item), MISSING) for item in extra]
+        first = _places(ours, rule)
+        return list(_compare("Items", first, _places(theirs, rule)[: len(first)]))
     return list(_compare("", _normal(ours, rule), _normal(theirs, rule)))
+
+
+def _places(answer: Tree, rule: Rule) -> list[Tree]:
+    """Return of each item the attributes that give it its place."""
+    return [{name: item.get(name) for name in rule.order or ()} for item in answer.get("Items") or ()]
 
 
 def _outcome(answer: Tree) -> str:
@@ -104,7 +112,9 @@ def _normal(tree: Any, rule: Rule) -> Any:
 def _member(member: str, value: Any, rule: Rule) -> Any:
     if value == ANY:
         return ANY
-    if member in _VARYING or member.endswith("DateTime"):
+    if (member in _VARYING or member.endswith("DateTime")) and not isinstance(value, dict | list):
+        return _MASK  # otherwise it is the name of a table or an index
+    if member == "SizeEstimateRangeGB":
         return _MASK
     if member in _ITEMS:
         return _item(value)

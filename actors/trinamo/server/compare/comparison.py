@@ -6,8 +6,8 @@
 4. A read that differs is repeated at the other for a moment, since it may have been stale there.
 """
 
-from collections.abc import Callable, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager, suppress
 from typing import Final, NamedTuple
 
 import orjson
@@ -111,29 +111,55 @@ class Comparison:
         if request.background and effect is Effect.NONE:
             return await handle(request)
         try:
-            parameters = orjson.loads(orjson.dumps(request.parameters))  # the operation changes them
-        except orjson.JSONEncodeError:  # nested far too deeply to be valid
-            return await handle(request)
+            # A copy, since the operation changes them, and as deep as they lie in the file of a difference.
+            [[[parameters]]] = orjson.loads(orjson.dumps([[[request.parameters]]]))
+        except orjson.JSONEncodeError:
+            return await self._too_deep(handle, request, effect)
         is_of_stream = "/stream/" in str(parameters.get("ResourceArn"))
         if operation not in COMPARED or effect is Effect.BEYOND or is_of_stream:
             return self._only_local(operation, parameters, await _perform(handle, request))
         async with self.turn:
-            before = {fault: fault.fired for fault in self._local.faults()}
-            answer = await _perform(handle, request)
-            fired = {fault.name for fault, count in before.items() if fault.fired > count}
-            try:
-                if await self._compare(self._read(operation, parameters, answer), answer, fired):
-                    request.notes += (f"differs from {self._differences.target}",)
-                self._differences.compared += 1
-            except _Skipped as reason:
-                self._differences.not_compared[str(reason)] += 1
-            except Exception as error:  # noqa: BLE001 - whatever the other answers, the client gets the local answer
-                _log.error("comparison failed", operation=operation, exc_info=error)
-                self._differences.not_compared["the comparison has failed"] += 1
-                self._mirror.set_aside(frozenset({""}), "the comparison has failed")
+            with self._aside_if_cancelled(operation, parameters):
+                return await self._in_turn(handle, request, parameters)
+
+    async def _in_turn(self, handle: Handle, request: ApiRequest, parameters: Tree) -> bytes | ApiError:
+        operation = request.operation
+        before = {fault: fault.fired for fault in self._local.faults()}
+        answer = await _perform(handle, request)
+        fired = {fault.name for fault, count in before.items() if fault.fired > count}
+        try:
+            if await self._compare(self._read(operation, parameters, answer), answer, fired):
+                request.notes += (f"differs from {self._differences.target}",)
+            self._differences.compared += 1
+        except _Skipped as reason:
+            self._differences.not_compared[str(reason)] += 1
+        except Exception as error:  # noqa: BLE001 - whatever the other answers, the client gets the local answer
+            _log.error("comparison failed", operation=operation, exc_info=error)
+            self._differences.not_compared["the comparison has failed"] += 1
+            self._mirror.set_aside(frozenset({""}), "the comparison has failed")
         if answer is None:
             raise ReplyDropped
         return answer
+
+    async def _too_deep(self, handle: Handle, request: ApiRequest, effect: Effect) -> bytes | ApiError:
+        """Such a request can succeed, since members that an operation does not have are ignored."""
+        reason = "a request is nested too deeply"
+        self._differences.not_compared[reason] += 1
+        answer = await handle(request)
+        if effect is not Effect.NONE and isinstance(answer, bytes):
+            self._mirror.set_aside(frozenset({""}), reason)
+        return answer
+
+    @contextmanager
+    def _aside_if_cancelled(self, operation: str, parameters: Tree) -> Iterator[None]:
+        """A client in this process can cancel a write that only one of both has performed."""
+        try:
+            yield
+        except trio.Cancelled:
+            with suppress(ApiError):
+                changed = frozenset(map(name_of, tables_in(operation, parameters).changed))
+                self._mirror.set_aside(changed, "a write was cancelled")
+            raise
 
     def _only_local(
         self, operation: str, parameters: Tree, answer: bytes | ApiError | None
@@ -165,6 +191,8 @@ class Comparison:
         if isinstance(answer, ApiError) and ("fail_before" in fired or self._has_passing_cause(answer)):
             raise _Skipped(_REFUSED)
         self.reads.forget(request.changed)
+        if not all(map(self._mirror.engine.has_room_for, request.tables)):
+            self._mirror.set_aside(request.tables, "the name of the table has no room for the prefix")
         if (reason := self._mirror.why_aside(request.tables)) is not None:
             await self._stay_aside(request, answer, reason)
             raise _Skipped(reason)
@@ -264,14 +292,23 @@ class Comparison:
         whole = self.reads.add(parameters, request.tables, ours, size)
         asked = request._replace(parameters=whole_request(parameters))
         if whole is not None:
-            [table] = request.tables
-            order = (
-                self._mirror.sort_keys.get((table, str(index)), []) if request.operation == "Query" else []
-            )
-            return asked, whole, Rule("all", order)
+            return asked, whole, Rule("all", self._order_of(request))
         if not is_first(parameters):
             raise _Skipped("a page in the middle of a read without a fixed order")
-        return asked, ours, Rule("some", [])
+        return asked, ours, Rule("some", self._order_of(request))
+
+    def _order_of(self, request: _Request) -> list[str]:
+        """Return the attributes by which a Scan, a statement or the Query of an index must be in order."""
+        if request.operation == "Query":
+            [table] = request.tables
+            return self._mirror.sort_keys.get((table, request.parameters["IndexName"]), [])
+        if request.operation == "Scan":
+            return []
+        from trinamo.partiql import parse
+        from trinamo.partiql.syntax import Select
+
+        body = parse(request.parameters["Statement"]).body
+        return [each.name for each in body.order] if isinstance(body, Select) else []
 
     # -- the other endpoint -----------------------------------------------------------------------------------
 

@@ -4,7 +4,6 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from functools import partial
 from typing import Any, Final, NoReturn
 
-import orjson
 import trio
 
 from trinamo.base import NodeId
@@ -30,7 +29,7 @@ from trinamo.server.service.node_slot import NodeSlot
 from trinamo.server.upstream.batch_parts import processed_request
 from trinamo.server.upstream.engine import RemoteEngine, open_engine
 from trinamo.server.upstream.faults import send_with_faults
-from trinamo.server.upstream.forwarder import tree_of
+from trinamo.server.upstream.forwarder import json_of, tree_of
 from trinamo.server.upstream.history import History, Write
 from trinamo.server.upstream.metering import asking_capacity, without_capacity
 from trinamo.server.upstream.names import Effect, Tree, effect_of, name_of, tables_in
@@ -132,7 +131,7 @@ class UpstreamCluster(Cluster):
         if operation == "BatchWriteItem":
             parameters = processed_request(parameters, tree_of(answer)) or parameters
         if changed := tables_in(operation, parameters).changed:
-            self._history.add(Write(operation, orjson.dumps(parameters), frozenset(map(name_of, changed))))
+            self._history.add(Write(operation, json_of(parameters), frozenset(map(name_of, changed))))
 
     async def take_baseline(self) -> str:
         return self._baselines.keep(self._history)

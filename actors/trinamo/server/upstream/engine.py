@@ -20,6 +20,7 @@ from trinamo.server.upstream.removal import Patience, Removal, describe_new
 from trinamo.world import Clock, system_random
 
 _RUN_BITS: Final = 48
+_NAME_SIZE_MAX: Final = 255  # DynamoDB: of a table
 
 _log = Logger("trinamo.upstream")
 
@@ -46,6 +47,10 @@ class RemoteEngine:
         """The tables that this run has created, as clients name them."""
         names = (name for name in self._record.tables if name.startswith(self._prefix))
         return sorted(name.removeprefix(self._prefix) for name in names)
+
+    def has_room_for(self, table: str) -> bool:
+        """Whether a name that is not too long stays so with the prefix."""
+        return not _NAME_SIZE_MAX - len(self._prefix) < len(table) <= _NAME_SIZE_MAX
 
     def show(self) -> dict[str, Any]:
         return {
@@ -81,7 +86,9 @@ class RemoteEngine:
             return [f"at {target}, {line}; the next run tries again" for line in await self.reset()]
         kept = self.tables
         self._record.close(discard=True)
-        return [f"these tables stay at {target}: {', '.join(kept)}"] if kept else []
+        changes = "" if self.remote.is_loopback else ", and writes to them will need --allow-writes"
+        later = f"no reset of a later run removes them{changes}"
+        return [f"these tables stay at {target}: {', '.join(kept)}", later] if kept else []
 
     def _change_prefix(self) -> None:
         if self.remote.temporary:

@@ -4,6 +4,7 @@
 2. Answers and errors return byte for byte, except that credentials are taken out of errors: DynamoDB's quote the session token.
 """
 
+import json
 import os
 from collections.abc import AsyncIterator
 from contextlib import AsyncExitStack, asynccontextmanager
@@ -14,7 +15,7 @@ import orjson
 
 from trinamo.client.connection import over_http
 from trinamo.client.errors import NoCredentials, Unreachable, error_of
-from trinamo.client.http import HttpTransport
+from trinamo.client.http import HttpTransport, redacted
 from trinamo.client.transport import Lost, Unsent
 from trinamo.model.requests.errors import ApiError, serialization
 from trinamo.model.requests.signing import Credentials
@@ -22,7 +23,6 @@ from trinamo.server.service.remote import Remote
 from trinamo.server.upstream.environment import ForwardingEnvironment, TrioScheduler
 
 CHECK_S: Final = 10.0
-_SECRET_SIZE_MIN: Final = 8  # `test` and `any` are words of messages, and no secrets
 _STATUSES: Final = frozenset(status.value for status in HTTPStatus if status >= 400)
 
 
@@ -62,11 +62,7 @@ class Forwarder:
 
     async def send(self, operation: str, parameters: dict[str, Any], seconds: float | None = None) -> bytes:
         """Return the body of the answer. Raises `ApiError`."""
-        target = self._remote.target
-        try:
-            body = orjson.dumps(parameters)
-        except orjson.JSONEncodeError:  # nested far deeper than an item may be
-            raise serialization() from None
+        target, body = self._remote.target, json_of(parameters)
         try:
             response = await self._transport.exchange(operation, body, seconds or self._remote.answer_s)
         except (Unsent, Unreachable, NoCredentials, ValueError) as error:
@@ -77,7 +73,7 @@ class Forwarder:
             raise NoAnswer("InternalServerError", text, status=500) from None
         self.is_like_dynamodb = response.headers.get("server") == "Server"
         if response.status != 200:
-            raise _without_credentials(ForwardedError(response.status, response.body), self._transport.signer)
+            raise ForwardedError(response.status, _without_keys(response.body, self.signer))
         if response.body and not response.body.lstrip().startswith(b"{"):
             raise NoAnswer("InternalServerError", f"{target} is not DynamoDB: it answers no JSON", status=500)
         return response.body
@@ -143,13 +139,20 @@ def tree_of(answer: bytes) -> dict[str, Any]:
     return tree
 
 
-def _without_credentials(error: ForwardedError, signer: Credentials | None) -> ForwardedError:
-    if signer is None or error.code in ("ConditionalCheckFailedException", "TransactionCanceledException"):
-        return error  # these carry the user's items
-    body = error.body()
-    key = None if signer.key.isdigit() else signer.key  # at a Trinamo, that is the account of ARNs
-    for secret in signer.token, signer.secret, key:
-        if secret is not None and len(secret) >= _SECRET_SIZE_MIN:
-            for written in secret, secret.replace("/", "\\/"):
-                body = body.replace(written.encode(), b"[redacted]")
-    return error if body == error.body() else ForwardedError(error.status, body)
+def json_of(parameters: dict[str, Any]) -> bytes:
+    """Raises `ApiError`."""
+    try:
+        return orjson.dumps(parameters)
+    except orjson.JSONEncodeError:  # it is nested more than 254 deep, for which the engine has its own error
+        try:
+            return json.dumps(parameters, separators=(",", ":")).encode()
+        except RecursionError:
+            raise serialization() from None
+
+
+def _without_keys(error: bytes, signer: Credentials) -> bytes:
+    """The transport has taken out the session token."""
+    error = redacted(error, signer.secret)
+    return (
+        error if signer.key.isdigit() else redacted(error, signer.key)
+    )  # at a Trinamo, digits are the account

@@ -9,6 +9,7 @@ from enum import Enum, auto
 from typing import Any, Final, NamedTuple
 
 from trinamo.model.requests.errors import ApiError, validation
+from trinamo.model.requests.limits import TRANSACTION_ITEMS_MAX
 
 Tree = dict[str, Any]
 Visit = Callable[[str, bool], str]
@@ -113,7 +114,10 @@ def tables_in(operation: str, parameters: Tree) -> Tables:
             changed.append(table)
         return table
 
-    return Tables(named, changed, with_tables(operation, parameters, collect))
+    request = with_tables(operation, parameters, collect)
+    if len(set(changed)) > TRANSACTION_ITEMS_MAX:  # each would cost a DescribeTable
+        raise _unclear("it changes more tables than any request may")
+    return Tables(named, changed, request)
 
 
 def with_tables(operation: str, parameters: Tree, visit: Visit) -> Tree:

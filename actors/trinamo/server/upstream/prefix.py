@@ -94,7 +94,9 @@ class Prefix:
 
     async def _list(self, operation: str, request: Tree, listing: _Listing) -> bytes:
         """Read all pages and make our own, since the engine's end at tables of others, in an order of its own."""
-        start, limit = request.pop(listing.start, None), request.get(listing.limit)
+        start, limit = request.get(listing.start), request.get(listing.limit)
+        if isinstance(start, str) and (operation != "ListTables" or _NAME.fullmatch(start)):
+            del request[listing.start]  # the engine has the error for an invalid one
         if type(limit) is int and 1 <= limit <= _PAGE_MAX:
             del request[listing.limit]
         else:

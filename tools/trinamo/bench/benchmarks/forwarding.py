@@ -41,8 +41,8 @@ def measure(requests: int, progress: Progress) -> list[Forwarded]:
     """Raises `BenchmarkFailed`."""
     with ExitStack() as stack:
         engine = stack.enter_context(systems.trinamo("--nodes", "1"))
-        # The kernel takes this address for loopback and Trinamo does not, so each write is checked as for AWS.
-        front = stack.enter_context(systems.trinamo("--upstream", f"http://0.0.0.0:{engine.port}"))
+        # Trinamo does not know this short form of 127.0.0.1, so each write is checked as for AWS.
+        front = stack.enter_context(systems.trinamo("--upstream", f"http://127.1:{engine.port}"))
         callers = [stack.enter_context(closing(Caller(each))) for each in (engine, front)]
         callers[1]("CreateTable", _TABLE)
         found = []
