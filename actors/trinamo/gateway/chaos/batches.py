@@ -10,6 +10,7 @@ from typing import Any, Final
 
 import orjson
 
+from trinamo.gateway.batch_parts import add_unprocessed, parts_of, split_batch
 from trinamo.gateway.chaos.engine import Engine, Result, Tree, copied
 from trinamo.gateway.chaos.memory import Memory
 from trinamo.gateway.chaos.schemas import Schema
@@ -20,15 +21,6 @@ from trinamo.model.requests.shapes import read_request
 SchemaOf = Callable[[str], Awaitable[Schema]]
 
 _KEY_SIZE_MAX: Final = 1_024  # DynamoDB: of a sort key
-
-
-def parts_of(parameters: Tree) -> list[tuple[str, Tree]]:
-    """Return the writes or keys of a valid batch, each with its table."""
-    return [
-        (table, part)
-        for table, asked in parameters["RequestItems"].items()
-        for part in (asked["Keys"] if isinstance(asked, dict) else asked)
-    ]
 
 
 class Batches:
@@ -53,37 +45,40 @@ class Batches:
             ids.append((engine.address(table), schema.id_of(item)))
         if len(set(ids)) < len(parts) or not self._may_hold(ids):
             return None
-        (table, first), *rest = parts
-        answer = await engine.perform(RequestItems={table: [first]})
+        sent, left = _only_first(parameters)
+        answer = await engine.perform(**sent)
         if isinstance(answer, ApiError):
             return Result(answer)
         self._held.add(*ids[1:])
         tree = orjson.loads(answer)
-        for table, write in rest:
-            tree.setdefault("UnprocessedItems", {}).setdefault(table, []).append(write)
-        return Result(orjson.dumps(tree), f"{len(rest)} of {len(parts)} writes came back as UnprocessedItems")
+        add_unprocessed("BatchWriteItem", tree, left)
+        return Result(
+            orjson.dumps(tree), f"{len(parts) - 1} of {len(parts)} writes came back as UnprocessedItems"
+        )
 
     async def read(self, engine: Engine, schema_of: SchemaOf) -> Result | None:
         """Return a part of a BatchGetItem that has succeeded. Raises `ApiError`."""
         parameters = engine.request.parameters
-        parts, asked = parts_of(parameters), parameters["RequestItems"]
+        parts = parts_of(parameters)
         ids = [("read", engine.address(table), (await schema_of(table)).id_of(key)) for table, key in parts]
         if not self._may_hold(ids):
             return None
-        (table, first), *rest = parts
-        tree = await engine.ask(
-            "BatchGetItem", {**parameters, "RequestItems": {table: {**asked[table], "Keys": [first]}}}
-        )
+        sent, left = _only_first(parameters)
+        tree = await engine.ask("BatchGetItem", sent)
         self._held.add(*ids[1:])
-        for table, key in rest:
-            tree["Responses"].setdefault(table, [])
-            left = tree.setdefault("UnprocessedKeys", {}).setdefault(table, {**asked[table], "Keys": []})
-            left["Keys"].append(key)
-        return Result(orjson.dumps(tree), f"{len(rest)} of {len(parts)} keys came back as UnprocessedKeys")
+        add_unprocessed("BatchGetItem", tree, left)
+        return Result(
+            orjson.dumps(tree), f"{len(parts) - 1} of {len(parts)} keys came back as UnprocessedKeys"
+        )
 
     def _may_hold(self, ids: Sequence[Hashable]) -> bool:
         repeated = [each for each in ids if self._held.take(each)]
         return len(ids) > 1 and not repeated
+
+
+def _only_first(parameters: Tree) -> tuple[Tree, Tree]:
+    first = next(iter(parameters["RequestItems"])), 0
+    return split_batch(parameters, lambda table, at: (table, at) != first)
 
 
 def _has_valid_keys(item: Any, schema: Schema, *, only_keys: bool) -> bool:

@@ -15,13 +15,13 @@ import trio
 
 from trinamo.base.log import Logger
 from trinamo.faults import Fault
+from trinamo.gateway.batch_parts import processed_request
 from trinamo.gateway.http.protocol import ApiRequest, Handle, ReplyDropped
 from trinamo.model.requests.errors import ApiError, is_safe_to_retry
 from trinamo.server.compare.answers import ANY, Mismatch, Rule, error_tree, mismatches
 from trinamo.server.compare.differences import Compared, Differences
 from trinamo.server.compare.mirror import Mirror
 from trinamo.server.compare.pages import Reads, TooLarge, has_more, is_first, read_pages, whole_request
-from trinamo.server.upstream.batch_parts import processed_request
 from trinamo.server.upstream.forwarder import NoAnswer, tree_of
 from trinamo.server.upstream.history import Write
 from trinamo.server.upstream.names import Effect, Tree, created_table, effect_of, name_of, tables_in

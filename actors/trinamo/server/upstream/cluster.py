@@ -10,6 +10,7 @@ from trinamo.base import NodeId
 from trinamo.cluster.records import Topology
 from trinamo.faults import Fault, Kind
 from trinamo.faults.verbs import read_verb
+from trinamo.gateway.batch_parts import processed_request
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.gateway.http.protocol import ApiRequest
@@ -26,7 +27,6 @@ from trinamo.server.service.config import Config
 from trinamo.server.service.deployment import Deployment
 from trinamo.server.service.machines import Disk
 from trinamo.server.service.node_slot import NodeSlot
-from trinamo.server.upstream.batch_parts import processed_request
 from trinamo.server.upstream.engine import RemoteEngine, open_engine
 from trinamo.server.upstream.faults import send_with_faults
 from trinamo.server.upstream.forwarder import json_of, tree_of

@@ -6,14 +6,14 @@ from typing import Final
 import orjson
 
 from trinamo.faults import Faults
+from trinamo.gateway.batch_parts import add_unprocessed, split_batch
 from trinamo.gateway.http.protocol import ApiRequest, ReplyDropped
 from trinamo.gateway.request_faults import Billing, Effects, choose_effects
 from trinamo.model.requests.errors import transaction_canceled
 from trinamo.model.tables.specs import TableAddress
 from trinamo.model.values.sizes import item_size
-from trinamo.server.upstream.batch_parts import add_unprocessed, split_batch
 from trinamo.server.upstream.forwarder import tree_of
-from trinamo.server.upstream.names import Tree
+from trinamo.server.upstream.names import Tree, name_of
 from trinamo.server.upstream.prefix import Send
 from trinamo.world import Clock
 
@@ -42,7 +42,9 @@ async def _send(operation: str, parameters: Tree, effects: Effects, send: Send) 
         actions = next(parameters[member] for member in _ACTIONS if isinstance(parameters.get(member), list))
         raise transaction_canceled([effects.refused.get(position) for position in range(len(actions))])
     if effects.unprocessed:
-        sent, left = split_batch(parameters, effects.unprocessed)
+        sent, left = split_batch(
+            parameters, lambda table, at: at in effects.unprocessed.get(name_of(table), ())
+        )
         tree = tree_of(await send(operation, sent))
         add_unprocessed(operation, tree, left)
         return orjson.dumps(tree)

@@ -16,8 +16,8 @@ import attrs
 import orjson
 
 from trinamo.faults.target import Part, target_of
+from trinamo.gateway.batch_parts import parts_of
 from trinamo.gateway.chaos import pages
-from trinamo.gateway.chaos.batches import parts_of
 from trinamo.gateway.chaos.behaviours import BATCHES, LAGS, PAGES, Behaviour, fitting, writes
 from trinamo.gateway.chaos.chaos import Chaos
 from trinamo.gateway.chaos.engine import can_be_copied

@@ -1,22 +1,27 @@
 """The unprocessed parts of BatchGetItem and BatchWriteItem, as JSON. Pure."""
 
-from collections.abc import Collection, Mapping
+from collections.abc import Callable
 from typing import Any
 
-from trinamo.server.upstream.names import Tree, name_of
+Tree = dict[str, Any]
 
 
-def split_batch(parameters: Tree, held: Mapping[str, Collection[int]]) -> tuple[Tree, Tree]:
-    """Return a batch without the parts at some positions of each table, and the `RequestItems` of those parts."""
+def parts_of(parameters: Tree) -> list[tuple[str, Tree]]:
+    """Return the writes or keys of a valid batch, each with its table."""
+    return [(table, part) for table, asked in parameters["RequestItems"].items() for part in _parts(asked)]
+
+
+def split_batch(parameters: Tree, is_held: Callable[[str, int], bool]) -> tuple[Tree, Tree]:
+    """Return a batch without some parts, and the `RequestItems` of those. `is_held` takes a table and a position in it."""
     sent, left = {}, {}
     for table, asked in parameters["RequestItems"].items():
-        positions = held.get(name_of(table), ())
-        if not positions:
+        parts = list(enumerate(_parts(asked))) if _has_parts(asked) else []
+        held = [part for at, part in parts if is_held(table, at)]
+        if not held:
             sent[table] = asked
             continue
-        parts = list(enumerate(_parts(asked)))
-        left[table] = _with_parts(asked, [part for at, part in parts if at in positions])
-        if rest := [part for at, part in parts if at not in positions]:
+        left[table] = _with_parts(asked, held)
+        if rest := [part for at, part in parts if not is_held(table, at)]:
             sent[table] = _with_parts(asked, rest)
     return {**parameters, "RequestItems": sent}, left
 
@@ -47,8 +52,12 @@ def processed_request(parameters: Tree, answer: Tree) -> Tree | None:
         asked = _parts(parameters["RequestItems"].get(table, []))
         if not all(part in asked for part in _parts(left)):
             return None
-        held[name_of(table)] = [asked.index(part) for part in _parts(left)]
-    return split_batch(parameters, held)[0]
+        held[table] = [asked.index(part) for part in _parts(left)]
+    return split_batch(parameters, lambda table, at: at in held.get(table, ()))[0]
+
+
+def _has_parts(asked: Any) -> bool:
+    return isinstance(asked.get("Keys") if isinstance(asked, dict) else asked, list)
 
 
 def _parts(asked: Any) -> list[Any]:
