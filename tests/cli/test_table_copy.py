@@ -7,6 +7,7 @@ import pytest
 import trinamo.testing
 from trinamo.client import connect
 from trinamo.client.caller import Caller
+from trinamo.client.errors import OutcomeUnknown
 from trinamo.client.retries import Policy
 from trinamo.client.transport import BODY_SIZE_MAX, Lost, dump
 from trinamo.copying.definitions import find_table
@@ -115,3 +116,40 @@ async def test_the_position_in_the_stream_is_recent_in_every_shard(line, monkeyp
     copy = await line.open()
     await copy.follow(lambda: True)
     assert copy.progress.changes <= 24
+
+
+def listed(*texts):
+    return {"L": [{"S": each} for each in texts]}
+
+
+@pytest.mark.parametrize(
+    ("seconds", "ours", "theirs", "differing"),
+    [
+        (3600, listed("a", "b"), listed("b", "a"), 1),
+        (3600, {"SS": ["a", "b"]}, {"SS": ["b", "a"]}, 0),
+        (3600, {"S": "1"}, {"N": "1"}, 1),
+        (-3600, {"S": "a"}, {"S": "b"}, 0),
+        (-6 * 365 * 86_400, {"S": "a"}, {"S": "b"}, 1),  # too long ago to expire
+    ],
+)
+async def test_only_an_item_that_has_expired_may_differ(line, seconds, ours, theirs, differing):
+    copy = await line.open()
+    copy.expiry = "ends"  # without deletions by the cluster
+    ends = {"N": f"{line.client.environment.wall() + seconds:.0f}"}
+    await line.put("orders", "a", ends=ends, value=ours)
+    await line.put("copy", "a", ends=ends, value=theirs)
+    assert (await copy.verify(repair=False)).differing == differing
+
+
+async def test_changes_that_have_not_reached_the_target_are_applied_by_the_next_run(line):
+    await line.put("orders", "gone")
+    copy = await line.open()
+    await copy.scan()
+    await copy.follow(lambda: True)
+    await line.call("DeleteItem", {"TableName": "orders", "Key": key("gone")})
+    line.cluster.faults.fail_before(operation="BatchWriteItem")
+    with pytest.RaisesGroup(OutcomeUnknown):
+        await copy.follow(lambda: True)
+    line.cluster.faults.clear()
+    await copy.follow(lambda: True)
+    assert await line.ids("copy") == []

@@ -188,6 +188,14 @@ async def test_an_endpoint_that_does_not_answer_fails_no_request(engine, tmp_pat
         assert (lost.fired, paths(cluster)) == (1, [])
 
 
+async def test_a_write_with_a_503_is_not_repeated(engine, tmp_path):
+    async with comparing(engine.url, tmp_path) as cluster:
+        await cluster.load(table("orders"))
+        failed = engine.faults.fail_after(operation="PutItem", error="ServiceUnavailable", count=2)
+        await cluster.request("PutItem", {"TableName": "orders", "Item": key()})
+        assert failed.fired == 1
+
+
 @pytest.mark.parametrize(
     ("operation", "read"),
     [

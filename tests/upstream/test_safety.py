@@ -199,6 +199,17 @@ async def test_a_table_that_somebody_has_created_again_is_theirs(engine, tmp_pat
     assert (names(engine), ids(engine, name)) == ([name], [])
 
 
+async def test_the_id_of_a_table_is_checked_anew_before_it_is_deleted(engine, tmp_path, monkeypatch):
+    monkeypatch.setattr(ownership, "CHECKED_S", 3600.0)
+    async with front(as_remote(engine.url), tmp_path) as cluster:
+        await cluster.load(table("mine"))
+        await cluster.request("PutItem", MINE["Put"])
+        engine.request("DeleteTable", {"TableName": "mine"})
+        engine.load(table("mine"))
+        assert (await error_of(cluster, "DeleteTable", {"TableName": "mine"})).code == "AccessDeniedException"
+    assert names(engine) == ["mine"]
+
+
 async def test_after_a_crash_between_record_and_creation_the_name_is_anybodys(engine, tmp_path):
     async with front(engine.url, tmp_path) as cluster:
         await cluster.load(table("mine"))
