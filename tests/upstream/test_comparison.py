@@ -7,7 +7,9 @@ import trio
 from cli.calls import error_of as cli_error_of
 from cli.calls import run_in_process
 from trinamo.server.compare.answers import Rule, mismatches
+from trinamo.server.compare.differences import FORMAT
 from trinamo.server.compare.replay import read_recorded, replay
+from trinamo.server.service.config import Config
 from upstream.engines import call, error_of, front, key, names, puts, table
 
 ARN = "arn:aws:dynamodb:us-east-1:000000000000:table/orders"
@@ -312,3 +314,17 @@ def test_real_differences_of_moto_are_named_and_repeated_by_the_command(moto_url
 def test_replay_refuses_other_files(tmp_path, text):
     (tmp_path / "file").write_text(text)
     assert "this is not the file of a difference" in cli_error_of("replay", str(tmp_path / "file"), status=2)
+
+
+def test_replay_refuses_a_file_that_is_nested_too_deeply():
+    file = {
+        "format": FORMAT,
+        "other": "http://127.0.0.1:1",
+        "settings": {"wording": Config().wording},
+        "requests": [{"operation": "ListTables", "parameters": {}}],
+        "rule": {},
+        "answers": {"other": {"TableNames": "here"}},
+    }
+    assert read_recorded(orjson.dumps(file)).requests == [("ListTables", {})]
+    with pytest.raises(ValueError, match="not the file of a difference"):
+        read_recorded(orjson.dumps(file).replace(b'"here"', b"[" * 300 + b"]" * 300))

@@ -32,6 +32,7 @@ def read_recorded(text: bytes) -> Recorded:
     """Raises `ValueError`."""
     try:
         file = orjson.loads(text)
+        orjson.dumps(file)  # this refuses what is nested more deeply than any file that we write
         requests = [(each["operation"], dict(each["parameters"])) for each in file["requests"]]
         if file["format"] == FORMAT and requests and all(name in COMPARED for name, _ in requests):
             config = Config(nodes=1, shared=True, wording=file["settings"]["wording"])
