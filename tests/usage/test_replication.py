@@ -6,8 +6,6 @@ import trio
 from dynamodb.regions import AP, EU, INDEXED, US, global_table, item, key
 from trinamo.gateway.usage_metrics import usage_metrics
 
-pytestmark = pytest.mark.usefixtures("autojump_clock")
-
 
 async def units(table):
     """Return the write units by Region, index and measure."""
@@ -20,7 +18,7 @@ async def units(table):
     }
 
 
-async def test_a_write_is_paid_in_each_region_and_the_copy_for_a_new_replica_is_not():
+async def test_a_write_is_paid_in_each_region_and_the_copy_for_a_new_replica_is_not(autojump_clock):
     async with global_table(EU) as table:
         await table.call(US, "PutItem", Item=item("a", "x" * 2_500))
         await table.add(AP)
@@ -35,7 +33,7 @@ async def test_a_write_is_paid_in_each_region_and_the_copy_for_a_new_replica_is_
         assert table.cluster.usage().replicated_write_units == 9
 
 
-async def test_indexes_consume_in_a_replica_what_they_consume_at_the_source():
+async def test_indexes_consume_in_a_replica_what_they_consume_at_the_source(autojump_clock):
     async with global_table(EU, settings=INDEXED) as table:
         for value in ("one", "two", "two"):  # an entry is put, moved, and left alone
             await table.put(US, "a", value)
@@ -45,7 +43,7 @@ async def test_indexes_consume_in_a_replica_what_they_consume_at_the_source():
         assert found[EU, None, "replicated_write_units"] == 4
 
 
-async def test_large_old_items_are_returned_in_several_answers():
+async def test_large_old_items_are_returned_in_several_answers(autojump_clock):
     async with global_table(EU, settings=INDEXED) as table:
         for name in "abcdef":
             await table.call(US, "PutItem", Item={**item(name, "v"), "text": {"S": "x" * 300 * 1024}})
@@ -59,7 +57,7 @@ async def test_large_old_items_are_returned_in_several_answers():
         assert await table.scan(EU) == {}
 
 
-async def test_the_latency_is_a_metric_of_the_source_by_receiving_region():
+async def test_the_latency_is_a_metric_of_the_source_by_receiving_region(autojump_clock):
     async with global_table(EU, AP) as table:
         table.faults.replication_lag(to=EU, lag_ms=3_000)
         await table.put(US, "a", "1")
@@ -81,7 +79,9 @@ async def test_the_latency_is_a_metric_of_the_source_by_receiving_region():
 
 
 @pytest.mark.parametrize("limited", ["Table", "Index"])
-async def test_replication_takes_the_capacity_of_a_replica_and_is_not_throttled_itself(limited):
+async def test_replication_takes_the_capacity_of_a_replica_and_is_not_throttled_itself(
+    limited, autojump_clock
+):
     limit = {"OnDemandThroughput": {"MaxWriteRequestUnits": 1}}
     indexes = [INDEXED["GlobalSecondaryIndexes"][0] | limit]
     settings = limit if limited == "Table" else INDEXED | {"GlobalSecondaryIndexes": indexes}

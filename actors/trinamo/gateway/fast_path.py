@@ -223,7 +223,10 @@ class FastPath:
         table, routes = known
         key = get_item.make_key(request, expressions, table)
         route = routes.of(key)
-        message = Get(route.epoch, (key,))
+        # In settled mode all nodes are told before a table is strong.
+        message = (
+            Get(route.epoch, (key,)) if self._tables.settled else Get(route.epoch, (key,), consistent=True)
+        )
         found = self._router.answer_now(route, message)
         if found is None:
             return route, message, partial(self._render_get, request, expressions, table, key), False

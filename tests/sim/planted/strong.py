@@ -5,6 +5,7 @@ import pytest
 from sim.planted.planting import plant, rewrite, whole_cluster
 from trinamo.faults.regions import RegionFaults
 from trinamo.gateway.clustered.items import ClusterItems
+from trinamo.partition.messages.requests import Get
 from trinamo.supervisor.regions import journals
 
 CALM = whole_cluster("strong", nodes=3, faults=("heal",))
@@ -18,6 +19,7 @@ def _strong_read_is_local(patch: pytest.MonkeyPatch) -> None:
         "table = await self._strong.find(table)",
         "await self._strong.find(table)",
     )
+    patch.setattr(Get, "needs_all_writes", lambda _: False)
 
 
 @plant("a Region counts itself among those that it reaches, and needs no other", CALM)

@@ -200,6 +200,7 @@ class ClusterBackups:
     ) -> Table:
         await self._records.refresh()
         known, horizon = self._records.known(source), 0.0
+        await self._replicas.receive(known)
         if known is not None and not self._records.is_gone(known):
             horizon = await translate_errors(read_horizon(self._router, await self._with_history(known)))
 

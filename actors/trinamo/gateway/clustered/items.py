@@ -114,7 +114,7 @@ class ClusterItems:
         if table.is_strong:
             return (await self._get_all(table, [key], consistent=consistent))[0]
         route = routes_of(table, self._view).of(key)
-        request = Get(route.epoch, (key,))
+        request = Get(route.epoch, (key,), consistent=consistent)
         found = self._router.answer_now(route, request) if consistent or self._always_strong else None
         if found is None:
             return (await self._get_all(table, [key], consistent=consistent))[0]
@@ -134,7 +134,8 @@ class ClusterItems:
 
         async def get(route: PartitionRecord, some: list[bytes]) -> None:
             while some:
-                answer = await self._read(route, Get(route.epoch, tuple(some)), consistent=consistent)
+                request = Get(route.epoch, tuple(some), consistent=consistent)
+                answer = await self._read(route, request, consistent=consistent)
                 found.update(zip(some, map(stored_item, answer.values), strict=False))
                 some = some[len(answer.values) :]
                 if some:  # the answer was large, and may have come without a wait
@@ -170,6 +171,7 @@ class ClusterItems:
             forward,
             index=0 if read.index is None or global_index is not None else _number(table, read.index),
             whole=read.fetch_items,
+            consistent=read.consistent,
         )
         answer = await self._read(route, request, consistent=read.consistent)
         rows: list[Row]

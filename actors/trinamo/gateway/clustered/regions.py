@@ -76,8 +76,7 @@ class ClusterRegions:
             await self._records.wait_until_stable(address)
         elif self._records.settled:
             await self._wait_until_active(address, new)
-            await self._replicas.receive(self._records.known(new))  # so that all links are up
-            await self._replicas.deliver(self._records.known(new))
+            await self._replicas.exchange(self._records.known(new))  # so that all links are up
         shown = table.replicas
         assert shown is not None, "it has the new replica"
         others = tuple(each for each in shown.others if each.address.region != new.region)
@@ -165,7 +164,7 @@ class ClusterRegions:
                 raise deletion_protected()
             return Change([update_streams(attrs.evolve(member, status=TableStatus.DELETING), now)], [])
 
-        await self._replicas.deliver(self._records.known(deleted))
+        await self._replicas.exchange(self._records.known(deleted))
         table = await self._change(address, decide, shows_old=True)
         await self._wait_until_active(deleted)
         assert table.replicas is not None, "it had this replica"
@@ -207,6 +206,7 @@ class ClusterRegions:
             leaving = attrs.evolve(member, leaving=True)
             return Change([attrs.evolve(table, status=TableStatus.UPDATING, member=leaving)], [])
 
+        await self._replicas.receive(self._records.known(address))
         table = await self._change(address, decide)
         await self._wait_until_active(address)
         return table

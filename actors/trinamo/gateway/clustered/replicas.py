@@ -4,8 +4,8 @@ In settled mode a request first waits until its Region has the writes that the o
 for writes that a fault holds back, nor for more than two seconds.
 """
 
-from collections.abc import Iterator
-from contextlib import suppress
+from collections.abc import Callable, Iterable, Iterator
+from itertools import chain
 
 import attrs
 
@@ -27,6 +27,9 @@ from trinamo.model.tables.throughput import DAY_S
 from trinamo.partition.messages.requests import WaitForIndex
 from trinamo.partition.reads.feed_progress import INDEX_WAIT_MAX_S
 from trinamo.world import Clock, move_on_at
+
+Link = tuple[TableRecord, str]
+"""A member that sends writes, and the name of one that gets them."""
 
 
 class Replicas:
@@ -65,32 +68,33 @@ class Replicas:
     async def receive(self, table: Table | TableRecord | None) -> None:
         """In settled mode, wait until a table has the writes of the other Regions."""
         if table is not None and not self.has_received(table.table_id):
-            await move_on_at(
-                self._clock, self._clock.monotonic() + INDEX_WAIT_MAX_S, lambda: self._wait(table.table_id)
-            )
+            await self._wait(lambda: self._incoming(table.table_id))
 
-    async def _wait(self, table_id: str) -> None:
+    async def exchange(self, table: TableRecord | None) -> None:
+        """In settled mode, wait until a table and the other Regions have each other's writes, as it joins or leaves them."""
+        if table is not None and table.peers and self._records.settled:
+            await self._wait(lambda: chain(self._incoming(table.table_id), self._outgoing(table.table_id)))
+
+    async def _wait(self, links: Callable[[], Iterable[Link]]) -> None:
+        await move_on_at(self._clock, self._clock.monotonic() + INDEX_WAIT_MAX_S, lambda: self._ask(links))
+
+    async def _ask(self, links: Callable[[], Iterable[Link]]) -> None:
         while True:
             try:
-                await for_each(
-                    self._incoming(table_id),
-                    lambda pair: wait_replicated(self._router, *pair, unless_held=True),
-                )
+                await for_each(links(), lambda link: wait_replicated(self._router, *link, unless_held=True))
             except WrongEpoch:
                 continue  # a partition was split, and the view shows that by now
             except OperatingError:
                 pass  # eventual consistency is better than no answer
             return
 
-    async def deliver(self, table: TableRecord | None) -> None:
-        """In settled mode, wait until the other Regions have the writes of a table."""
-        if table is not None and self._records.settled:
-            for peer in peers_of(table, self._view.tables):
+    def _outgoing(self, table_id: str) -> Iterator[Link]:
+        if (routes := self._view.routes.get(table_id)) is not None:
+            for peer in peers_of(routes.record, self._view.tables):
                 if peer.member is not None:
-                    with suppress(OperatingError):
-                        await wait_replicated(self._router, table, peer.member.name, unless_held=True)
+                    yield routes.record, peer.member.name
 
-    def _incoming(self, table_id: str) -> Iterator[tuple[TableRecord, str]]:
+    def _incoming(self, table_id: str) -> Iterator[Link]:
         routes = self._view.routes.get(table_id) if self._records.settled else None
         if routes is not None and (member := routes.record.member) is not None:
             table = routes.record

@@ -8,7 +8,7 @@ from trinamo.cluster.global_tables import peers_of, witness_of
 from trinamo.cluster.records import Counters, SharedReplica
 from trinamo.cluster.transitions import update_streams
 from trinamo.gateway.clustered.counts import with_counts
-from trinamo.gateway.clustered.records import TableRecords
+from trinamo.gateway.clustered.records import Conflict, TableRecords
 from trinamo.gateway.clustered.regions import ClusterRegions, check_active
 from trinamo.gateway.clustered.replicas import Replicas
 from trinamo.gateway.clustered.table_states import table_of
@@ -17,7 +17,7 @@ from trinamo.model.requests.errors import deletion_protected
 from trinamo.model.tables import strong_updates as strong
 from trinamo.model.tables.regions import journal_region
 from trinamo.model.tables.replica_description import Witness
-from trinamo.model.tables.replica_errors import one_at_a_time
+from trinamo.model.tables.replica_errors import one_at_a_time, replica_in_use
 from trinamo.model.tables.replica_settings import new_replica
 from trinamo.model.tables.specs import BillingMode, TableAddress, TableSpec, TableStatus
 from trinamo.model.tables.strong_updates import MemberUpdates
@@ -42,6 +42,8 @@ class StrongRegions(ClusterRegions):
             for action in updates.actions:
                 self._check_new(table, action["RegionName"])
                 self._check_source(table, action)
+            if address._replace(region=journal) in self._view.tables:  # that of a witness's table is ending
+                raise Conflict(replica_in_use(address.name), temporary=True)
             if has_items:
                 raise strong.not_empty(address.name)
             specs = {

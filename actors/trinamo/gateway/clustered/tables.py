@@ -291,7 +291,7 @@ class ClusterTables:
                 raise deletion_protected()
             return update_streams(attrs.evolve(record, status=TableStatus.DELETING), now)
 
-        await self._replicas.deliver(self._records.known(address))
+        await self._replicas.exchange(self._records.known(address))
         table = await self._alter(address, delete)
         if (
             self.settled

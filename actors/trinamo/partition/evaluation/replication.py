@@ -71,7 +71,7 @@ def replicate(request: Replicate, evaluation: Evaluation) -> Message:
         elif evaluation.is_locked(key) or replaced_bytes > REPLACED_BYTES_MAX:
             complete = False
         else:
-            if held is not None and is_from(held.data, replication.origin) and not has_seen(stamp, held.data):
+            if held is not None and _is_lost(held.data, stamp, request.sender, replication):
                 _record_loss(row, held.data, evaluation)
             if request.return_old:
                 old = evaluation.get(ITEM, key)
@@ -96,6 +96,12 @@ def wins(stamp: bytes, held: bytes) -> bool:
 def _is_missing(request: Replicate, key: bytes, replication: Replication, evaluation: Evaluation) -> bool:
     """Whether a stable row belongs to a copy in progress, and has not arrived yet. The stable time moves only after a copy."""
     return request.copied_at_us == replication.stable_us and not evaluation.pending.size(ITEM, key)
+
+
+def _is_lost(held: bytes, stamp: bytes, sender: str, replication: Replication) -> bool:
+    """Whether a write of this Region is replaced by one that has not seen it. A journal, and the table itself, have seen all."""
+    is_concurrent = not replication.journal and sender != replication.member
+    return is_concurrent and is_from(held, replication.origin) and not has_seen(stamp, held)
 
 
 def _record_loss(row: StampedRow, lost: bytes, evaluation: Evaluation) -> None:

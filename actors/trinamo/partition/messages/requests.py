@@ -34,6 +34,10 @@ class PartitionRequest(Request[R]):
         """Return the log entry that any replica except the leader must have applied to answer."""
         return 0
 
+    def needs_all_writes(self) -> bool:
+        """Return whether this is a client's strong read, which only the open journal of a strong table may answer."""
+        return False
+
     def fits_range(self, start: bytes, end: bytes) -> bool:
         """Return whether all keys of the request are in the range [start, end). The end b"" means no end."""
         return True
@@ -167,6 +171,7 @@ class Get(PartitionRequest[Found]):
     """Read items by key. With `lag_s`, return them as they were that many seconds ago.
 
     Unless `strong`, any replica answers that has applied the log entry `after`. No state before that entry is returned.
+    `consistent` says that a client has asked for a strong read.
     """
 
     WIRE = "partition.get"
@@ -174,6 +179,10 @@ class Get(PartitionRequest[Found]):
     strong: bool = True
     lag_s: float = 0.0
     after: int = 0
+    consistent: bool = False
+
+    def needs_all_writes(self) -> bool:
+        return self.consistent
 
     def needs_leader(self) -> bool:
         return self.strong
@@ -203,8 +212,8 @@ class Read(PartitionRequest[Rows]):
     """Read the next rows of the key range [start, end), up to the limits of one request. The end b"" means no end.
 
     `index` is the number of a local index from 1, or 0 for the items themselves. Reading an index returns its entries,
-    or their items if `whole`. `size_max` limits the total size of entries and items. `strong`, `lag_s` and `after` are as
-    in `Get`.
+    or their items if `whole`. `size_max` limits the total size of entries and items. `strong`, `lag_s`, `after` and
+    `consistent` are as in `Get`.
     """
 
     WIRE = "partition.read"
@@ -218,6 +227,10 @@ class Read(PartitionRequest[Rows]):
     index: int = 0
     whole: bool = False
     after: int = 0
+    consistent: bool = False
+
+    def needs_all_writes(self) -> bool:
+        return self.consistent
 
     def needs_leader(self) -> bool:
         return self.strong

@@ -123,5 +123,8 @@ class GetVersions(PartitionRequest[ItemVersions]):
     keys: tuple[bytes, ...]
     only_headers: bool = False
 
+    def needs_all_writes(self) -> bool:
+        return True
+
     def fits_range(self, start: bytes, end: bytes) -> bool:
         return are_in_range(self.keys, start, end)

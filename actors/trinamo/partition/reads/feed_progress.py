@@ -9,6 +9,7 @@ moved from time to time, so that the feed can be trimmed.
    cursors, are never sent to it.
 3. The backlog of an index is bounded. Beyond the bound, writes to the table are refused.
 4. The other Regions of a global table count as indexes here. But they need only the writes of this Region, and refuse none.
+5. A resync leaves out the keys that a split moves. So a request that has waited for another Region during a split fails.
 """
 
 from bisect import bisect_left
@@ -20,7 +21,7 @@ import attrs
 import trio
 
 from trinamo.actor import Reply
-from trinamo.base import OperatingError
+from trinamo.base import OperatingError, WrongEpoch
 from trinamo.partition.messages.requests import IndexCaughtUp
 from trinamo.partition.state.settings import PEER
 from trinamo.partition.state.state_machine import StateMachine
@@ -39,6 +40,7 @@ class _Waiting:
     position: int
     reply: Reply[Any]
     deadline: float
+    end: bytes
 
 
 class _Recorded(NamedTuple):
@@ -124,7 +126,10 @@ class FeedProgress:
         if answered:
             self._waiting = [each for each in self._waiting if each not in answered]
             for each in answered:
-                each.reply.resolve(IndexCaughtUp(in_time))
+                if each.end != self._state.end and each.index.startswith(PEER):
+                    each.reply.fail(WrongEpoch("another partition has taken over some of the items"))
+                else:
+                    each.reply.resolve(IndexCaughtUp(in_time))
 
     def fail_waiting(self, error: OperatingError) -> None:
         """Fail all waiting requests with `error`."""
@@ -207,7 +212,8 @@ class FeedProgress:
         if self.has_caught_up(index):
             reply.resolve(IndexCaughtUp(True))
         else:
-            self._waiting.append(_Waiting(index, self._needed(index), reply, now + INDEX_WAIT_MAX_S))
+            deadline = now + INDEX_WAIT_MAX_S
+            self._waiting.append(_Waiting(index, self._needed(index), reply, deadline, self._state.end))
             self._collecting.unpark_all()
             self._unasked.unpark_all()
 

@@ -327,6 +327,8 @@ class Replica(Actor):
         self._used = True
         if message.epoch != self.record.epoch or not message.fits_range(self.record.start, self.state.end):
             return None
+        if self.state.settings.may_lack_writes and message.needs_all_writes():
+            return None
         if self.host.failpoints.buggify("read: lease unused"):
             return None
         if self.load is not None:
@@ -357,11 +359,13 @@ class Replica(Actor):
         else:
             reply.fail(WrongEpoch(_OUTSIDE_RANGE))
 
-    def _answer_read(self, message: Message, reply: Reply[Any], now: float) -> None:
+    def _answer_read(self, message: PartitionRequest[Any], reply: Reply[Any], now: float) -> None:
         if isinstance(message, WaitForIndex):
             self.feed_progress.wait(message.index, reply, now)
         elif isinstance(message, ReadReplication):
             reply.resolve(read_replication(message, self.state, self.feed_progress, now))
+        elif self.state.settings.may_lack_writes and message.needs_all_writes():
+            reply.fail(WrongEpoch("the strong reads of this table belong to another one"))
         else:
             assert type(message) in _READS, "admitted requests are evaluated or read"
             try:

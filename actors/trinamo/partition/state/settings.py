@@ -146,6 +146,15 @@ class Settings(Message):
         """Those of them that slow writes down when they lag. Another Region is detached instead."""
         return [name for name in self.required if not name.startswith(PEER)]
 
+    @cached_property  # read for every read
+    def may_lack_writes(self) -> bool:
+        """Whether another table may have newer items: this is a replica of a strong table, or a closed journal."""
+        return (
+            self.replication is not None
+            and bool(self.replication.journal)
+            and not self.replication.is_open_journal
+        )
+
     def has_consumer(self, name: str) -> bool:
         """Whether the feed has this consumer."""
         return any(consumer.name == name for consumer in self.consumers)

@@ -41,6 +41,15 @@ def journal_stamp(time_us: int, member: bytes, stable_us: int, writer: str) -> b
     return _TIME.pack(time_us) + member + _TIME.pack(stable_us) + cbor2.dumps({writer: 0})
 
 
+def earlier_stamp(stamp: bytes, by_us: int) -> bytes:
+    """Return a stamp with all its times moved back."""
+    end = stamp.index(0, _SIZE) + 1
+    time, stable = (_TIME.pack(max(0, time_of(each) - by_us)) for each in (stamp, stamp[end:]))
+    seen = stamp[end + _SIZE :]
+    seen = seen and cbor2.dumps({name: max(0, at - by_us) for name, at in cbor2.loads(seen).items()})
+    return time + stamp[_SIZE:end] + stable + seen
+
+
 def writer_of(stamp: bytes) -> str:
     """Return the Region whose request a journal has stamped."""
     vector = stamp[stamp.index(0, _SIZE) + 1 + _SIZE :] if stamp else b""

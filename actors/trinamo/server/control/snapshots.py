@@ -134,6 +134,7 @@ class Snapshots:
         try:
             snapshot = self._snapshots.get(id_) or await self._fetch(id_)
             node, chosen = live_node(self._cluster), tables_of(snapshot.account, snapshot.region)
+            await _before_removal(self._cluster, snapshot.account, snapshot.region)
             await restore_snapshot(node.catalog, node.router, snapshot.copies, chosen, node.world.clock)
             await replace_targets(
                 node.catalog, snapshot.account, snapshot.region, snapshot.targets, node.world.clock.wall()
@@ -215,15 +216,19 @@ async def reset_catalog(cluster: LiveCluster, account: str | None = None, region
         if account is None and region is None:
             await catalog.reset()
         else:
-            for record in filter(
-                tables_of(account, region), list(catalog.view.tables.values()) if region else ()
-            ):
-                await node.database.replicas.deliver(record)
+            await _before_removal(cluster, account, region)
             await catalog.remove(tables_of(account, region))
             await replace_targets(catalog, account, region)
     except OperatingError as error:
         raise BadControlRequest(f"the reset failed: {error}") from error
     await everywhere(cluster, "follow catalog", version=catalog.view.version)
+
+
+async def _before_removal(cluster: LiveCluster, account: str | None, region: str | None) -> None:
+    """In settled mode, wait until the other Regions have the writes of one whose tables will be removed."""
+    node = live_node(cluster)
+    for record in filter(tables_of(account, region), list(node.view.tables.values()) if region else ()):
+        await node.database.replicas.exchange(record)
 
 
 def tables_of(account: str | None, region: str | None) -> Chosen:

@@ -176,7 +176,8 @@ class PeerWorker(FeedWorker):
     def _report(self, link: _Link, progress: FeedProgress) -> None:
         """Tell the replica how far the peer has come, for the backlog and for the requests that wait."""
         feed = link.led.replica.state.feed
-        self._position = max(self._position, feed.position(self.key.name))
+        # The replica also knows what this worker has sent before a failure, and would not ask for it again.
+        self._position = max(self._position, feed.position(self.key.name), progress.position(self.key.name))
         if self._position >= feed.last_own:  # the other records came from other Regions
             self._position = max(self._position, progress.last)
         progress.index_applied(self.key.name, self._position)

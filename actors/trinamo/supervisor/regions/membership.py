@@ -4,13 +4,14 @@ from typing import Final
 
 import attrs
 
-from trinamo.base import OperatingError, WorkIsOver
+from trinamo.base import DeadlineExceeded, OperatingError, WorkIsOver
 from trinamo.base.log import Logger
 from trinamo.cluster.filling import wait_for_index
 from trinamo.cluster.global_tables import find_peer, without_group
 from trinamo.cluster.records import TableRecord
 from trinamo.cluster.replication import wait_replicated
 from trinamo.model.tables.specs import TableStatus
+from trinamo.partition.messages.transactions import ReadPrepared
 from trinamo.supervisor.loop.control_context import ControlContext
 
 LEAVING_MAX_S: Final = 10.0  # a member whose writes are not delivered in this time stays
@@ -32,6 +33,8 @@ async def complete_membership(context: ControlContext, table: TableRecord) -> Ta
         if source is None:
             raise WorkIsOver(f"the source {member.source} has left")
         await wait_replicated(context.router, source, member.name)
+        if table.is_journal:
+            await _deliver_transactions(context, source, member.name)
         for index in table.indexes:
             for route in table.partitions:
                 await wait_for_index(context.router, route, index.index_id)
@@ -43,6 +46,14 @@ async def complete_membership(context: ControlContext, table: TableRecord) -> Ta
         _log.warning("replica not disassociated: its writes were not delivered", table=table.address.arn)
         return attrs.evolve(table, member=attrs.evolve(member, leaving=False))
     return table
+
+
+async def _deliver_transactions(context: ControlContext, source: TableRecord, journal: str) -> None:
+    """Wait for the writes of transactions that were prepared before the source began to refuse them. Raises operating errors."""
+    for route in source.partitions:
+        if (await context.router.call(route, ReadPrepared(route.epoch))).transactions:
+            raise DeadlineExceeded(f"{source.address.arn} has prepared transactions")
+    await wait_replicated(context.router, source, journal)
 
 
 async def announce(context: ControlContext) -> None:

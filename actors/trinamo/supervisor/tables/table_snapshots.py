@@ -39,6 +39,7 @@ from trinamo.partition.messages.transactions import PreparedTransactions, ReadPr
 from trinamo.partition.reads.reads import ROWS_PER_SLICE
 from trinamo.partition.state.stored import item_of, size_of
 from trinamo.supervisor.feed.partition_settings import configure_all
+from trinamo.supervisor.tables.member_copies import RestoredGroup
 from trinamo.world import Clock
 from trinamo.world.spool import Spool
 
@@ -225,8 +226,14 @@ class _Restore:
         self._clock = clock
         self._now = clock.wall()
         self._id = catalog.placement.draw_id()
-        groups = dict.fromkeys(copy.record.member.group for copy in copies if copy.record.member)
-        self._groups = {group: catalog.placement.draw_id() for group in groups}
+        members: dict[str, list[TableCopy]] = {}
+        for copy in copies:
+            if copy.record.member and copy.record.peers:
+                members.setdefault(copy.record.member.group, []).append(copy)
+        self._groups = {
+            group: RestoredGroup(catalog.placement.draw_id(), each, int(self._now * 1e6))
+            for group, each in members.items()
+        }
 
     async def run(self) -> None:
         try:
@@ -256,7 +263,7 @@ class _Restore:
             splits=(),
             holds=(),
             jobs=(),
-            member=member and attrs.evolve(member, group=self._groups[member.group], leaving=False),
+            member=member and self._groups[member.group].member(member),
         )
 
     def _find_hidden(self, tables: Tables) -> list[TableRecord]:
@@ -286,8 +293,8 @@ class _Restore:
     async def _fill_table(self, pair: tuple[TableRecord, TableCopy]) -> None:
         record, copy = pair
         await configure_all(self._router, record)
-        routes = Routes(record)
-        for stamped in copy.stamped_rows() if record.member else ():
+        routes, old = Routes(record), record.member and copy.record.member
+        for stamped in self._groups[old.group].rows(copy) if old else ():
             for route, part in groupby(stamped, lambda row: routes.of(row[0])):
                 await self._write_stamped(record, route, tuple(part))
         for route, inside in groupby(() if record.member else copy.rows(), lambda row: routes.of(row.key)):
