@@ -1,6 +1,7 @@
-"""The garbage collector, logging, and the summary of a whole run. They are here because the main process of pytest-xdist loads only this file."""
+"""The garbage collector, logging, clocks, and the summary of a whole run. The main process of pytest-xdist loads only this file."""
 
 import gc
+import inspect
 from typing import Any
 
 import pytest
@@ -16,6 +17,14 @@ _held: set[str] = set()
 def pytest_configure() -> None:
     """Collect garbage rarely. With thousands of tests in memory, a full collection takes a second."""
     gc.set_threshold(50_000)
+
+
+def pytest_runtest_setup(item: Any) -> None:
+    """pytest-trio takes a clock only from the parameters of a test. With a mark or through a fixture, time would stay real."""
+    if "autojump_clock" in getattr(item, "fixturenames", ()):
+        assert "autojump_clock" in inspect.signature(item.function).parameters, (
+            "make autojump_clock a parameter"
+        )
 
 
 @pytest.fixture(autouse=True)

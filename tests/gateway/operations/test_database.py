@@ -49,7 +49,7 @@ EVERYTHING = KeyRange(b"", None)
 
 
 @pytest.fixture(params=["memory", "1 node", "3 nodes"])
-async def database(request: pytest.FixtureRequest, autojump_clock: object) -> AsyncIterator[Database]:
+async def database(request: pytest.FixtureRequest) -> AsyncIterator[Database]:
     if request.param == "memory":
         yield MemoryDatabase()
         return
@@ -71,7 +71,9 @@ def _put(item: Item, condition: CheckedExpression | None = None) -> Put:
     return Put(encode_put_key(KEYS, item), encode_item(item), item_size(item), condition, return_old=True)
 
 
-async def test_a_table_is_created_described_listed_and_deleted(database: Database) -> None:
+async def test_a_table_is_created_described_listed_and_deleted(
+    database: Database, autojump_clock: object
+) -> None:
     created = await database.tables.create(ADDRESS, SPEC)
     assert created.status is TableStatus.CREATING
     assert (created.address, created.spec) == (ADDRESS, with_creation_time(SPEC, created.created_at))
@@ -85,7 +87,9 @@ async def test_a_table_is_created_described_listed_and_deleted(database: Databas
         await database.tables.get(ADDRESS)
 
 
-async def test_an_update_is_pending_and_then_in_force(database: Database, table: Table) -> None:
+async def test_an_update_is_pending_and_then_in_force(
+    database: Database, table: Table, autojump_clock: object
+) -> None:
     def alter(spec: TableSpec, now: float) -> TableUpdate:
         assert now >= table.created_at
         return TableUpdate(attrs.evolve(spec, deletion_protection=True), attrs.evolve(spec, table_class="x"))
@@ -100,7 +104,9 @@ async def test_an_update_is_pending_and_then_in_force(database: Database, table:
     assert (await database.tables.get(ADDRESS)).spec == again.spec
 
 
-async def test_a_refused_update_changes_nothing(database: Database, table: Table) -> None:
+async def test_a_refused_update_changes_nothing(
+    database: Database, table: Table, autojump_clock: object
+) -> None:
     def refuse(spec: TableSpec, now: float) -> TableUpdate:
         raise table_exists(spec.name)
 
@@ -109,7 +115,9 @@ async def test_a_refused_update_changes_nothing(database: Database, table: Table
     assert (await database.tables.describe(ADDRESS)).status is TableStatus.ACTIVE
 
 
-async def test_settings_change_without_an_update(database: Database, table: Table) -> None:
+async def test_settings_change_without_an_update(
+    database: Database, table: Table, autojump_clock: object
+) -> None:
     changed = await database.tables.change_settings(
         ADDRESS, lambda spec, _: attrs.evolve(spec, time_to_live="x")
     )
@@ -117,28 +125,32 @@ async def test_settings_change_without_an_update(database: Database, table: Tabl
     assert (await database.tables.describe(ADDRESS)).spec == changed.spec
 
 
-async def test_a_missing_table_is_not_changed(database: Database) -> None:
+async def test_a_missing_table_is_not_changed(database: Database, autojump_clock: object) -> None:
     with pytest.raises(ApiError, match="Table: tab not found"):
         await database.tables.update(ADDRESS, lambda spec, _: TableUpdate(spec, None))
     with pytest.raises(ApiError, match="Table: tab not found"):
         await database.tables.change_settings(ADDRESS, lambda spec, _: spec)
 
 
-async def test_each_account_and_region_has_its_own_tables(database: Database, table: Table) -> None:
+async def test_each_account_and_region_has_its_own_tables(
+    database: Database, table: Table, autojump_clock: object
+) -> None:
     for other in (ADDRESS._replace(region="eu-west-1"), ADDRESS._replace(account="1" * 12)):
         assert await database.tables.list_names(other.account, other.region, None, 10) == []
         with pytest.raises(ApiError, match="Table: tab not found"):
             await database.tables.describe(other)
 
 
-async def test_names_are_listed_in_order_after_a_name(database: Database) -> None:
+async def test_names_are_listed_in_order_after_a_name(database: Database, autojump_clock: object) -> None:
     for name in ("bb", "a.", "B-"):
         await database.tables.create(ADDRESS._replace(name=name), attrs.evolve(SPEC, name=name))
     assert await database.tables.list_names(ADDRESS.account, ADDRESS.region, None, 2) == ["B-", "a."]
     assert await database.tables.list_names(ADDRESS.account, ADDRESS.region, "a.", 2) == ["bb"]
 
 
-async def test_a_read_returns_the_last_write(database: Database, table: Table) -> None:
+async def test_a_read_returns_the_last_write(
+    database: Database, table: Table, autojump_clock: object
+) -> None:
     put = _put(_item(1, x={"B": "AA=="}))
     assert await database.items.get(table, put.key, consistent=True) is None
     assert await database.items.write(table, put) == Written(True, 0, put.size)
@@ -151,7 +163,7 @@ async def test_a_read_returns_the_last_write(database: Database, table: Table) -
 
 
 async def test_a_false_condition_changes_nothing_and_returns_the_item(
-    database: Database, table: Table
+    database: Database, table: Table, autojump_clock: object
 ) -> None:
     first, second = _put(_item(1)), _put(_item(1, x={"S": "x"}), ABSENT)
     await database.items.write(table, first)
@@ -159,7 +171,9 @@ async def test_a_false_condition_changes_nothing_and_returns_the_item(
     assert await database.items.get(table, first.key, consistent=True) == StoredItem(first.item, first.size)
 
 
-async def test_an_update_creates_an_item_and_then_changes_it(database: Database, table: Table) -> None:
+async def test_an_update_creates_an_item_and_then_changes_it(
+    database: Database, table: Table, autojump_clock: object
+) -> None:
     key = encode_put_key(KEYS, _item(1))
     add = CheckedExpression("ADD n :one", None, {":one": {"N": "1"}})
     for expected in ("1", "2"):
@@ -169,7 +183,9 @@ async def test_an_update_creates_an_item_and_then_changes_it(database: Database,
         assert decode_item(stored.item) == _item(1, n={"N": expected})
 
 
-async def test_results_of_a_batch_are_in_the_order_of_its_keys(database: Database, table: Table) -> None:
+async def test_results_of_a_batch_are_in_the_order_of_its_keys(
+    database: Database, table: Table, autojump_clock: object
+) -> None:
     puts = [_put(_item(sk)) for sk in (3, 1)]
     assert await database.items.write_many(table, puts) == [Written(True, 0, put.size) for put in puts]
     keys = [puts[1].key, encode_put_key(KEYS, _item(2)), puts[0].key]
@@ -178,7 +194,9 @@ async def test_results_of_a_batch_are_in_the_order_of_its_keys(database: Databas
 
 
 @pytest.mark.parametrize("forward", [True, False])
-async def test_slices_together_cover_the_range(database: Database, table: Table, forward: bool) -> None:
+async def test_slices_together_cover_the_range(
+    database: Database, table: Table, forward: bool, autojump_clock: object
+) -> None:
     puts = [_put(_item(sk)) for sk in range(10)]
     await database.items.write_many(table, puts)
     rest: KeyRange | None = KeyRange(puts[2].key, puts[9].key)
@@ -193,7 +211,7 @@ async def test_slices_together_cover_the_range(database: Database, table: Table,
 
 
 async def test_a_slice_ends_at_its_count_or_after_the_item_that_exceeds_its_size(
-    database: Database, table: Table
+    database: Database, table: Table, autojump_clock: object
 ) -> None:
     puts = [_put(_item(sk)) for sk in range(1, 6)]
     await database.items.write_many(table, puts)
@@ -221,7 +239,7 @@ LOCAL = attrs.evolve(
 @pytest.mark.parametrize("fetch_items", [True, False])
 @pytest.mark.parametrize("forward", [True, False])
 async def test_a_local_index_returns_entries_or_items_in_its_order(
-    database: Database, fetch_items: bool, forward: bool
+    database: Database, fetch_items: bool, forward: bool, autojump_clock: object
 ) -> None:
     await database.tables.create(ADDRESS, LOCAL)
     table = await database.tables.get(ADDRESS)
@@ -252,7 +270,9 @@ async def test_a_local_index_returns_entries_or_items_in_its_order(
     assert len(first.rows) == 2, "the row that brings the sum above the size is the last"
 
 
-async def test_an_update_cannot_give_an_index_key_another_type(database: Database) -> None:
+async def test_an_update_cannot_give_an_index_key_another_type(
+    database: Database, autojump_clock: object
+) -> None:
     await database.tables.create(ADDRESS, LOCAL)
     table = await database.tables.get(ADDRESS)
     assert table.indexes is not None
@@ -263,7 +283,9 @@ async def test_an_update_cannot_give_an_index_key_another_type(database: Databas
     assert await database.items.get(table, key, consistent=True) is None
 
 
-async def test_a_transaction_is_performed_as_a_whole_or_not_at_all(database: Database, table: Table) -> None:
+async def test_a_transaction_is_performed_as_a_whole_or_not_at_all(
+    database: Database, table: Table, autojump_clock: object
+) -> None:
     puts = [_put(_item(1)), _put(_item(2))]
     items = [(table, put.key) for put in puts]
     check = Check(_put(_item(3)).key, ABSENT)
@@ -283,7 +305,9 @@ async def test_a_transaction_is_performed_as_a_whole_or_not_at_all(database: Dat
     assert await database.transactions.read([*items, (table, check.key)]) == [*expected, None]
 
 
-async def test_a_transaction_with_a_known_token_has_no_effect(database: Database, table: Table) -> None:
+async def test_a_transaction_with_a_known_token_has_no_effect(
+    database: Database, table: Table, autojump_clock: object
+) -> None:
     token, put = Token(ADDRESS.account, ADDRESS.region, "t", b"put"), _put(_item(1))
     assert not (await database.transactions.write([Action(table, put)], token)).repeated
     await database.items.write(table, Delete(put.key))
@@ -295,7 +319,9 @@ async def test_a_transaction_with_a_known_token_has_no_effect(database: Database
         await database.transactions.write([Action(table, Delete(put.key))], token._replace(content=b"delete"))
 
 
-async def test_the_nearest_entries_of_a_vector_index_are_found(database: Database) -> None:
+async def test_the_nearest_entries_of_a_vector_index_are_found(
+    database: Database, autojump_clock: object
+) -> None:
     filtered = KeyAttribute("n", "N")
     index = VectorIndexSpec("vec", "v", 2, "EUCLIDEAN", (filtered,), None, Projection("KEYS_ONLY"))
     await database.tables.create(ADDRESS, attrs.evolve(SPEC, vector_indexes=(index,)))

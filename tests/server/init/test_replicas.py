@@ -25,7 +25,7 @@ def _no_region(monkeypatch):
 
 
 @pytest.fixture
-async def running(autojump_clock):
+async def running():
     async with cluster(nodes=1) as running:
         yield running
 
@@ -60,7 +60,7 @@ async def own_settings(running, region):
     )
 
 
-async def test_each_replica_has_the_items_and_its_own_settings(running, capsys):
+async def test_each_replica_has_the_items_and_its_own_settings(running, capsys, autojump_clock):
     first = {
         "Region": US,
         "Tags": [{"Key": "site", "Value": "us"}],
@@ -115,7 +115,9 @@ def scaled(kind, minimum):
     return {f"{kind}ProvisionedThroughputSettings": settings}
 
 
-async def test_a_provisioned_table_scales_its_writes_everywhere_and_its_reads_by_region(running, capsys):
+async def test_a_provisioned_table_scales_its_writes_everywhere_and_its_reads_by_region(
+    running, capsys, autojump_clock
+):
     fixed = {"ReadProvisionedThroughputSettings": {"ReadCapacityUnits": 3}}
     reads = {US: scaled("Read", 10), EU: scaled("Read", "20"), AP: fixed}
     listed = [
@@ -139,7 +141,7 @@ async def test_a_provisioned_table_scales_its_writes_everywhere_and_its_reads_by
     ] == [10, 20, None]
 
 
-async def test_what_aws_would_refuse_is_left_out_with_a_line(running, capsys):
+async def test_what_aws_would_refuse_is_left_out_with_a_line(running, capsys, autojump_clock):
     await running.load(template(US, "moon-1", EU, BillingMode="PROVISIONED"), ITEMS)
     capacity, region = capsys.readouterr().err.splitlines()[-2:]
     assert "the capacity of table books, which is on demand here, is left out" in capacity
@@ -148,7 +150,9 @@ async def test_what_aws_would_refuse_is_left_out_with_a_line(running, capsys):
     assert await replicas(running, US) == [EU]
 
 
-async def test_the_default_region_gets_a_separate_table_only_if_it_has_no_replica(running, capsys):
+async def test_the_default_region_gets_a_separate_table_only_if_it_has_no_replica(
+    running, capsys, autojump_clock
+):
     await running.load(template(EU, AP), ITEMS)
     assert "has no replica in us-east-1, but is created there too" in capsys.readouterr().err
     assert [await replicas(running, each) for each in (US, EU, AP)] == [[], [AP], [EU]]
@@ -158,7 +162,7 @@ async def test_the_default_region_gets_a_separate_table_only_if_it_has_no_replic
         assert [table.replicas.regions for table in tables] == [others, []][: len(regions)]
 
 
-async def test_the_region_of_a_server_may_be_that_of_a_replica(running):
+async def test_the_region_of_a_server_may_be_that_of_a_replica(running, autojump_clock):
     served = running._cluster
     tables = read_initial([template(US, EU)], Given({})).tables
     assert await InitialLoader(served.handle, served.clock, EU).load(tables) == [
@@ -166,7 +170,7 @@ async def test_the_region_of_a_server_may_be_that_of_a_replica(running):
     ]
 
 
-async def test_another_endpoint_gets_no_replicas(running, capsys):
+async def test_another_endpoint_gets_no_replicas(running, capsys, autojump_clock):
     served = running._cluster
     tables = read_initial([template(US, EU)], Given({})).tables
     await InitialLoader(served.handle, served.clock, US, is_remote=True).load(tables)
@@ -198,7 +202,9 @@ async def test_shared_tables_describe_their_replicas_and_keep_their_own_settings
 
 @pytest.mark.parametrize("tool", ["cloudformation", "terraform"])
 @pytest.mark.parametrize("witnesses", [[], ["us-west-2"]])
-async def test_a_strong_table_gets_its_regions_first_and_then_its_items(running, tmp_path, tool, witnesses):
+async def test_a_strong_table_gets_its_regions_first_and_then_its_items(
+    running, tmp_path, tool, witnesses, autojump_clock
+):
     others = [each for each in ("us-east-2", "us-west-2") if each not in witnesses]
     listed = [{"Region": each} for each in witnesses]
     declared = template(US, *others, MultiRegionConsistency="STRONG", GlobalTableWitnesses=listed)
@@ -214,7 +220,9 @@ async def test_a_strong_table_gets_its_regions_first_and_then_its_items(running,
     assert (await ask(running, others[0], "Scan"))["Items"] == [ITEM]
 
 
-async def test_the_custom_resource_of_cdk_adds_a_replica_unless_its_condition_is_false(running, capsys):
+async def test_the_custom_resource_of_cdk_adds_a_replica_unless_its_condition_is_false(
+    running, capsys, autojump_clock
+):
     def replica(region, condition):
         properties = {
             "ServiceToken": {"Fn::ImportValue": "x"},
@@ -261,7 +269,7 @@ TERRAFORM = """
     """
 
 
-async def test_terraform_has_replicas_as_blocks_and_as_resources(running, tmp_path, capsys):
+async def test_terraform_has_replicas_as_blocks_and_as_resources(running, tmp_path, capsys, autojump_clock):
     await running.load(Project(tmp_path, {"main.tf": TERRAFORM}).main, ITEMS)
     assert (await replicas(running, EU), capsys.readouterr().err) == ([US, AP], "")
     assert await own_settings(running, US) == (["shop"], False, "ENABLED", "STANDARD")
