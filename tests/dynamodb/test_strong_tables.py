@@ -212,6 +212,10 @@ async def test_region_that_is_cut_off_only_reads_what_it_had(alone, autojump_clo
             ("GetItem", {"Key": key("a"), "ConsistentRead": True}),
             ("Scan", {"ConsistentRead": True}),
             ("UpdateTable", {"DeletionProtectionEnabled": True}),
+            (
+                "UpdateContinuousBackups",
+                {"PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": True}},
+            ),
             ("UpdateTable", updates("Delete", one, other)),
         ):
             text = (

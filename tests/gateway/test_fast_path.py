@@ -15,7 +15,7 @@ from trio.testing import MockClock
 
 from cluster.clusters import HERE, replica, running, until
 from trinamo.cluster import Router
-from trinamo.gateway.clustered.records import UNCONFIRMED_MAX_S
+from trinamo.cluster.announcements import UNCONFIRMED_MAX_S
 from trinamo.gateway.http.protocol import DYNAMODB, FAST_OPERATIONS, ApiRequest, Done, StartFast
 from trinamo.gateway.memory_budget import SMALL_SIZE
 from trinamo.model.requests.errors import ApiError

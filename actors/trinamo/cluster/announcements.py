@@ -14,6 +14,8 @@ from trinamo.base import NodeId, OperatingError
 from trinamo.wire import Message
 
 RETRY_S: Final = 0.05  # a tick
+UNCONFIRMED_MAX_S: Final = 1.0
+"""A partitioned node may still know a deleted table. Views are normally confirmed every half second."""
 
 
 @attrs.frozen

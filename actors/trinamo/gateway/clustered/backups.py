@@ -17,6 +17,7 @@ from trinamo.cluster.catalog import Change, Tables
 from trinamo.cluster.past import read_horizon, window_of
 from trinamo.cluster.records import Counters
 from trinamo.gateway.clustered.errors import translate_errors
+from trinamo.gateway.clustered.journals import check_quorum
 from trinamo.gateway.clustered.records import DESCRIBE_WAIT_MAX_S, Conflict, TableRecords, same_namespace
 from trinamo.gateway.clustered.replicas import Replicas
 from trinamo.gateway.clustered.table_states import table_of
@@ -153,6 +154,7 @@ class ClusterBackups:
             if record is not None and record.status is TableStatus.CREATING and record.filling is None:
                 raise Conflict(errors.backups_unavailable(table.name), temporary=True)
             record = self._existing(table)
+            check_quorum(record, self._replicas.faults)
             recovery = change(record.spec.recovery, now)
             if record.status is TableStatus.DELETING and recovery is not None:
                 raise table_in_use(table.name, "deleted")

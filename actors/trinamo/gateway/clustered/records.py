@@ -8,6 +8,7 @@ from typing import Final, TypeVar
 
 from trinamo.base import OperatingError
 from trinamo.cluster import Catalog, TableRecord, Tables
+from trinamo.cluster.announcements import UNCONFIRMED_MAX_S
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.clustered.errors import translate_errors
 from trinamo.model.requests.errors import ApiError
@@ -20,8 +21,6 @@ STATUS_WAIT_MAX_S: Final = 10.0  # how long an operation in settled mode waits f
 # The same for DescribeTable. An SDK's waiter that finds a table not ready looks again only after 20 s.
 DESCRIBE_WAIT_MAX_S: Final = 2.0
 REFRESH_INTERVAL_S: Final = 0.25  # how often a wait reads the catalog, in case a notification was lost
-UNCONFIRMED_MAX_S: Final = 1.0
-"""A partitioned node may still know a deleted table. Views are normally confirmed every half second."""
 
 _SHARED_REGION: Final = "us-east-1"
 

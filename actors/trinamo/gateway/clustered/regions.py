@@ -14,6 +14,7 @@ from trinamo.cluster.records import Counters, GlobalMember, SharedReplica
 from trinamo.cluster.replica_scaling import targets_of_new_replica
 from trinamo.cluster.transitions import update_streams
 from trinamo.gateway.clustered.journals import check_quorum
+from trinamo.gateway.clustered.members import Members
 from trinamo.gateway.clustered.records import Conflict, TableRecords, same_namespace
 from trinamo.gateway.clustered.replicas import Replicas
 from trinamo.gateway.clustered.table_states import table_of
@@ -47,6 +48,7 @@ class ClusterRegions:
         self._view = catalog.view
         self._records = records
         self._replicas = replicas
+        self._members = Members(records, replicas.faults)
         self._shared = shared
 
     def __repr__(self) -> str:
@@ -159,7 +161,7 @@ class ClusterRegions:
             if self._shared:
                 return _replace_shared(table, _require_shared(table, region), None)
             member = self._require_member(table, region)
-            self._replicas.check_may_leave(member, now)
+            self._members.check_may_leave(member, now)
             if member.spec.deletion_protection:
                 raise deletion_protected()
             return Change([update_streams(attrs.evolve(member, status=TableStatus.DELETING), now)], [])
@@ -199,7 +201,7 @@ class ClusterRegions:
             member = self._require_member(table, table.region).member
             assert member is not None
             _check_unprotected(member)
-            self._replicas.check_may_leave(table, now, "disassociated")
+            self._members.check_may_leave(table, now, "disassociated")
             for peer in peers_of(table, self._view.tables):
                 if self._replicas.faults.cut(table.region, peer.region):
                     raise errors.not_disassociated(f"the replica in {peer.region} is not reachable")
@@ -231,7 +233,7 @@ class ClusterRegions:
 
         def show(now: float) -> TableRecord:
             record = self._view.tables[resolved]
-            shown.append(self._replicas.with_replicas(table_of(record, now), record, address.region))
+            shown.append(self._members.with_replicas(table_of(record, now), record, address.region))
             return record
 
         async def attempt(now: float) -> TableRecord:
@@ -243,7 +245,7 @@ class ClusterRegions:
                     raise Conflict(errors.replica_is_being_added(address.name, table.region), temporary=True)
                 check_quorum(table, self._replicas.faults)
                 check_active(table)
-                self._replicas.check_members_are_stable(table)
+                self._members.check_members_are_stable(table)
                 show(now)
                 return decide(table, counters, now)
 

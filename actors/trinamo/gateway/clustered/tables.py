@@ -12,11 +12,12 @@ import attrs
 
 from trinamo.cluster import Catalog, Router, TableRecord
 from trinamo.cluster import Tables as Records
+from trinamo.cluster.announcements import UNCONFIRMED_MAX_S
 from trinamo.cluster.transitions import update_streams
 from trinamo.gateway.clustered.counts import with_counts
+from trinamo.gateway.clustered.members import Members
 from trinamo.gateway.clustered.records import (
     DESCRIBE_WAIT_MAX_S,
-    UNCONFIRMED_MAX_S,
     Conflict,
     TableRecords,
     is_stable,
@@ -83,6 +84,7 @@ class ClusterTables:
         self._router = router
         self._items = items
         self._replicas = replicas
+        self._members = Members(records, replicas.faults)
         self._served: dict[TableAddress, Table] = {}
         self._served_from = self._view.tables  # every change of the view replaces this dict
         self._searched_for_policies: tuple[Records | None, bool] = None, False
@@ -200,7 +202,7 @@ class ClusterTables:
         return table_of(record)
 
     def _shown(self, record: TableRecord, now: float, address: TableAddress) -> Table:
-        return self._replicas.with_replicas(table_of(record, now), record, address.region)
+        return self._members.with_replicas(table_of(record, now), record, address.region)
 
     def _with_hint(self, error: ApiError, address: TableAddress) -> ApiError:
         """Add to the error for a missing table where there is one of that name: in another Region, or of another account.
@@ -250,7 +252,7 @@ class ClusterTables:
     async def update(self, address: TableAddress, alter: UpdateSpec, request: Request | None = None) -> Table:
         def begin(record: TableRecord, now: float) -> TableRecord:
             check_not_filling(record)
-            self._replicas.check_members_are_stable(record)
+            self._members.check_members_are_stable(record)
             self._check_may_update(record, request)
             spec, target = alter(record.spec, now)
             if record.next_spec is not None:
@@ -277,12 +279,12 @@ class ClusterTables:
         table = await self._alter(address, change_both)
         if self.settled:
             await self._records.wait_until(address, _settings_in_force)
-            await self._replicas.wait_for_settings(address)
+            await self._members.wait_for_settings(address)
         return table
 
     async def delete(self, address: TableAddress) -> Table:
         def delete(record: TableRecord, now: float) -> TableRecord:
-            self._replicas.check_may_leave(record, now)
+            self._members.check_may_leave(record, now)
             if record.status in _SERVED:
                 refuse_for_now(record, refusal_of_deletion(progress_of(record)))
             check_no_change_pending(record)
@@ -313,7 +315,7 @@ class ClusterTables:
                 if record is None or self._records.is_gone(record):
                     raise table_not_found(address.name)
                 altered = alter(record, now)
-                self._replicas.check_change(record, altered)
+                self._members.check_change(record, altered)
                 if altered.status is not record.status:
                     self._check_operations(same_namespace(resolved, tables))
                 self._check_quotas(resolved, record.target_spec, altered.target_spec, tables)

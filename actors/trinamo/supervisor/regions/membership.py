@@ -6,6 +6,7 @@ import attrs
 
 from trinamo.base import DeadlineExceeded, OperatingError, WorkIsOver
 from trinamo.base.log import Logger
+from trinamo.cluster.announcements import UNCONFIRMED_MAX_S
 from trinamo.cluster.filling import wait_for_index
 from trinamo.cluster.global_tables import find_peer, without_group
 from trinamo.cluster.records import TableRecord
@@ -16,7 +17,6 @@ from trinamo.supervisor.loop.control_context import ControlContext
 
 LEAVING_MAX_S: Final = 10.0  # a member whose writes are not delivered in this time stays
 LEAVING_CHECK_S: Final = 0.1
-ANNOUNCE_MAX_S: Final = 1.0  # after this a node in settled mode reads the catalog by itself
 
 _log = Logger("trinamo.cluster")
 
@@ -58,7 +58,7 @@ async def _deliver_transactions(context: ControlContext, source: TableRecord, jo
 
 async def announce(context: ControlContext) -> None:
     """Return when, in settled mode, no node begins a request with an older catalog than this node's."""
-    await context.catalog.announce(context.clock.monotonic() + ANNOUNCE_MAX_S, once=False)
+    await context.catalog.announce(context.clock.monotonic() + UNCONFIRMED_MAX_S, once=False)
 
 
 async def _deliver_all(context: ControlContext, table_id: str) -> bool:

@@ -10,6 +10,7 @@ from collections.abc import Iterator, Sequence
 from typing import Protocol
 
 import attrs
+import trio
 
 from trinamo.cluster.records import GlobalMember, TableRecord
 from trinamo.partition.messages.replication import StampedRow
@@ -26,17 +27,25 @@ class MemberCopy(Protocol):
 
 
 class RestoredGroup:
-    """The copies of the members of one global table, which are restored at `now_us` with the id `group`."""
+    """The copies of the members of one global table, which is restored with the id `group`."""
 
-    def __init__(self, group: str, copies: Sequence[MemberCopy], now_us: int) -> None:
+    def __init__(self, group: str, copies: Sequence[MemberCopy]) -> None:
         self._group = group
         self._copies = copies
-        times = (time_of(row[3]) for copy in copies for rows in copy.stamped_rows() for row in rows if row[3])
-        stable = (copy.record.member.replication.stable_us for copy in copies if copy.record.member)
-        self._ahead_us = max(now_us, max(times, default=0), *stable) - now_us
+        self._ahead_us = 0
 
     def __repr__(self) -> str:
         return f"<RestoredGroup {self._group} of {len(self._copies)}>"
+
+    async def move_back_to(self, now_us: int) -> None:
+        """Find by how much the stamps must be moved back, so that none is later than `now_us`. Raises `StorageError`."""
+        for copy in self._copies:
+            assert copy.record.member is not None
+            last_us = copy.record.member.replication.stable_us
+            for rows in copy.stamped_rows():
+                last_us = max([last_us, *(time_of(row[3]) for row in rows if row[3])])
+                await trio.lowlevel.checkpoint()
+            self._ahead_us = max(self._ahead_us, last_us - now_us)
 
     def member(self, old: GlobalMember) -> GlobalMember:
         """Return a member as it is restored."""

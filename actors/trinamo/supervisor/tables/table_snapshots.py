@@ -231,11 +231,12 @@ class _Restore:
             if copy.record.member and copy.record.peers:
                 members.setdefault(copy.record.member.group, []).append(copy)
         self._groups = {
-            group: RestoredGroup(catalog.placement.draw_id(), each, int(self._now * 1e6))
-            for group, each in members.items()
+            group: RestoredGroup(catalog.placement.draw_id(), each) for group, each in members.items()
         }
 
     async def run(self) -> None:
+        for group in self._groups.values():
+            await group.move_back_to(int(self._now * 1e6))
         try:
             hidden = await self._catalog.add([self._hidden(copy.record) for copy in self._copies])
             await self._fill(hidden)
@@ -295,6 +296,7 @@ class _Restore:
         await configure_all(self._router, record)
         routes, old = Routes(record), record.member and copy.record.member
         for stamped in self._groups[old.group].rows(copy) if old else ():
+            await trio.lowlevel.checkpoint()  # the slice may be empty
             for route, part in groupby(stamped, lambda row: routes.of(row[0])):
                 await self._write_stamped(record, route, tuple(part))
         for route, inside in groupby(() if record.member else copy.rows(), lambda row: routes.of(row.key)):
