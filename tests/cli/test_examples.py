@@ -154,7 +154,7 @@ def test_the_examples_of_node_are_valid_calls() -> None:
 def test_the_examples_of_bench_are_valid_calls(
     path: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    for name in ("here", "other-worktree/runtime/trinamo"):
+    for name in ("here/docs/examples", "other-worktree/runtime/trinamo"):
         (tmp_path / name).mkdir(parents=True)
     monkeypatch.chdir(tmp_path / "here")
     for line in lines(ALL[path]):

@@ -452,7 +452,7 @@ async def test_a_request_that_may_have_been_performed_is_never_called_undone(
     async with table() as one:
         route, errors = one.routes.of(KEYS[0]), iter([OutcomeUnknown("the answer was lost")])
 
-        async def ask(self: Router, node: NodeId, route: PartitionRecord, request: object) -> None:
+        async def ask(self: Router, node: NodeId, route: PartitionRecord, request: object, *_: str) -> None:
             error: OperatingError = next(errors, NotLeader(None))
             raise error
 
@@ -469,8 +469,10 @@ async def test_a_transaction_is_a_repeated_one_if_the_answer_to_its_first_attemp
     """The old items are not known then, from which the consumed capacity of indexes is computed."""
     ask, lost = Router._ask, list[OutcomeUnknown]()
 
-    async def ask_and_lose(self: Router, node: NodeId, route: PartitionRecord, request: Request[Any]) -> Any:
-        answer = await ask(self, node, route, request)
+    async def ask_and_lose(
+        self: Router, node: NodeId, route: PartitionRecord, request: Request[Any], *actor: str
+    ) -> Any:
+        answer = await ask(self, node, route, request, *actor)
         if isinstance(request, ExecuteTransaction) and lost:
             raise lost.pop()
         return answer

@@ -134,10 +134,10 @@ async def test_a_transaction_is_not_called_undone_if_its_split_partition_cannot_
         await create(cluster)
         ask, lost = Router._ask, []
 
-        async def lose_answers(router, node, route, request):
+        async def lose_answers(router, node, route, request, *actor):
             if isinstance(request, RefuseTransaction):
                 raise LinkDown("the old partition is out of reach")
-            answer = await ask(router, node, route, request)
+            answer = await ask(router, node, route, request, *actor)
             if isinstance(request, ExecuteTransaction) and not lost:
                 lost.append(await split_table(cluster, "tab", {"pk": {"S": "k"}}))
                 raise OutcomeUnknown("the answer was lost")

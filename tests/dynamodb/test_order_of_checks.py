@@ -120,7 +120,7 @@ def test_the_error_of_the_earlier_check_is_reported(
 def test_every_operation_that_changes_something_has_an_order() -> None:
     """The others check their constraints, and then only whether the table or another resource exists."""
     changing = {name for name in OPERATIONS if not name.startswith(("Describe", "Get", "List"))}
-    without = {"DeleteTable", "UpdateGlobalTable", "UpdateGlobalTableSettings"}
+    without = {"CreateGlobalTable", "DeleteTable", "UpdateGlobalTable", "UpdateGlobalTableSettings"}
     assert changing - {order.operation for order in ORDERS} - BULK_OPERATIONS == without
 
 

@@ -95,6 +95,7 @@ POLICY = (
     '{"Statement": {"Effect": "Allow", "Principal": {"AWS": "111122223333"}, "Action": "*", "Resource": "*"}}'
 )
 ON_GLOBAL_TABLES = {  # which do not exist, so these never succeed
+    "CreateGlobalTable",
     "DescribeGlobalTable",
     "DescribeGlobalTableSettings",
     "UpdateGlobalTable",

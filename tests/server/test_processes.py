@@ -147,7 +147,9 @@ async def test_any_process_shows_the_requests_and_the_usage_of_all() -> None:
         usage = await show(all_[2], "usage")
         assert (usage["totals"]["write_units"], usage["hot_keys"][0]["write_units"]) == (4, 4)
         await all_[1].change("usage", "DELETE")
-        assert await all_[2].cluster.usage.minutes() == {}
+        usage = await show(all_[2], "usage")
+        assert (usage["totals"]["write_units"], usage["hot_keys"]) == (0, [])
+        assert await all_[2].cluster.usage.minutes() != {}  # auto scaling still sees the load
 
 
 async def test_a_snapshot_is_restored_by_any_process() -> None:

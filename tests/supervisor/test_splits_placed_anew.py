@@ -33,12 +33,12 @@ class LostPartition:
     def __init__(self, monkeypatch, kind, chosen=lambda route: True):
         self.partition, ask = None, Router._ask
 
-        async def fail(router, node, route, request):
+        async def fail(router, node, route, request, *actor):
             if self.partition is None and isinstance(request, kind) and chosen(route):
                 self.partition = route.partition
             if route.partition == self.partition:
                 raise LinkDown("the partition is out of reach")
-            return await ask(router, node, route, request)
+            return await ask(router, node, route, request, *actor)
 
         monkeypatch.setattr(Router, "_ask", fail)
 

@@ -8,7 +8,6 @@ from urllib.parse import urlsplit
 
 import attrs
 
-from trinamo.gateway.http.web_pages import is_loopback
 from trinamo.model.requests.signing import Credentials
 
 _AWS: Final = re.compile(r"aws://[a-z]+(-[a-z]+)+-[0-9]+/?")
@@ -42,6 +41,10 @@ class Remote:
 
     @property
     def is_loopback(self) -> bool:
+        from trinamo.gateway.http.web_pages import (
+            is_loopback,  # a `Config` is made before the server is imported
+        )
+
         parts = urlsplit(self.target)
         return parts.scheme != "aws" and is_loopback(parts.hostname or "")
 
