@@ -38,7 +38,7 @@ def test_the_report_names_the_highest_rate(capsys: pytest.CaptureFixture[str]) -
 
 def test_the_points_of_a_plot_are_in_the_order_of_their_rates() -> None:
     _, p99 = plots.of_curves([search(300)])
-    assert p99.lines["trinamo"][:3] == [(100, 2.0), (300, 2.0), (338, 9.0)]
+    assert p99.lines["trinamo"][:3] == [(100, 2.0), (300, 2.0), (325, 9.0)]
 
 
 @pytest.mark.soak

@@ -14,7 +14,7 @@ from trinamo.bench.harness import rounds
 from trinamo.bench.harness.rounds import Measurement, Plan, Progress, Row
 from trinamo.bench.harness.systems import System
 
-SHARES: Final = (0.1, 0.3, 0.6, 0.9)
+SHARES: Final = (0.1, 0.3, 0.5, 0.7, 0.9)
 BISECTIONS: Final = 3  # leaves less than 4 % of the closed loop's rate
 
 
