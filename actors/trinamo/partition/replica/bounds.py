@@ -21,9 +21,10 @@ class Bounds:
     """Bytes of the entries in one message, unless a single entry is larger."""
     appends_in_flight_max: int = 128
     """Appends to one peer that may be unacknowledged."""
-    apply_bytes_min: int = 16 << 10
-    """A follower applies entries when it has received so many bytes of them, and at each heartbeat: some thirty small items."""
-    deferred_bytes_max: int = 16 << 10
+    apply_bytes_min: int = 8 << 10
+    """A follower applies entries when it has received so many bytes of them, and at each heartbeat. All requests wait
+    meanwhile: about a millisecond, for some thirty trades."""
+    deferred_bytes_max: int = 8 << 10
     """A follower that the quorum does not need gets new entries when there are so many bytes of them, and at each tick."""
     data_unflushed_max: int = 8 << 20
     """If unflushed data has more bytes than this, it is flushed, so that logs can be truncated."""
