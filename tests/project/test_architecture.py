@@ -1,6 +1,6 @@
 """ARCHITECTURE.md names what exists: every path, module, class, function and field in backticks is looked up in the source.
 
-In the table "Where does X live?" a name must also be defined in a file of its own row.
+In the table "Where does X live?", and in those of the design pages, a name must also be defined in a file of its own row.
 """
 
 import ast
@@ -131,6 +131,19 @@ def test_a_name_of_nothing_is_reported(name: str) -> None:
 def test_the_table_says_in_which_file_a_name_is() -> None:
     rows = table_rows(ARCHITECTURE)
     assert 30 <= len(rows) <= 50
+    assert {row: names for row in rows if (names := misplaced(row))} == {}
+
+
+@pytest.mark.slow
+def test_the_tables_of_the_design_pages_say_so_too() -> None:
+    rows = [
+        row
+        for page in sorted((ROOT / "docs/design").glob("*.md"))
+        for table in page.read_text().split("| what | where |\n")[1:]
+        for row in table.split("\n\n", 1)[0].splitlines()
+    ]
+    assert len(rows) >= 20
+    assert [word for row in rows for word in in_backticks(row) if not exists(word)] == []
     assert {row: names for row in rows if (names := misplaced(row))} == {}
 
 
