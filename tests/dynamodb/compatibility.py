@@ -12,14 +12,15 @@ from trinamo.gateway.operations.registry import OPERATIONS
 _HEAD: Final = """\
 # Compatibility
 
-This table has all operations of DynamoDB, and says which of them Trinamo supports. `tests/dynamodb/facts` lists facts about the behaviour of
-the service, which black-box tests verify. The tests also compare every answer with botocore's model.
+Trinamo has all operations of DynamoDB and DynamoDB Streams, and those of [Application Auto Scaling](auto-scaling.md) for tables.
+`tests/dynamodb/facts` lists facts about the behaviour of the service, which black-box tests verify. The tests also compare every
+answer with botocore's model. [Limits](limits.md#differences-from-aws) has the differences from AWS.
 
-Operations that are not supported (—) answer `UnknownOperationException` with the message "not in this version". Some have limits:
+Some operations have a note in the table:
 
 * *stored*: the setting is stored and returned. It has no effect here.
 * *with `--s3`*: jobs need [buckets](export-import.md).
-* *none exist*: as on AWS today, no global table of version 2017.11.29 can be created. UpdateTable adds replicas.
+* *none exist*: as on AWS today, no global table of version 2017.11.29 can be created. UpdateTable adds [replicas](regions.md).
 
 Resource policies are enforced for callers with a policy, and with `--auth` for all: see [permissions](permissions.md).
 

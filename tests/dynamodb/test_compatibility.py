@@ -12,5 +12,6 @@ def test_the_page_is_the_one_that_the_program_writes() -> None:
     assert page() == PAGE
 
 
-def test_every_operation_here_is_one_of_dynamodb() -> None:
-    assert set(OPERATIONS) <= set(every_operation())
+def test_the_operations_here_are_those_of_dynamodb() -> None:
+    """The page says that none is missing."""
+    assert set(OPERATIONS) == set(every_operation())
