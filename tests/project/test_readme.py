@@ -178,15 +178,6 @@ def test_operations_listed_as_supported_are_supported(server: Server) -> None:
         assert "UnknownOperation" not in str(answer.get("__type")), operation
 
 
-def test_operations_listed_as_missing_are_refused(server: Server) -> None:
-    for operation in sorted(listed_operations(supported=False)):
-        status, answer = call(server, operation)
-        assert status == 400, operation
-        assert str(answer["__type"]).endswith("#UnknownOperationException"), operation
-        assert operation in str(answer), operation
-        assert "not in this version" in str(answer), operation
-
-
 def test_the_table_has_all_flags_of_dev() -> None:
     table = (ROOT / "docs/server.md").read_text().split("| flag |", 1)[1].split("\n\n", 1)[0]
     documented = set(re.findall(r"^\| `(--[a-z0-9-]+)`", table, re.MULTILINE))

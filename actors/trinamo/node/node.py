@@ -38,7 +38,7 @@ from trinamo.partition.messages.replication import Replicate, Replicated
 from trinamo.partition.replica.bounds import Bounds
 from trinamo.s3.store import NoStore, ObjectStore
 from trinamo.supervisor.feed.indexer import Indexer
-from trinamo.supervisor.feed.replicator import Replicator
+from trinamo.supervisor.feed.peer_workers import PeerWorkers
 from trinamo.supervisor.loop.control_context import Consumption, ControlContext, unknown_consumption
 from trinamo.supervisor.loop.kinesis_sink import NoSink, Sink
 from trinamo.supervisor.placement.replica_assignment import assign_system_replica, known_topology
@@ -232,7 +232,7 @@ class Node:
         """Use new lag faults."""
         self.host.keep_history(lag_faults.history_s)
         self.supervisor.child(Indexer).notify()
-        self.supervisor.child(Replicator).faults_changed()
+        self.supervisor.child(PeerWorkers).faults_changed()
 
     async def wait_unused(self) -> None:
         """Return when this node has no replicas and performs no operations, or has ended. A removed node soon does."""

@@ -5,7 +5,7 @@ import pytest
 from sim.planted.planting import plant, rewrite, whole_cluster
 from trinamo.cluster import global_tables
 from trinamo.partition.evaluation import feed_commands, replication, writes
-from trinamo.supervisor.feed.replicator import PeerWorker
+from trinamo.supervisor.feed.peer_workers import PeerWorker
 from trinamo.supervisor.regions import stable_time
 
 CALM = whole_cluster("regions", nodes=3, faults=("heal",))

@@ -6,7 +6,7 @@
     @pytest.mark.dynamodb(tables=[{"TableName": "orders", ...}], mode="realistic")
 
 Every run of pytest in the same environment loads this module. So it only finds out whether the project uses Trinamo: from
-its settings and the syntax of its tests (`trinamo.testing.pytest_hooks.usage`), and again from the collected tests. All that has an
+its settings and the syntax of its tests (`trinamo.testing.pytest_hooks.detection`), and again from the collected tests. All that has an
 effect is in `trinamo.testing.pytest_hooks.run`, which is loaded then.
 """
 
@@ -17,9 +17,9 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from trinamo.testing.pytest_hooks.detection import FIXTURES, Project
 from trinamo.testing.pytest_hooks.marks import CHAOS_MARK, MARK, has_own_mark, uses_cluster
 from trinamo.testing.pytest_hooks.settings import declare_settings, read_remote, read_settings
-from trinamo.testing.pytest_hooks.usage import FIXTURES, Project
 
 if TYPE_CHECKING:
     from trinamo.client import Client

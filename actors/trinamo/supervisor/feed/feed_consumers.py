@@ -14,7 +14,7 @@ from trinamo.cluster.records import TableRecord
 from trinamo.partition.state.settings import FeedConsumer
 from trinamo.supervisor.feed.indexer import Indexer
 from trinamo.supervisor.feed.kinesis_delivery import KinesisDelivery
-from trinamo.supervisor.feed.replicator import Replicator
+from trinamo.supervisor.feed.peer_workers import PeerWorkers
 from trinamo.supervisor.feed.streams import StreamConsumers
 
 
@@ -30,5 +30,5 @@ CONSUMER_KINDS: Final[tuple[type[ConsumerKind], ...]] = (
     Indexer,
     StreamConsumers,
     KinesisDelivery,
-    Replicator,
+    PeerWorkers,
 )

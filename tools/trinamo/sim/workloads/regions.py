@@ -13,7 +13,6 @@ from collections import Counter
 from collections.abc import Iterator
 from typing import Any, ClassVar, Final
 
-import attrs
 import trio
 
 from trinamo.base import NodeId
@@ -24,8 +23,7 @@ from trinamo.sim.workloads.requests import (
     POLL_S,
     REGION,
     Done,
-    Outcome,
-    RequestSender,
+    RegionSenders,
     Unknown,
     WorkloadContext,
 )
@@ -73,10 +71,7 @@ class Regions(Workload):
 
     def __init__(self, context: WorkloadContext) -> None:
         super().__init__(context)
-        self.senders = {
-            region: RequestSender(attrs.evolve(context, perform=context.perform_in(region)))
-            for region in REGIONS[1:]
-        } | {REGION: self.sender}
+        self.senders = RegionSenders(self.sender, REGIONS[1:], TABLE)
         self.members = [REGION]
         self.writes: dict[str, list[RegionalWrite]] = {}
         self._used = [REGION]  # the Regions that clients write to
@@ -86,21 +81,14 @@ class Regions(Workload):
         self._changes: list[str] = []  # the Regions that have yet to join or leave
 
     def metrics(self) -> Metrics:
-        return sum((sender.metrics() for sender in self.senders.values()), Metrics())
-
-    async def _send(self, region: str, operation: str, **parameters: Any) -> Outcome:
-        nodes = self.context.live()
-        if not nodes:
-            return Unknown()
-        node = self.context.rng.choice(nodes)
-        return await self.senders[region].ask(region, node, operation, {"TableName": TABLE, **parameters})
+        return self.senders.metrics()
 
     # -- Regions ----------------------------------------------------------------------------------------------
 
     async def prepare(self) -> None:
         rng = self.context.rng
         await self.until(lambda: self._is_active(REGION))
-        await self._send(
+        await self.senders.send(
             REGION, "UpdateTimeToLive", TimeToLiveSpecification={"Enabled": True, "AttributeName": "t"}
         )
         for number in range(FIRST_KEYS):
@@ -112,11 +100,11 @@ class Regions(Workload):
         rng.shuffle(self._changes)
 
     async def _is_active(self, region: str) -> bool:
-        outcome = await self._send(region, "DescribeTable")
+        outcome = await self.senders.send(region, "DescribeTable")
         return isinstance(outcome, Done) and outcome.answer["Table"]["TableStatus"] == "ACTIVE"
 
     async def _replicas(self) -> list[str] | None:
-        outcome = await self._send(REGION, "DescribeTable")
+        outcome = await self.senders.send(REGION, "DescribeTable")
         if not isinstance(outcome, Done):
             return None
         return [each["RegionName"] for each in outcome.answer["Table"].get("Replicas", ())]
@@ -128,7 +116,7 @@ class Regions(Workload):
             self.members.append(region)
             return True
         source = self.context.rng.choice(self.members[:2])
-        await self._send(source, "UpdateTable", ReplicaUpdates=[{"Create": {"RegionName": region}}])
+        await self.senders.send(source, "UpdateTable", ReplicaUpdates=[{"Create": {"RegionName": region}}])
         return False
 
     async def _leave(self, region: str) -> bool:
@@ -140,13 +128,15 @@ class Regions(Workload):
             return True
         match self.context.rng.choice(("Delete", "DeleteTable", "Disassociate", "reset")):
             case "Delete":
-                await self._send(SECOND, "UpdateTable", ReplicaUpdates=[{"Delete": {"RegionName": region}}])
+                await self.senders.send(
+                    SECOND, "UpdateTable", ReplicaUpdates=[{"Delete": {"RegionName": region}}]
+                )
             case "DeleteTable":
-                await self._send(region, "DeleteTable")
+                await self.senders.send(region, "DeleteTable")
             case "Disassociate":
-                await self._send(region, "UpdateTable", DisassociationProtectionEnabled=False)
+                await self.senders.send(region, "UpdateTable", DisassociationProtectionEnabled=False)
                 action = {"RegionName": region, "DisassociationMode": "WAIT_FOR_REPLICATION"}
-                await self._send(region, "UpdateTable", ReplicaUpdates=[{"Disassociate": action}])
+                await self.senders.send(region, "UpdateTable", ReplicaUpdates=[{"Disassociate": action}])
             case _:
                 await self.sender.control("operator", "reset", {"region": region}, PATIENCES_S[-1])
         return False
@@ -311,7 +301,7 @@ class Regions(Workload):
             node = self.context.rng.choice(self.context.live())
             value = await self._write("recovery", node, region, "put", "r")
             reader = self.members[number - 1]
-            outcome = await self._send(reader, "GetItem", Key={"k": {"S": "r"}})
+            outcome = await self.senders.send(reader, "GetItem", Key={"k": {"S": "r"}})
             if (
                 value
                 and isinstance(outcome, Done)
@@ -321,7 +311,7 @@ class Regions(Workload):
         return wrong
 
     async def _scan(self, region: str, **parameters: Any) -> Items | None:
-        outcome = await self._send(region, "Scan", **parameters)  # few items: one page
+        outcome = await self.senders.send(region, "Scan", **parameters)  # few items: one page
         if not isinstance(outcome, Done):
             return None
         return {item["k"]["S"]: item["v"]["S"] for item in outcome.answer["Items"]}

@@ -213,6 +213,28 @@ class RequestSender:
         )
 
 
+class RegionSenders(dict[str, RequestSender]):
+    """The sender of each Region, for one table. `home` is that of `REGION`."""
+
+    def __init__(self, home: RequestSender, others: Sequence[str], table: str) -> None:
+        context = self._context = home.context
+        self._table = table
+        self[REGION] = home
+        for region in others:
+            self[region] = RequestSender(attrs.evolve(context, perform=context.perform_in(region)))
+
+    def metrics(self) -> Metrics:
+        return sum((sender.metrics() for sender in self.values()), Metrics())
+
+    async def send(self, region: str, operation: str, **parameters: Any) -> Outcome:
+        """Send a request about the table through any node."""
+        nodes = self._context.live()
+        if not nodes:
+            return Unknown()
+        node = self._context.rng.choice(nodes)
+        return await self[region].ask(region, node, operation, {"TableName": self._table, **parameters})
+
+
 async def _outcome_of(answer: Awaitable[dict[str, Any]]) -> Outcome:
     try:
         return Done(await answer)

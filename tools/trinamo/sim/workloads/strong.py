@@ -11,7 +11,6 @@ In some seeds the third Region is a witness, and in some the table is ended whil
 import math
 from typing import Any, ClassVar, Final, NamedTuple
 
-import attrs
 import trio
 
 from trinamo.base import NodeId
@@ -26,8 +25,7 @@ from trinamo.sim.workloads.requests import (
     ConditionFailed,
     Done,
     Outcome,
-    RequestSender,
-    Unknown,
+    RegionSenders,
     WorkloadContext,
 )
 
@@ -56,23 +54,13 @@ class Strong(Register):
 
     def __init__(self, context: WorkloadContext) -> None:
         super().__init__(context)
-        self.senders = {REGION: self.sender} | {
-            region: RequestSender(attrs.evolve(context, perform=context.perform_in(region)))
-            for region in VOTERS[1:]
-        }
+        self.senders = RegionSenders(self.sender, VOTERS[1:], TABLE)
         self.replicas = list(VOTERS)
         self._survivor: str | None = None  # once the ending has begun
         self._cut = _Cut()
 
     def metrics(self) -> Metrics:
-        return sum((sender.metrics() for sender in self.senders.values()), Metrics())
-
-    async def _send(self, region: str, operation: str, **parameters: Any) -> Outcome:
-        nodes = self.context.live()
-        if not nodes:
-            return Unknown()
-        node = self.context.rng.choice(nodes)
-        return await self.senders[region].ask(region, node, operation, {"TableName": TABLE, **parameters})
+        return self.senders.metrics()
 
     # -- Regions ----------------------------------------------------------------------------------------------
 
@@ -83,7 +71,7 @@ class Strong(Register):
             if all([await self._consistency(region) == "STRONG" for region in self.replicas]):
                 return True
             updates = self._updates("Create", REGION)
-            await self._send(REGION, "UpdateTable", MultiRegionConsistency="STRONG", **updates)
+            await self.senders.send(REGION, "UpdateTable", MultiRegionConsistency="STRONG", **updates)
             return False
 
         await self.until(make)
@@ -95,7 +83,7 @@ class Strong(Register):
 
     async def _consistency(self, region: str) -> str | None:
         """Return that of an ACTIVE table, "" if it is plain."""
-        outcome = await self._send(region, "DescribeTable")
+        outcome = await self.senders.send(region, "DescribeTable")
         table = outcome.answer["Table"] if isinstance(outcome, Done) else {}
         return table.get("MultiRegionConsistency", "") if table.get("TableStatus") == "ACTIVE" else None
 
@@ -104,7 +92,7 @@ class Strong(Register):
         if await self._consistency(self._survivor) == "":
             self.replicas = [self._survivor]
             return True
-        await self._send(self._survivor, "UpdateTable", **self._updates("Delete", self._survivor))
+        await self.senders.send(self._survivor, "UpdateTable", **self._updates("Delete", self._survivor))
         return False
 
     async def _end_later(self, until: float) -> None:
@@ -153,7 +141,7 @@ class Strong(Register):
             await super().act(client, node)
             return
         region, key, cut = rng.choice(self.replicas), rng.choice(self.keys.used), self._cut
-        outcome = await self._send(region, "GetItem", Key={"k": {"S": key}})
+        outcome = await self.senders.send(region, "GetItem", Key={"k": {"S": key}})
         if isinstance(outcome, Done) and "Item" in outcome.answer:
             value = outcome.answer["Item"]["v"]["S"]
             if (key, value) not in (cut.written if self._was_cut_off(region, cut) else self.written):
@@ -192,7 +180,7 @@ class Strong(Register):
             await self.context.sleep(10 * POLL_S)
 
     async def _scan(self, region: str, **parameters: Any) -> dict[str, str] | None:
-        outcome = await self._send(region, "Scan", **parameters)  # few items: one page
+        outcome = await self.senders.send(region, "Scan", **parameters)  # few items: one page
         if not isinstance(outcome, Done):
             return None
         return {item["k"]["S"]: item["v"]["S"] for item in outcome.answer["Items"]}

@@ -5,7 +5,7 @@ from typing import Any, Final
 import pytest
 
 from trinamo.testing.options import OPTIONS, Options
-from trinamo.testing.pytest_hooks.usage import MARK_KEYWORDS, names_mark
+from trinamo.testing.pytest_hooks.detection import MARK_KEYWORDS, names_mark
 
 MARK: Final = (
     f"dynamodb({', '.join(MARK_KEYWORDS)}): tables to create before the test (CreateTable requests, or files of"

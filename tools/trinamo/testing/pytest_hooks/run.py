@@ -18,6 +18,7 @@ import pytest
 
 from trinamo.testing import environment
 from trinamo.testing.options import Options
+from trinamo.testing.pytest_hooks.detection import MARK_KEYWORDS, WIDE_FIXTURES, Project
 from trinamo.testing.pytest_hooks.marks import (
     BLOCK_FIXTURE,
     RUN_FIXTURE,
@@ -28,7 +29,6 @@ from trinamo.testing.pytest_hooks.marks import (
     wants_reset,
 )
 from trinamo.testing.pytest_hooks.settings import Settings
-from trinamo.testing.pytest_hooks.usage import MARK_KEYWORDS, WIDE_FIXTURES, Project
 from trinamo.testing.shared_cluster import WrongOptions, end_faults, shared_cluster
 
 if TYPE_CHECKING:

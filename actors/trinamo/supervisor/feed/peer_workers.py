@@ -59,7 +59,7 @@ REFUSED_MIN_S: Final = 0.002  # a transaction has its locks for some millisecond
 REFUSED_MAX_S: Final = 0.1
 
 
-class Replicator(FeedWorkers):
+class PeerWorkers(FeedWorkers):
     """Runs the workers that send writes to other Regions. Each peer is one consumer."""
 
     @staticmethod

@@ -6,7 +6,7 @@ import pytest
 
 from testing.fresh_project import write
 from trinamo.testing import environment
-from trinamo.testing.pytest_hooks.usage import Project
+from trinamo.testing.pytest_hooks.detection import Project
 
 OWN = "import pytest\n@pytest.fixture\ndef dynamodb_url(): ...\n"
 ASKS = "def test_a(dynamodb_url): ...\n"
