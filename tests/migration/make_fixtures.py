@@ -29,6 +29,7 @@ import trio
 
 from dynamodb.kinesis import ARN, Kinesis, serving_kinesis
 from migration.answers import (
+    ABROAD,
     HOME,
     IN_DOUBT,
     OWNERS,
@@ -41,7 +42,7 @@ from migration.answers import (
 )
 
 ROOT: Final = Path(__file__).resolve().parents[2]
-RELEASES: Final = {1: "a808577", 4: "563599c", 5: "b6c5d08"}
+RELEASES: Final = {1: "a808577", 4: "563599c", 5: "b6c5d08", 6: "48c49f4"}
 """The commit that wrote each format."""
 STREAM_OPERATIONS: Final = {"ListStreams", "DescribeStream", "GetShardIterator", "GetRecords"}
 HOUR_S: Final = 3600
@@ -66,6 +67,8 @@ FIXTURES: Final = {
     "format4-killed": Fixture(4, True, ["--processes", "--partitions", "2"]),
     "format5-stopped": Fixture(5, False),
     "format5-killed": Fixture(5, True, ["--partitions", "2"]),
+    "format6-stopped": Fixture(6, False),
+    "format6-killed": Fixture(6, True, ["--partitions", "2"]),
 }
 
 
@@ -76,10 +79,11 @@ class Release:
         self.url = url
 
     def call(self, operation: str, owner: Owner = HOME, /, **request: Any) -> Tree:
-        service = "DynamoDBStreams" if operation in STREAM_OPERATIONS else "DynamoDB"
+        service = "DynamoDBStreams_20120810" if operation in STREAM_OPERATIONS else "DynamoDB_20120810"
+        service = "AnyScaleFrontendService" if operation == "RegisterScalableTarget" else service
         scope = f"{owner[0]}/20260101/{owner[1]}/dynamodb/aws4_request"
         headers = {
-            "X-Amz-Target": f"{service}_20120810.{operation}",
+            "X-Amz-Target": f"{service}.{operation}",
             "X-Amz-Date": "20260101T000000Z",
             "Content-Type": "application/x-amz-json-1.0",
             "Authorization": f"AWS4-HMAC-SHA256 Credential={scope}, SignedHeaders=host, Signature=0",
@@ -322,6 +326,23 @@ def write_format5(db: Release) -> None:
     wait_for(lambda: db.describe("restored")["TableStatus"] == "ACTIVE")
 
 
+def write_format6(db: Release) -> None:
+    """Use what format 6 added: global tables of both kinds, a write that a Region lacks, and a target of auto scaling."""
+    db.create("everywhere", "id:N")
+    db.call("UpdateTable", TableName="everywhere", ReplicaUpdates=[{"Create": {"RegionName": ABROAD[1]}}])
+    db.put("everywhere", ABROAD, id=n(0))
+    db.control("faults", {"verb": "replication_lag", "from": HOME[1], "to": ABROAD[1], "lag_ms": 60_000})
+    db.put("everywhere", id=n(1))
+    db.call("DeleteItem", TableName="everywhere", Key={"id": n(0)})
+    db.create("strong", "id:N")
+    replicas = [{"Create": {"RegionName": region}} for region in ("us-east-2", "us-west-2")]
+    db.call("UpdateTable", TableName="strong", ReplicaUpdates=replicas, MultiRegionConsistency="STRONG")
+    db.put("strong", id=n(0))
+    db.create("scaled", "id:N", ProvisionedThroughput={"ReadCapacityUnits": 5, "WriteCapacityUnits": 5})
+    target = {"ResourceId": "table/scaled", "ScalableDimension": "dynamodb:table:WriteCapacityUnits"}
+    db.call("RegisterScalableTarget", ServiceNamespace="dynamodb", MinCapacity=5, MaxCapacity=9, **target)
+
+
 def leave_work(db: Release, kinesis: Kinesis, function: "type[Function]") -> None:
     """Leave an index that lags, one that is being filled, and changes that a trigger and a destination have not taken."""
     for number in range(3):
@@ -425,6 +446,8 @@ def make(fixture: Fixture, source: Path, folder: Path) -> None:
                 write_format4(db)
             if fixture.format >= 5:
                 write_format5(db)
+            if fixture.format >= 6:
+                write_format6(db)
             write(db, 1)
             write_as_others(db)
             leave_work(db, kinesis, Function)

@@ -12,6 +12,7 @@ from trio.testing import MockClock
 from cluster.clusters import until
 from dynamodb.kinesis import serving_kinesis
 from migration.answers import (
+    ABROAD,
     HOME,
     IN_DOUBT,
     UNFINISHED,
@@ -162,3 +163,9 @@ def test_the_migration_is_imported_only_if_it_is_needed(name: str, loaded: bool,
     )
     command = [sys.executable, "-c", program, str(unpack(name, tmp_path).path)]
     assert subprocess.run(command, capture_output=True, text=True, check=True).stdout == f"{loaded}\n"
+
+
+@pytest.mark.parametrize("name", ["format6-stopped", "format6-killed"])
+async def test_a_region_gets_the_writes_that_it_lacked(name, tmp_path, autojump_clock):
+    async with opened(unpack(name, tmp_path)) as db:
+        assert (await db.call(ABROAD, "Scan", {"TableName": "everywhere"}))["Items"] == [{"id": {"N": "1"}}]
