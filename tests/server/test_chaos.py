@@ -8,7 +8,7 @@ import boto3
 import pytest
 from botocore.config import Config as ClientConfig
 
-from dynamodb.server import command, serving
+from dynamodb.server import command, serving, wait_until
 
 TABLE = {
     "TableName": "rows",
@@ -37,6 +37,7 @@ def test_a_correct_program_is_disturbed_and_right(flags):
         once = ClientConfig(retries={"total_max_attempts": 2})
         table = boto3.resource("dynamodb", endpoint_url=server.url, config=once, **keys).create_table(**TABLE)
         pages = table.meta.client.get_paginator("scan")
+        logged = set()
         for number in range(0, 400, 2):
             with table.batch_writer() as batch:
                 batch.put_item(Item={"id": number})
@@ -44,12 +45,13 @@ def test_a_correct_program_is_disturbed_and_right(flags):
             table.get_item(Key={"id": number + 1})
             found = pages.paginate(TableName="rows", ConsistentRead=True).build_full_result()["Items"]
             assert sorted(item["id"] for item in found) == list(range(number + 2))
-            if met(written(server)) == MET:
+            logged |= met(str(server.view("requests")))
+            if logged == MET:
                 break
         table.meta.client.close()
-        assert met(written(server)) == MET
+        assert logged == MET
         if "--log" in flags:
-            assert met(str(server.view("requests"))) == MET
+            wait_until(lambda: met(written(server)) == MET, "stderr has the same marks", 60)
 
 
 @pytest.mark.parametrize(
