@@ -10,6 +10,7 @@ pytestmark = pytest.mark.slow
 
 def test_the_page_of_a_table_shows_its_targets_and_activities(browser, server):
     browser.open(server.url)
+    browser.errors()  # those of the pages of earlier tests
     call(browser, "CreateTable", **creation("scaled"))
     register = "application-autoscaling:RegisterScalableTarget"
     call(browser, register, **named("scaled"), MinCapacity=1, MaxCapacity=1_500)

@@ -20,7 +20,7 @@ from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.chaos.at_random import RandomChaos
 from trinamo.gateway.chaos.recent_writes import LAG_S
 from trinamo.gateway.http.protocol import DYNAMODB, ApiRequest
-from trinamo.model.requests.errors import ApiError
+from trinamo.model.requests.errors import ApiError, internal_server_error
 from trinamo.sim.workloads.requests import Done, Perform, Refused, WorkloadContext
 from trinamo.sim.workloads.workload import Workload, declare
 
@@ -65,6 +65,8 @@ class Disturbed(Workload):
 
     async def _perform(self, perform: Perform, node: NodeId, operation: str, parameters: Item) -> Item:
         async def engine(request: ApiRequest) -> bytes:
+            if node not in self.context.live():  # the layer sends several requests, and crashes with its node
+                raise internal_server_error()
             return orjson.dumps(await perform(node, request.operation, request.parameters))
 
         request = ApiRequest(
