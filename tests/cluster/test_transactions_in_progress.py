@@ -148,3 +148,24 @@ async def test_a_transaction_is_not_called_undone_if_its_split_partition_cannot_
             await transact(cluster, "k", ["tab"])
         assert "Item" in await cluster.ask("GetItem", {"TableName": "tab", "Key": {"pk": {"S": "k"}}})
         assert caught.value.status == 500
+
+
+async def test_a_transaction_is_not_called_undone_if_its_table_is_deleted_before_it_is_answered(
+    autojump_clock, monkeypatch
+):
+    """Other Regions may have its writes."""
+    async with running() as cluster:
+        await create(cluster)
+        ask, lost = Router._ask, []
+
+        async def lose_answer(router, node, route, request, *actor):
+            answer = await ask(router, node, route, request, *actor)
+            if isinstance(request, ExecuteTransaction) and not lost:
+                lost.append(await cluster.ask("DeleteTable", {"TableName": "tab"}))
+                raise OutcomeUnknown("the answer was lost")
+            return answer
+
+        monkeypatch.setattr(Router, "_ask", lose_answer)
+        with pytest.raises(ApiError) as caught:
+            await transact(cluster, "k", ["tab"])
+        assert caught.value.status == 500

@@ -206,7 +206,7 @@ class TransactionCoordinator:
             raise transaction_in_progress()
         if earlier.partitions != partitions:  # its partition was split since
             answer = await self._refuse(earlier.partitions[0], earlier.transaction)
-            if answer.accepted:
+            if answer is not None and answer.accepted:
                 return Outcome(True, answer.results, True)
         return None
 
@@ -256,14 +256,21 @@ class TransactionCoordinator:
                 earlier = await self._refuse(part.route.partition, transaction)
             except OperatingError as error:
                 raise OutcomeUnknown(f"the partition may have performed the transaction: {error}") from error
+            if earlier is None:  # the table's stream or its replicas may have the writes
+                raise OutcomeUnknown(
+                    "the partition may have performed the transaction before it was deleted"
+                ) from None
             if earlier.accepted:
                 return earlier
             raise
 
-    async def _refuse(self, partition: PartitionId, transaction: bytes) -> TransactionResults:
-        """Return the results of a transaction that a partition has executed. If it has not, make sure that it never will."""
+    async def _refuse(self, partition: PartitionId, transaction: bytes) -> TransactionResults | None:
+        """Return the results of a transaction that a partition has executed. If it has not, make sure that it never will.
+
+        Returns None if the partition was deleted.
+        """
         refusal = partial(RefuseTransaction, transaction=transaction)
-        return await self._ask(partition, refusal) or TransactionResults(False, ())
+        return await self._ask(partition, refusal)
 
     async def _ask(self, partition: PartitionId, request: Callable[[int], Request[R]]) -> R | None:
         """Send a request that has no keys to a partition, again if a split has changed the partition. Returns None if
