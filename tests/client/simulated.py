@@ -74,6 +74,8 @@ class Play:
     seed: str
     results: WriterResults = attrs.field(factory=WriterResults)
     found: Any = None
+    in_gateway: int = 0
+    busy: trio.Event = attrs.field(factory=trio.Event)
 
     async def run(self) -> None:
         hub = Hub(random.Random(f"{self.seed}/network"), Trace())
@@ -84,7 +86,13 @@ class Play:
         site = SimulatedCluster(machines)
 
         async def handle(request: ApiRequest) -> bytes | ApiError:
-            return await site.perform(site.live[0], request.operation, request.parameters)
+            self.in_gateway += 1
+            if self.in_gateway >= 2:
+                self.busy.set()
+            try:
+                return await site.perform(site.live[0], request.operation, request.parameters)
+            finally:
+                self.in_gateway -= 1
 
         server = CallServer(
             SimulatedClock(1.0, 0.0), random.Random(f"{self.seed}/server"), Dispatcher(handle)
@@ -105,6 +113,9 @@ class Play:
             for number in range(WRITERS):
                 writers.start_soon(self.write, orders, number)
             await trio.sleep(0.2)
+            self.busy = trio.Event()
+            with trio.fail_after(5):
+                await self.busy.wait()  # the crash must meet requests, whatever the seed
             gateway = site.live[0]
             await site.crash(gateway, machine=False)
             self.results.note("crashed")
