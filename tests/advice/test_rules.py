@@ -5,6 +5,7 @@ import urllib.request
 
 import boto3
 import pytest
+import structlog
 from boto3.dynamodb.conditions import Attr, Key
 
 from trinamo.testing import cluster_in_thread
@@ -317,3 +318,12 @@ def test_a_request_that_is_nested_too_deeply_gets_its_usual_error(cluster, table
         )
     with refused.value as answer:
         assert b"Nesting Levels" in answer.read()
+
+
+def test_a_table_that_cannot_be_described_gets_a_warning_instead_of_advice(cluster, table):
+    cluster.faults.fail_before(operation="DescribeTable")
+    with structlog.testing.capture_logs() as logs:
+        for _ in range(2):
+            update("ADD n :n", n=1)(table)
+    assert [each["table"] for each in logs if each["log_level"] == "warning"] == ["orders"]
+    assert rules(cluster) == []

@@ -43,6 +43,7 @@ class Watcher:
         self._prices = prices
         self._find_sender = find_sender
         self._facts: Recent[TableAddress, tuple[float, str, TableFacts]] = Recent()
+        self._warned: Recent[TableAddress, bool] = Recent()
 
     async def layer(self, handle: Handle, request: ApiRequest) -> bytes | ApiError:
         watched = request.operation in _ON_ITEMS or request.operation in _ON_TABLES
@@ -75,12 +76,22 @@ class Watcher:
             began, request = self._clock.monotonic() - seen["seconds"], orjson.loads(seen["request"])
             tables: dict[str, TableFacts] = {}
             for name, address in tables_in(request, seen["account"], seen["region"]).items():
-                with suppress(ApiError):  # it was deleted meanwhile
+                try:
                     tables[name] = await self._facts_of(address, sender.test)
+                except ApiError as error:
+                    self._warn_once(address, error)
             answer, ended = orjson.loads(seen["answer"]), self._clock.monotonic()
             self.adviser.see(Exchange(seen["operation"], request, answer, sender, began, ended, tables))
         except Exception:  # noqa: BLE001 - advice must never fail a request
             _log.exception("request not judged", operation=seen["operation"])
+
+    def _warn_once(self, table: TableAddress, error: ApiError) -> None:
+        was_deleted = error.code == "ResourceNotFoundException"
+        if not was_deleted and self._warned.get(table) is None:
+            self._warned.set(table, True)
+            _log.warning(
+                "no advice for a table that cannot be described", table=table.name, reason=str(error)
+            )
 
     async def _facts_of(self, address: TableAddress, test: str) -> TableFacts:
         now, known = self._clock.monotonic(), self._facts.get(address)
