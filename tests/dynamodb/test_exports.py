@@ -380,3 +380,19 @@ async def test_an_incremental_export_has_the_net_changes_of_its_period(autojump_
         read = [simpleion.loads(line.decode())["Record"] for line in lines]
         assert sorted(each["Metadata"]["WriteTimestampMicros"] for each in read) == sorted(times)
         assert ["Keys", "Metadata", "OldImage", "NewImage"] in [[*each] for each in read]
+
+
+async def test_an_incremental_export_reads_all_pages_of_old_images(autojump_clock):
+    old = items(12, v="x" * 300_000)
+    async with with_bucket() as jobs:
+        await jobs.create(old)
+        begin = await jobs.moment()
+        await jobs.put(*items(6))
+        for each in items(12)[6:]:
+            await jobs.ask("DeleteItem", {"TableName": "tab", "Key": each})
+        await jobs.moment(900)
+        records = [
+            json.loads(line) for line in jobs.lines(await jobs.export(**increment(begin, begin + 900)))
+        ]
+        assert in_order(each["Keys"] for each in records if "OldImage" in each) == items(12)
+        assert in_order(each["OldImage"] for each in records) == old
