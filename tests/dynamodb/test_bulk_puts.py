@@ -150,3 +150,34 @@ async def test_a_bulk_put_into_a_strong_table_goes_through_its_journal(autojump_
         jobs.objects["in"] = json_lines(items(30))
         assert counts(await jobs.describe(await begin(jobs))) == ("COMPLETED", 30, 0)
         assert await jobs.scan(ConsistentRead=True) == await jobs.scan() == items(30)
+
+
+async def test_a_cancelled_bulk_put_does_not_count_records_that_were_waiting(autojump_clock):
+    others = ["us-east-2", "us-west-2"]
+    async with with_bucket() as jobs:
+        await jobs.create([])
+        replicas = [{"Create": {"RegionName": region}} for region in others]
+        await jobs.ask(
+            "UpdateTable",
+            {"TableName": "tab", "MultiRegionConsistency": "STRONG", "ReplicaUpdates": replicas},
+        )
+        jobs.cluster.faults.partition_regions(["us-east-1"], others)
+        jobs.objects["in"] = json_lines([{}, *items(30)])
+        arn = await begin(jobs)
+        await jobs.ask("CancelBulkOperation", {"BulkOperationArn": arn})
+        assert counts(await jobs.ended(arn)) == ("CANCELLED", 1, 1)
+
+
+async def test_the_conditions_of_a_bulk_put_see_the_writes_of_other_regions(autojump_clock):
+    async with with_bucket() as jobs:
+        await jobs.create([])
+        await jobs.ask(
+            "UpdateTable", {"TableName": "tab", "ReplicaUpdates": [{"Create": {"RegionName": "eu-west-1"}}]}
+        )
+        record = {"Item": item(1, v="job"), "ConditionExpression": "attribute_not_exists(pk)"}
+        jobs.objects["in"] = json.dumps(record).encode()
+        for each in items(2, v="user"):  # the second write waits for others to share its message
+            await jobs.ask("PutItem", {"TableName": "tab", "Item": each}, region="eu-west-1")
+            await trio.sleep(0.001)
+        await jobs.ended(await begin(jobs))
+        assert await jobs.scan() == items(2, v="user")

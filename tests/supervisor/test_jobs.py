@@ -2,6 +2,7 @@
 
 import base64
 import hashlib
+import json
 
 import attrs
 import pytest
@@ -9,18 +10,19 @@ import trio
 
 from cluster.clusters import crash, restart, until
 from dynamodb.jobs import ARN, INDEXED, data_folder, export_request, item, items, json_lines, with_bucket
-from dynamodb.test_bulk_puts import begin
+from dynamodb.test_bulk_puts import begin, counts, reports
 from supervisor.splits import HeldRequests, record, splits_end
-from trinamo.cluster import JobLedger, filling
+from trinamo.cluster import JobLedger, Router, filling
 from trinamo.cluster.records import SYSTEM_PARTITION
 from trinamo.lsm import MemoryStorage
 from trinamo.model.tables.jobs import JOBS_MAX, Job, with_job
 from trinamo.partition.messages.history import Fill, ReadHistoryState
 from trinamo.partition.messages.requests import Write
 from trinamo.s3.memory import MemoryStore
+from trinamo.s3.store import StoreFailed
 from trinamo.supervisor.jobs import export, load
 from trinamo.supervisor.jobs.kinds import do_job
-from trinamo.supervisor.jobs.running_job import Superseded
+from trinamo.supervisor.jobs.running_job import RunningJob, Superseded
 
 
 class StallingStore(MemoryStore):
@@ -83,7 +85,7 @@ async def test_a_late_worker_changes_nothing_of_an_export(autojump_clock):
 
         async def late():
             with pytest.raises(Superseded):
-                await do_job(context, record(jobs.cluster).table_id, arn)
+                await do_job(await RunningJob.find(context, record(jobs.cluster).table_id, arn))
 
         async with trio.open_nursery() as nursery:
             nursery.start_soon(late)
@@ -131,6 +133,112 @@ async def test_a_bulk_put_continues_after_all_nodes_have_crashed(autojump_clock,
         await trio.sleep(10)
         assert (await jobs.ended(arn))["ProcessedItemCount"] == 400
         assert await jobs.scan() == items(400)
+
+
+def lose_response(monkeypatch, marker):
+    """Let the first Write with this text take effect, and never return its response."""
+    call, lost = Router.call, []
+
+    async def call_and_hang(router, route, request):
+        response = await call(router, route, request)
+        if isinstance(request, Write) and not lost and any(marker in each.item for each in request.writes):
+            lost.append(request)
+            await trio.sleep_forever()
+        return response
+
+    monkeypatch.setattr(Router, "call", call_and_hang)
+    return lost
+
+
+async def bounce(cluster):
+    await crash(cluster, "n1")
+    await restart(cluster, "n1")
+    await trio.sleep(3)
+
+
+async def test_a_bulk_put_reports_the_same_failed_conditions_after_a_crash(autojump_clock, monkeypatch):
+    new = [{"Item": each, "ConditionExpression": "attribute_not_exists(pk)"} for each in items(250)]
+    records = [*new[:135], new[130], {"Item": item(131, v="replaced")}, *new[135:]]
+    async with with_bucket() as jobs:
+        await jobs.create([item(5), item(110), item(111, v="other"), item(240)])
+        jobs.objects["in"] = "\n".join(map(json.dumps, records)).encode()
+        lost = lose_response(monkeypatch, b'"k130"')
+        arn = await begin(jobs)
+        assert lost
+        await bounce(jobs.cluster)
+        assert counts(await jobs.ended(arn)) == ("COMPLETED", 252, 0)
+        failed = [each["itemLocation"]["itemIndex"] for each in reports(jobs, "condition-check-failures")]
+        assert sorted(failed) == [5, 110, 111, 135, 242]
+        assert len(await jobs.scan()) == 250
+
+
+async def test_a_bulk_put_that_is_cancelled_and_crashes_counts_what_it_wrote(autojump_clock, monkeypatch):
+    async with with_bucket() as jobs:
+        await jobs.create()
+        jobs.objects["in"] = json_lines(items(400))
+        lose_response(monkeypatch, b'"k130"')
+        arn = await begin(jobs)
+        await jobs.ask("CancelBulkOperation", {"BulkOperationArn": arn})
+        await bounce(jobs.cluster)
+        assert counts(await jobs.ended(arn)) == ("CANCELLED", 150, 0)
+        assert await jobs.scan() == items(150)
+
+
+async def test_a_bulk_put_whose_report_is_rejected_counts_what_it_wrote(autojump_clock, monkeypatch):
+    async def reject(*_):
+        raise StoreFailed("S3AccessDenied", "Access Denied")
+
+    async with with_bucket() as jobs:
+        await jobs.create()
+        jobs.objects["in"] = json_lines([*items(120), {}, *items(400)[120:]])
+        monkeypatch.setattr(MemoryStore, "put", reject)
+        assert counts(await jobs.ended(await begin(jobs))) == ("FAILED", 201, 1)
+        assert await jobs.scan() == items(200)
+
+
+class FatalStore(MemoryStore):
+    """Never returns an object while it is `closed`, and never the object "fatal". A test crashes the node meanwhile."""
+
+    def __init__(self):
+        super().__init__("bucket")
+        self.closed, self.opened = True, []
+
+    async def open(self, bucket, key):
+        self.opened.append(key)
+        if self.closed or key == "fatal":
+            await trio.sleep_forever()
+        await trio.sleep(5)
+        return await super().open(bucket, key)
+
+
+async def test_a_job_fails_after_three_crashes_and_other_jobs_survive(autojump_clock):
+    store = FatalStore()
+    async with with_bucket(store) as jobs:
+        jobs.objects |= {"fatal": b"", "good": json_lines(items(3))}
+        fatal = (await jobs.begin_import(prefix="fatal", name="first"))["ImportArn"]
+        good = (await jobs.begin_import(prefix="good", name="second"))["ImportArn"]
+        await bounce(jobs.cluster)
+        store.closed = False
+        await bounce(jobs.cluster)
+        await until(jobs.cluster, lambda: store.opened.count("fatal") == 3)
+        await bounce(jobs.cluster)
+        done = await jobs.ended(fatal)
+        assert (done["ImportStatus"], store.opened.count("fatal")) == ("FAILED", 3)
+        assert "stopped 3 times" in done["FailureMessage"]
+        assert (await jobs.ended(good))["ImportStatus"] == "COMPLETED"
+        assert (await jobs.ask("ListTables", {}))["TableNames"] == ["second"]
+
+
+async def test_a_job_that_makes_progress_survives_any_number_of_crashes(autojump_clock, monkeypatch):
+    async with with_bucket() as jobs:
+        await jobs.create()
+        jobs.objects["in"] = json_lines(items(600))
+        lost = [lose_response(monkeypatch, b'"k%d50"' % number) for number in range(1, 6)]
+        arn = await begin(jobs)
+        for each in lost:
+            assert each
+            await bounce(jobs.cluster)
+        assert counts(await jobs.ended(arn)) == ("COMPLETED", 600, 0)
 
 
 async def test_a_table_and_its_job_do_not_wait_for_each_other(autojump_clock):
@@ -203,7 +311,7 @@ async def test_a_bulk_put_that_cannot_write_can_be_cancelled(autojump_clock, mon
         monkeypatch.setattr(MemoryStorage, "almost_full", lambda _: True)
         held.release()
         await jobs.ask("CancelBulkOperation", {"BulkOperationArn": arn})
-        assert (await jobs.ended(arn))["BulkOperationStatus"] == "CANCELLED"
+        assert counts(await jobs.ended(arn)) == ("CANCELLED", 300, 0)
 
 
 async def test_an_export_is_not_answered_before_its_moment_is_known(autojump_clock, monkeypatch):

@@ -3,18 +3,23 @@
     <prefix>/AWSDynamoDB/BulkOperation/<account>:<id>-0/output/errors/output-00000.json.gz
     ...                                                       /condition-check-failures/...
 
-The writes are ordinary ones, so indexes, streams and the history get them. As with DynamoDB, a record may be written twice. The
-job is read before each batch, so a worker of an old leader is at most one batch late.
+The writes are ordinary ones, so indexes, streams and the history get them. The job is read before each batch, so a worker of an
+old leader is at most one batch late.
+
+A checkpoint follows each batch, so after a crash only the outcome of one batch is unknown. The next worker reads the items of that
+batch from the table. A record was written if the table has its item now, and did not have it before the batch. Records without a
+condition are simply written again, as DynamoDB may do.
 """
 
 from collections import defaultdict
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, NoReturn
 
 import orjson
 
 from trinamo.base import WrongEpoch
-from trinamo.cluster.global_tables import journal_of
+from trinamo.cluster.global_tables import journal_of, peers_of
 from trinamo.cluster.records import PartitionRecord
+from trinamo.cluster.replication import wait_replicated
 from trinamo.cluster.view import Routes
 from trinamo.expressions import CONDITION, Expressions, check_placeholders
 from trinamo.formats.export_layout import GzipLines, root_below
@@ -27,7 +32,9 @@ from trinamo.model.values.items import encode_item
 from trinamo.model.values.validation import read_attributes
 from trinamo.partition.evaluation.writes import INDEX_LAGS
 from trinamo.partition.messages.replication import JournalWrite
-from trinamo.partition.messages.requests import PUT, ExpressionText, ItemWrite, Write, WriteResult
+from trinamo.partition.messages.requests import PUT, ExpressionText, Get, ItemWrite, Write, WriteResult
+from trinamo.partition.state.stored import item_of
+from trinamo.s3.store import StoreFailed
 from trinamo.supervisor.jobs.load import CheckedItem, Load, check_item
 from trinamo.supervisor.jobs.running_job import JobFailed, RunningJob
 
@@ -35,6 +42,7 @@ RETRY_S: Final = 0.02  # after a transaction's lock or a lagging index
 WRITES_MAX: Final = 25  # in one request, as in a BatchWriteItem: the table has other clients
 OLD_ITEMS_MAX: Final = 10  # in one answer, each of up to 400 KB
 UNIT_SIZE: Final = 1024  # DynamoDB: bytes of a write request unit
+_UNCHANGED: Final = "unchanged"  # the note with the records of the batch whose items the table had before it
 _NAMES: Final = "ExpressionAttributeNames"
 _VALUES: Final = "ExpressionAttributeValues"
 _FOLDERS: Final = {"ERROR": "errors", "CONDITION_CHECK_FAILURE": "condition-check-failures"}
@@ -57,6 +65,8 @@ class _Cancelled(Exception):
 class BulkPut(Load[_Put]):
     """One run of a bulk put's worker."""
 
+    saves_each_batch = True
+
     def __init__(self, job: RunningJob) -> None:
         source = job.described["InputS3Configuration"]
         members = frozenset({"Item", CONDITION, _NAMES, _VALUES})
@@ -67,17 +77,27 @@ class BulkPut(Load[_Put]):
         self._spec = job.table.target_spec
         self._indexes = indexes_of(self._spec)
         self._next_at = 0.0  # the time from which MaxWriteRequestUnits allows the next batch
+        self._is_in_doubt = job.is_resumed  # an earlier run may have written a part of the next batch
+        self._has_written = False
+        self._conditional: dict[
+            bytes, bool
+        ] = {}  # for each key of the batch: whether its record has a condition
 
     async def run(self) -> None:
-        """Raises operating errors, `StoreFailed` and `JobFailed`."""
+        """Raises operating errors and `JobFailed`."""
         try:
-            if await self.job.is_cancelled():  # the last run may have failed to write its batch
+            if not self._is_in_doubt and await self.job.is_cancelled():
                 raise _Cancelled
             if self._reports:  # a missing bucket must be found before any item is written
                 await self.job.context.store.find(self.job.bucket(self._output), self._folder(), 1)
+            if self.progress.is_read and await self.job.is_cancelled():
+                raise _Cancelled
             await self.read_all()
         except _Cancelled:
             await self.job.end("CANCELLED", _CANCELLED)
+        except StoreFailed as error:
+            # Before the first batch of a run, the counts of the checkpoint are the latest.
+            await self.job.fail(error.code, str(error), self._counts() if self._has_written else None)
         else:
             await self.job.end("COMPLETED_WITH_ERRORS" if self.progress.failed else "COMPLETED", {})
 
@@ -88,24 +108,94 @@ class BulkPut(Load[_Put]):
         size = len(item.encoded) + (0 if condition is None else len(condition.text) + len(condition.values))
         return _Put(write, item, self.progress.key, self.progress.index), size
 
+    def needs_new_batch(self, write: _Put) -> bool:
+        """If a batch had two records for a key, the item would not tell which of their conditions were met."""
+        key, is_conditional = write.item.key, write.write.condition is not None
+        if not self.batch:
+            self._conditional.clear()
+        is_repeated = key in self._conditional and (is_conditional or self._conditional[key])
+        if is_repeated:
+            self._conditional.clear()
+        self._conditional[key] = is_conditional
+        return is_repeated
+
     def report(self, reason: str) -> None:
         self._report("ERROR", self.progress.key, self.progress.index, reason)
 
-    async def write(self, batch: list[_Put]) -> None:
+    async def write(self) -> None:
         clock = self.job.context.clock
         await clock.sleep_until(self._next_at)
         if (rate := self.job.described.get("MaxWriteRequestUnits")) and not self.job.context.settled:
-            self._next_at = clock.monotonic() + sum(-(-put.item.size // UNIT_SIZE) for put in batch) / rate
+            self._next_at = (
+                clock.monotonic() + sum(-(-put.item.size // UNIT_SIZE) for put in self.batch) / rate
+            )
         is_cancelled = await self.job.is_cancelled()
-        if is_cancelled and not self.progress.usage and not self.job.progress:
+        if (
+            is_cancelled and self._is_in_doubt
+        ):  # the last run may have failed because the table rejects writes
+            is_sent = _UNCHANGED in self.job.notes or all(put.write.condition is None for put in self.batch)
+            await self._recover(self.batch if is_sent else [])
+            await self._stop()
+        if is_cancelled and not self.job.progress:
             raise _Cancelled  # before the first item
-        while batch := await self._write(batch):
-            if is_cancelled := await self.job.is_cancelled():
+        await self._receive()
+        conditional = [put for put in self.batch if put.write.condition is not None]
+        await (self._recover if _UNCHANGED in self.job.notes else self._note_unchanged)(conditional)
+        self._is_in_doubt, self._has_written = False, True
+        while True:
+            self.batch = await self._write(self.batch)
+            if not self.batch or (is_cancelled := await self.job.is_cancelled()):
                 break
             await clock.sleep_until(clock.monotonic() + RETRY_S)
-        if is_cancelled:  # the counts and reports include this batch
-            await self.save(0)
-            raise _Cancelled
+        if is_cancelled:
+            await self._stop()
+
+    async def _stop(self) -> NoReturn:
+        """End a cancelled job. Its counts and reports include what was done of the batch."""
+        progress = self.progress
+        progress.processed -= len(self.batch)
+        progress.is_read, self.batch = True, []  # if this run crashes now, the next one only ends the job
+        await self.save(0)
+        raise _Cancelled
+
+    async def _receive(self) -> None:
+        """In settled mode, wait for the writes of other Regions, as a request does. The worker retries if they are late."""
+        context, table = self.job.context, self.job.table
+        if context.settled and table.member is not None and not journal_of(table, context.view.tables):
+            for peer in peers_of(table, context.view.tables):
+                if peer.status is not TableStatus.CREATING:  # or it has taken no writes
+                    await wait_replicated(context.router, peer, table.member.name, unless_held=True)
+
+    async def _note_unchanged(self, puts: list[_Put]) -> None:
+        """Before a batch is sent, store which of these records would look as if they had been written."""
+        if puts:
+            await self.job.note(_UNCHANGED, await self._find_stored(puts))
+
+    async def _recover(self, puts: list[_Put]) -> None:
+        """Count those of these records that an earlier run has written, and remove them from the batch."""
+        written = set(await self._find_stored(puts)) - set(self.job.notes.get(_UNCHANGED, ()))
+        for number in sorted(written, reverse=True):
+            put = self.batch.pop(number)
+            self._note(put, WriteResult(True, 0, put.item.size))
+
+    async def _find_stored(self, puts: list[_Put]) -> list[int]:
+        """Return the positions in the batch of those of these records whose items the table has."""
+        context, table = self.job.context, self.job.table
+        routes = Routes(journal_of(table, context.view.tables) or table)
+        groups = defaultdict[PartitionRecord, list[_Put]](list)
+        for put in puts:
+            groups[routes.of(put.item.key)].append(put)
+        found = set[int]()
+        for route, group in groups.items():
+            rest = group
+            while rest:  # a response has only the first values if they are large
+                request = Get(route.epoch, tuple(put.item.key for put in rest))
+                values = (await context.router.read(route, request)).values
+                for put, value in zip(rest, values, strict=False):
+                    if value is not None and item_of(value) == put.item.encoded:
+                        found.add(id(put))
+                rest = rest[len(values) :]
+        return [number for number, put in enumerate(self.batch) if id(put) in found]
 
     async def _write(self, batch: list[_Put]) -> list[_Put]:
         """Send writes to their partitions. Returns those that must be sent again."""
@@ -187,14 +277,16 @@ class BulkPut(Load[_Put]):
                 await job.context.store.put(job.bucket(self._output), key, content)
         progress.reports += any(self._reports.values())
         self._reports = {kind: [] for kind in self._reports}
-        counts = {
-            "ProcessedItemCount": progress.processed,
-            "FailedItemCount": progress.failed,
+        await job.save(progress, self._counts())
+
+    def _counts(self) -> dict[str, Any]:
+        return {
+            "ProcessedItemCount": self.progress.processed - len(self.batch),
+            "FailedItemCount": self.progress.failed,
             "ProcessedInputBytes": self.stored_size,
             "TotalInputBytes": self.total_size,
             "BulkOperationUsage": [self._usage()],
         }
-        await job.save(progress, counts)
 
     def _folder(self) -> str:
         name = self.job.arn.split(":", 4)[4].replace("bulk-operation/", "")

@@ -9,16 +9,12 @@ from trinamo.supervisor.jobs.bulk_put import BulkPut
 from trinamo.supervisor.jobs.export import Export
 from trinamo.supervisor.jobs.running_job import JobFailed, RunningJob
 from trinamo.supervisor.jobs.table_import import Import
-from trinamo.supervisor.loop.control_context import ControlContext
 
 _log = Logger("trinamo.cluster")
 
 
-async def do_job(context: ControlContext, table_id: str, arn: str) -> None:
+async def do_job(job: RunningJob) -> None:
     """Do the rest of a job. Raises operating errors."""
-    job = await RunningJob.find(context, table_id, arn)
-    if job is None:
-        return
     try:
         match job.kind:
             case "export":
@@ -36,5 +32,5 @@ async def do_job(context: ControlContext, table_id: str, arn: str) -> None:
     except OperatingError:
         raise
     except Exception as error:  # noqa: BLE001  # another attempt would meet it again, and keep the hold for ever
-        _log.error("job failed", job=arn, exc_info=error)
+        _log.error("job failed", job=job.arn, exc_info=error)
         await job.fail("InternalServerError", "The server's log has the cause")

@@ -6,7 +6,7 @@ object from its beginning and skips those, so every record is counted once, alth
 
 from abc import ABC, abstractmethod
 from collections.abc import Mapping
-from typing import Any, Final, Generic, NamedTuple, TypeVar
+from typing import Any, ClassVar, Final, Generic, NamedTuple, TypeVar
 
 import attrs
 
@@ -74,6 +74,8 @@ def check_item(raw: dict[str, Any], keys: KeySchema, indexes: Indexes | None) ->
 class Load(ABC, Generic[W]):
     """Reads records, turns each into a write of the type W, and writes batches of them."""
 
+    saves_each_batch: ClassVar[bool] = False
+
     def __init__(self, job: RunningJob, source: Mapping[str, Any], format_: InputFormat) -> None:
         self.job = job
         self.bucket = job.bucket(source)
@@ -84,20 +86,25 @@ class Load(ABC, Generic[W]):
         self._prefix = source.get("S3KeyPrefix", "")
         self._format = format_
         self._saved = self.progress.processed
-        self._batch: list[W] = []
+        self.batch: list[W] = []
+        """The writes that `progress` counts, but that are not done."""
         self._batch_size = 0
 
     @abstractmethod
     def prepare(self, record: dict[str, Any]) -> tuple[W, int]:
         """Return the write of the record at `progress`, and its size. Raises `ApiError`."""
 
+    def needs_new_batch(self, write: W) -> bool:
+        """Whether the present batch must be written before this write joins one."""
+        return False
+
     @abstractmethod
     def report(self, reason: str) -> None:
         """Tell why the record at `progress` is not written."""
 
     @abstractmethod
-    async def write(self, batch: list[W]) -> None:
-        """Write a batch, which may be empty."""
+    async def write(self) -> None:
+        """Write `batch`, which may be empty."""
 
     @abstractmethod
     async def save(self, size: int) -> None:
@@ -140,38 +147,49 @@ class Load(ABC, Generic[W]):
                 if skipped:
                     skipped -= 1
                     continue
-                self._add(record)
+                prepared = self._prepare(record)
+                if not isinstance(prepared, BadRecord) and self.needs_new_batch(prepared[0]):
+                    await self._checkpoint(before + file.tell(), size)
+                self._add(prepared)
+                is_full = len(self.batch) >= BATCH_COUNT or self._batch_size >= BATCH_SIZE
                 is_due = (
                     progress.processed - self._saved >= CHECKPOINT_COUNT
                     or self.unsaved_size >= CHECKPOINT_SIZE
                 )
-                if is_due or is_eager or len(self._batch) >= BATCH_COUNT or self._batch_size >= BATCH_SIZE:
+                if is_due or is_eager or (is_full and self.saves_each_batch):
+                    await self._checkpoint(before + file.tell(), size)
+                elif is_full:
                     await self._flush()
-                if is_due or is_eager:
-                    self.stored_size = before + file.tell()
-                    await self.save(progress.size + size)
-                    self._saved, self.unsaved_size = progress.processed, 0
         progress.size += records.size
         self.stored_size = before + listed.size
 
-    def _add(self, record: Record) -> None:
-        if not isinstance(record, BadRecord):
-            try:
-                write, size = self.prepare(record)
-            except ApiError as error:
-                record = BadRecord(error.message or error.code)
-            else:
-                self._batch.append(write)
-                self._batch_size += size
-                self.unsaved_size += size
+    def _prepare(self, record: Record) -> tuple[W, int] | BadRecord:
+        try:
+            return record if isinstance(record, BadRecord) else self.prepare(record)
+        except ApiError as error:
+            return BadRecord(error.message or error.code)
+
+    def _add(self, record: tuple[W, int] | BadRecord) -> None:
         if isinstance(record, BadRecord):
             self.progress.failed += 1
             self.report(
                 record.reason + (". Remainder of the file will not be processed." if record.is_last else "")
             )
+        else:
+            write, size = record
+            self.batch.append(write)
+            self._batch_size += size
+            self.unsaved_size += size
         self.progress.processed += 1
         self.progress.index += 1
 
     async def _flush(self) -> None:
-        batch, self._batch, self._batch_size = self._batch, [], 0
-        await self.write(batch)
+        await self.write()
+        self.batch, self._batch_size = [], 0
+
+    async def _checkpoint(self, stored_size: int, size: int) -> None:
+        """Write the batch and save the progress. `size` bytes of the present object were read, after decompression."""
+        await self._flush()
+        self.stored_size = stored_size
+        await self.save(self.progress.size + size)
+        self._saved, self.unsaved_size = self.progress.processed, 0

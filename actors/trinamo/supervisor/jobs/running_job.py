@@ -2,6 +2,8 @@
 
 Each is a compare-and-swap of the job's progress. So of two workers, such as those of an old and a new leader, one goes on and the
 other begins again at the checkpoint.
+
+Between checkpoints a worker can store notes: what the next worker must know if this one crashes.
 """
 
 from collections.abc import Mapping, Sequence
@@ -25,6 +27,8 @@ STEP_SIZE: Final = (
     16 << 10
 )  # bytes of items that are converted before other tasks run: at most a few milliseconds
 _MESSAGE_MAX: Final = 2048  # characters
+_NOTES: Final = "notes"  # a member of the stored progress
+_NODES: Final = "nodes"  # the note with the nodes that have started the job since its last checkpoint
 
 _log = Logger("trinamo.cluster")
 
@@ -49,6 +53,8 @@ class RunningJob:
         self.arn = job.arn
         self.kind = job.kind
         self.described = job.describe()
+        self.is_resumed = bool(job.progress)
+        """Whether an earlier run may have done work that the checkpoint lacks."""
         self._job = job
         self._table_id = table.table_id
         self._owner = table.owner, table.region
@@ -82,7 +88,31 @@ class RunningJob:
     @property
     def progress(self) -> dict[str, Any]:
         """What the last checkpoint has saved. It is empty at first."""
+        return {name: value for name, value in self._stored().items() if name != _NOTES}
+
+    @property
+    def notes(self) -> dict[str, Any]:
+        """What `note` has stored since the last checkpoint."""
+        return dict(self._stored().get(_NOTES, {}))
+
+    def _stored(self) -> dict[str, Any]:
         return dict(orjson.loads(self._job.progress or "{}"))
+
+    def count_crashes(self) -> int:
+        """Return how often a node has crashed since the last checkpoint, given that this node now starts the job.
+
+        A node notes its start once in its life. So a repeated name proves a restart, and a change of leader does not count.
+        """
+        nodes = [*self.notes.get(_NODES, ()), self.context.node]
+        return len(nodes) - len(set(nodes))
+
+    async def note_start(self) -> None:
+        """Store that this node starts the job."""
+        await self.note(_NODES, [*self.notes.get(_NODES, ()), self.context.node])
+
+    async def note(self, name: str, value: object) -> None:
+        """Store a value until the next checkpoint."""
+        await self._store({**self.progress, _NOTES: {**self.notes, name: value}}, self._job.result)
 
     def bucket(self, given: Mapping[str, Any]) -> Bucket:
         """Return the bucket that these members of the description name."""
@@ -111,17 +141,18 @@ class RunningJob:
 
     async def save(self, progress: attrs.AttrsInstance, result: Mapping[str, Any]) -> None:
         """Make a checkpoint. `result` has the changing members of the description."""
-        saved, shown = (
-            orjson.dumps(attrs.asdict(progress, recurse=False), default=list).decode(),
-            orjson.dumps(result).decode(),
-        )
+        self.context.failpoints.crash_point("job: work done, not in the checkpoint")
+        stored = {**attrs.asdict(progress, recurse=False), _NOTES: {_NODES: [self.context.node]}}
+        await self._store(stored, orjson.dumps(result).decode())
+
+    async def _store(self, progress: Mapping[str, Any], result: str) -> None:
+        saved = orjson.dumps(progress, default=list).decode()
 
         def change(jobs: Sequence[Job]) -> tuple[Job, ...]:
-            return replace_job(jobs, attrs.evolve(self._own(jobs), progress=saved, result=shown))
+            return replace_job(jobs, attrs.evolve(self._own(jobs), progress=saved, result=result))
 
-        self.context.failpoints.crash_point("job: work done, not in the checkpoint")
         await self._ledger.change(*self._owner, change)
-        self._job = attrs.evolve(self._job, progress=saved)
+        self._job = attrs.evolve(self._job, progress=saved, result=result)
 
     async def end(self, status: str, result: Mapping[str, Any], now: float | None = None) -> None:
         """Give the job its final status, and release its table."""
@@ -136,11 +167,11 @@ class RunningJob:
         self.context.failpoints.crash_point("job: done, not in the ledger")
         await self._ledger.commit(self.context.catalog, *self._owner, decide)
 
-    async def fail(self, code: str, message: str) -> None:
+    async def fail(self, code: str, message: str, counts: Mapping[str, Any] | None = None) -> None:
         """End the job as FAILED. An imported table that is not complete is removed."""
-        lost = {"ImportedItemCount": 0} if self.kind == "import" else {}
+        counts = {"ImportedItemCount": 0} if self.kind == "import" else counts or {}
         _log.info("job failed", job=self.arn, code=code, reason=message)
-        await self.end("FAILED", {"FailureCode": code, "FailureMessage": message[:_MESSAGE_MAX], **lost})
+        await self.end("FAILED", {"FailureCode": code, "FailureMessage": message[:_MESSAGE_MAX], **counts})
 
     def _own(self, jobs: Sequence[Job]) -> Job:
         for job in jobs:

@@ -74,8 +74,8 @@ class Import(Load[Row]):
                 reason=reason[:1000],
             )
 
-    async def write(self, batch: list[Row]) -> None:
-        last_of_each = {row[0]: row for row in batch}
+    async def write(self) -> None:
+        last_of_each = {row[0]: row for row in self.batch}
         await fill(
             self.job.context.clock, self.job.context.router, self.job.table, sorted(last_of_each.values())
         )
