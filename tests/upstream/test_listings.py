@@ -1,0 +1,73 @@
+"""A temporary run lists its own resources, wherever the pages of the engine end."""
+
+from upstream.engines import table
+from upstream.relay import in_front_of, relayed
+
+NAMES = ["apples", "melons", "zebras"]
+
+
+def shorten_pages(relay, operation, limit):
+    relay.on(operation, lambda request: relay.ask(operation, request | {limit: 1}))
+
+
+async def create_tables(relay, front):
+    for name in "aaa", "zzz":  # so the first and the last page have nothing of the run
+        await relay.ask("CreateTable", table(name))
+    for name in NAMES:
+        await front.call("CreateTable", table(name))
+
+
+async def test_tables_on_later_pages_of_the_engine_are_listed(autojump_clock, tmp_path):
+    async with relayed() as relay, in_front_of(relay, tmp_path, temporary=True) as front:
+        await create_tables(relay, front)
+        shorten_pages(relay, "ListTables", "Limit")
+        assert await front.call("ListTables", {}) == {"TableNames": NAMES}
+        assert await front.call("ListTables", {"Limit": 3}) == {"TableNames": NAMES}
+        assert await front.call("ListTables", {"Limit": 1, "ExclusiveStartTableName": "apples"}) == {
+            "TableNames": ["melons"],
+            "LastEvaluatedTableName": "melons",
+        }
+
+
+async def test_a_listing_with_tokens_has_each_element_once(autojump_clock, tmp_path):
+    operation, elements = "ListContributorInsights", "ContributorInsightsSummaries"
+    async with relayed() as relay, in_front_of(relay, tmp_path, temporary=True) as front:
+        await create_tables(relay, front)
+        for name in NAMES:
+            await front.call(
+                "UpdateContributorInsights", {"TableName": name, "ContributorInsightsAction": "ENABLE"}
+            )
+        shorten_pages(relay, operation, "MaxResults")
+        first = await front.call(operation, {"MaxResults": 2})
+        second = await front.call(operation, {"MaxResults": 2, "NextToken": first["NextToken"]})
+        assert [[each["TableName"] for each in page[elements]] for page in (first, second)] == [
+            NAMES[:2],
+            NAMES[2:],
+        ]
+        assert "NextToken" not in second
+
+
+async def test_a_listing_fails_if_a_later_page_is_rejected(autojump_clock, tmp_path):
+    async with relayed() as relay, in_front_of(relay, tmp_path, temporary=True) as front:
+        await create_tables(relay, front)
+        relay.reject("ListTables", "ThrottlingException", chosen=lambda request: request)
+        shorten_pages(relay, "ListTables", "Limit")
+        assert await front.code("ListTables", {}) == "ThrottlingException"
+
+
+async def test_a_listing_ends_at_an_engine_that_repeats_its_last_key(autojump_clock, tmp_path):
+    async with relayed() as relay, in_front_of(relay, tmp_path, temporary=True) as front:
+        await create_tables(relay, front)
+
+        async def respond(request):
+            return await relay.ask("ListTables", request) | {"LastEvaluatedTableName": "zzz"}
+
+        relay.on("ListTables", respond, times=5)
+        relay.reject("ListTables", "ThrottlingException")
+        assert await front.call("ListTables", {}) == {"TableNames": NAMES}
+
+
+async def test_an_invalid_limit_or_start_gets_the_error_of_the_engine(autojump_clock, tmp_path):
+    async with relayed() as relay, in_front_of(relay, tmp_path, temporary=True) as front:
+        for request in {"Limit": 0}, {"Limit": 101}, {"ExclusiveStartTableName": "a b"}:
+            assert await front.code("ListTables", request) == "ValidationException"
