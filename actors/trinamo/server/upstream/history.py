@@ -4,12 +4,13 @@ from typing import Final, NamedTuple
 
 import orjson
 
+from trinamo.base.log import Logger
 from trinamo.gateway.batch_parts import unprocessed_request
 from trinamo.model.requests.errors import ApiError, is_safe_to_retry
 from trinamo.server.upstream.engine import RemoteEngine
 from trinamo.server.upstream.forwarder import tree_of
 from trinamo.server.upstream.names import Tree, created_table
-from trinamo.server.upstream.removal import Patience
+from trinamo.server.upstream.removal import WAIT_MAX_S, Patience
 from trinamo.world import Clock
 
 ANY: Final = "(not compared)"
@@ -17,6 +18,8 @@ ANY: Final = "(not compared)"
 SIZE_MAX: Final = 32 << 20
 _ENTRY_SIZE: Final = 400  # the memory of a write besides its body
 CHANGE_STATUS: Final = frozenset({"CreateTable", "UpdateTable", "DeleteTable"})
+
+_log = Logger("trinamo.upstream")
 
 
 class Write(NamedTuple):
@@ -71,7 +74,8 @@ class History:
             await perform_fully(engine, clock, operation, parameters)
             if operation in CHANGE_STATUS or created_table(operation, parameters) is not None:
                 for table in tables:
-                    await engine.wait_settled(table)
+                    if not await engine.wait_settled(table):
+                        _log.warning("table of a fixture is not ACTIVE yet", table=table, waited_s=WAIT_MAX_S)
 
 
 async def perform_fully(engine: RemoteEngine, clock: Clock, operation: str, parameters: Tree) -> Tree:

@@ -60,13 +60,14 @@ class Removal:
     async def run(self) -> list[str]:
         """Return a line about everything that is left. It stays in the record."""
         problems = []
-        for name in [*self.record.tables, *sorted(self.record.backups)]:
+        names = iter([*self.record.tables, *sorted(self.record.backups)])
+        for name in names:
             try:
                 await self._remove_patiently(name)
             except ApiError as error:
                 problems.append(f"{name} was not removed: {error.message or error.code}")
-                if isinstance(error, NoAnswer):
-                    break
+                if isinstance(error, NoAnswer):  # each further request could wait as long
+                    problems += (f"{each} was not removed either" for each in names)
         return problems
 
     async def _remove_patiently(self, name: str) -> None:
@@ -101,8 +102,11 @@ class Removal:
         if description.get("TableStatus") != "DELETING":
             await self.forwarder.send("DeleteTable", {"TableName": name})
         patience = Patience(self.clock)
-        while not is_temporary and await self._is_deleting(name) and await patience.wait():
-            pass  # its name is to be free after a reset
+        while not is_temporary and await self._is_deleting(name):  # its name is to be free after a reset
+            if not await patience.wait():
+                raise ApiError(
+                    "ResourceInUseException", f"it is still DELETING after {WAIT_MAX_S:.0f} seconds"
+                )
 
     async def _remove_replicas(self, name: str, description: Tree) -> None:
         """Begin to remove one replica, and raise until none is left. DynamoDB takes one such change at a time."""
