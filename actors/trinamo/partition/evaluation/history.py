@@ -76,13 +76,12 @@ def trim_history(request: TrimHistory, evaluation: Evaluation) -> Message:
     history, settings = evaluation.state.history, evaluation.settings()
     kept_after = settings.history_kept_after(evaluation.timestamp())
     held_after = None if request.forced else settings.held_after_us
-    excess = 0 if request.size_max is None else history.totals.size - request.size_max
+    up_to = request.up_to_us if held_after is None else min(request.up_to_us, held_after)
     removed: list[tuple[bytes, int]] = []
-    for key, time_us, size in islice(history.oldest(), TRIM_AT_ONCE):
-        if time_us > kept_after and (excess <= 0 or (held_after is not None and time_us > held_after)):
+    for key, time_us, _ in islice(history.oldest(), TRIM_AT_ONCE):
+        if time_us > max(kept_after, up_to):
             break
         removed.append((key, time_us))
-        excess -= size
     if removed:
         evaluation.add(RemoveVersions(removed))
     return Done()

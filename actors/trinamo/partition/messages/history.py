@@ -86,13 +86,13 @@ class ReadPast(PartitionRequest[PastRows]):
 
 @immutable
 class TrimHistory(PartitionRequest[Done]):
-    """Remove the oldest versions: those that the settings no longer keep, and more until at most `size_max` bytes are left.
+    """Remove the oldest versions: those that the settings no longer keep, and those with a time up to `up_to_us`.
 
     Versions that are held for a copy or an export stay, unless the request is `forced`. One request removes a bounded number.
     """
 
-    WIRE = "history.trim"
-    size_max: int | None = None
+    WIRE = "history.trim_up_to"
+    up_to_us: int = 0
     forced: bool = False
 
 

@@ -1,0 +1,102 @@
+"""Keeps the histories of all replicas on a node within `--history-bytes` (docs/design/backups.md).
+
+1. The oldest versions are removed first, whichever table has them. The node merges its histories by time, and asks the
+   leaders of the partitions to remove all versions up to one time.
+2. That time follows from the node's own replicas. A replica that lags still has versions that were removed, and counts their
+   bytes too. So it finds the same time, and nodes that work at once do not remove more than one would.
+3. Versions that cannot be removed, because they are held or their partition has no leader, count as removed. Otherwise they
+   would displace the histories of all other tables.
+"""
+
+from collections import Counter
+from collections.abc import Collection, Iterator
+from heapq import merge
+from typing import Final, NamedTuple
+
+import trio
+
+from trinamo.base import OperatingError, PartitionId
+from trinamo.base.log import Logger
+from trinamo.cluster.records import PartitionRecord
+from trinamo.cluster.tasks import for_each
+from trinamo.partition.evaluation.history import TRIM_AT_ONCE
+from trinamo.partition.messages.history import TrimHistory
+from trinamo.partition.state.state_machine import StateMachine
+from trinamo.supervisor.loop.control_context import ControlContext
+
+KEPT_SHARE: Final = 0.9  # of the bound, so that not every write is followed by a removal
+FORCED_FACTOR: Final = 2
+"""From so many times the bound on, copies and exports in progress lose their versions too."""
+
+_log = Logger("trinamo.cluster")
+
+
+class _Version(NamedTuple):
+    time_us: int
+    size: int
+    partition: PartitionId
+    is_held: bool = False
+
+
+class HistoryBound:
+    """One pass over the histories that a node has of some partitions."""
+
+    def __init__(self, context: ControlContext, routes: Collection[PartitionRecord]) -> None:
+        self._context = context
+        self._routes = {route.partition: route for route in routes}
+        size = sum(state.history.totals.size for state in self._states().values())
+        self.is_exceeded = size > context.history_bytes_max
+        self._forced = size > FORCED_FACTOR * context.history_bytes_max
+        self._up_to_us = 0
+
+    async def enforce(self) -> None:
+        """Remove versions in steps, until `KEPT_SHARE` of the bound is left."""
+        while True:
+            before_us = self._up_to_us
+            self._up_to_us, counts = self._next_step()
+            await for_each(counts.items(), self._remove)
+            if self._up_to_us <= before_us:
+                return
+            await trio.lowlevel.checkpoint()
+
+    def _states(self) -> dict[PartitionId, StateMachine]:
+        replicas = self._context.host.replicas
+        return {partition: replicas[partition].state for partition in self._routes if partition in replicas}
+
+    def _next_step(self) -> tuple[int, Counter[PartitionId]]:
+        """Return the time up to which versions are removed next, and how many of them each partition has."""
+        states = self._states()
+        excess = sum(state.history.totals.size for state in states.values())
+        excess -= int(KEPT_SHARE * self._context.history_bytes_max)
+        counts = Counter[PartitionId]()
+        up_to_us, new = self._up_to_us, 0
+        for time_us, size, partition, is_held in merge(*(self._oldest(*each) for each in states.items())):
+            if time_us > up_to_us and (excess <= 0 or new >= TRIM_AT_ONCE):
+                break
+            excess -= size
+            if not is_held:
+                up_to_us = max(up_to_us, time_us)
+                new += time_us > self._up_to_us
+                counts[partition] += 1
+        return up_to_us, counts
+
+    def _oldest(self, partition: PartitionId, state: StateMachine) -> Iterator[_Version]:
+        """Yield the versions of a partition, the oldest first. All held versions count as one."""
+        held_after_us = None if self._forced else state.settings.held_after_us
+        rest = state.history.totals.size
+        for _, time_us, size in state.history.oldest():
+            if held_after_us is not None and time_us > held_after_us:
+                yield _Version(time_us, rest, partition, is_held=True)
+                return
+            rest -= size
+            yield _Version(time_us, size, partition)
+
+    async def _remove(self, counted: tuple[PartitionId, int]) -> None:
+        partition, count = counted
+        route = self._routes[partition]
+        try:
+            for _ in range(0, count, TRIM_AT_ONCE):
+                await self._context.router.call(route, TrimHistory(route.epoch, self._up_to_us, self._forced))
+        except OperatingError as error:
+            _log.info("history not trimmed", node=self._context.node, partition=partition, reason=str(error))
+            del self._routes[partition]
