@@ -7,7 +7,7 @@ That costs a dozen coroutines and two switches of tasks, although most requests 
 2. It tries once. Whatever fails without an effect is left to the general path, which repeats it and reports the error.
 3. Requests that arrive together are sent in one block of the outbox (`trinamo.actor.outbox`). So the replicas of this node
    evaluate them at its end, without a task, and their appends share a frame. Puts that need no evaluation share one message
-   for each partition, as those of a BatchWriteItem do.
+   for each partition, as those of a BatchWriteItem do, up to `WRITE_SIZE_MAX`.
 4. If the outcome of a write is unknown, the answer is an internal server error, as on the general path.
 5. It gives the meter only the requests that it answers. So one that is left to the general path counts once.
 
@@ -18,16 +18,18 @@ from collections.abc import Callable, Iterable
 from functools import partial
 from typing import Any, Final
 
+import attrs
 import trio
 
 from trinamo.actor import Outbox
-from trinamo.base import OperatingError, OutcomeUnknown, PartitionId, immutable
+from trinamo.base import OperatingError, OutcomeUnknown, PartitionId
 from trinamo.base.log import Logger
 from trinamo.cluster import CatalogView, PartitionRecord, Router
 from trinamo.cluster.view import Routes
 from trinamo.expressions import Expressions
 from trinamo.gateway.charging import write_charges
 from trinamo.gateway.clustered import ClusterTables
+from trinamo.gateway.clustered.items import WRITE_SIZE_MAX
 from trinamo.gateway.clustered.write_messages import to_message, to_written
 from trinamo.gateway.database import Delete, Put, Table, Update, Written
 from trinamo.gateway.http.protocol import ApiRequest, Done
@@ -71,13 +73,15 @@ class _MustWait(Exception):
         self.render = render
 
 
-@immutable
+@attrs.define
 class _Call:
     """One message to a partition: a `Get`, or writes. Each of them has a request that waits."""
 
     route: PartitionRecord
     parts: list[Any]
     waiting: list[_Waiter]
+    size: int = 0
+    """The bytes of the items, if they are puts that share the message."""
 
 
 def _untracked(_operation: str, done: Done) -> Done:
@@ -151,13 +155,17 @@ class FastPath:
                 continue
             route, part, render, may_share = step
             waiter = render, track(request.operation, done)
-            if may_share and (call := shared.get(route.partition)) is not None:
-                call.parts.append(part)
-                call.waiting.append(waiter)
-            else:
-                steps.append(call := _Call(route, [part], [waiter]))
-                if may_share:
-                    shared[route.partition] = call
+            if not may_share:
+                steps.append(_Call(route, [part], [waiter]))
+                continue
+            assert isinstance(part, ItemWrite)
+            call = shared.get(route.partition)
+            if call is None or call.size > WRITE_SIZE_MAX:
+                call = shared[route.partition] = _Call(route, [], [])
+                steps.append(call)
+            call.parts.append(part)
+            call.waiting.append(waiter)
+            call.size += len(part.item)
 
     def _prepare(self, request: ApiRequest) -> _Step | bytes | None:
         """Return what a request asks of a partition, its result if nothing, or None for the general path."""

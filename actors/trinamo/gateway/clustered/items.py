@@ -43,7 +43,7 @@ from trinamo.model.requests.errors import (
     transaction_conflict,
 )
 from trinamo.model.tables.specs import TableAddress
-from trinamo.partition.evaluation.writes import INDEX_LAGS
+from trinamo.partition.evaluation.writes import ANSWER_IS_FULL, INDEX_LAGS
 from trinamo.partition.messages.requests import Get, Read, WaitForIndex, WriteResults
 from trinamo.partition.reads.feed_progress import INDEX_WAIT_MAX_S
 from trinamo.partition.reads.reads import ROWS_PER_SLICE
@@ -253,7 +253,7 @@ class ClusterItems:
         done: dict[bytes, Written] = {}
         lagging: list[str] = []
         locked = full = conflicts = False
-        moved: list[bytes] = []  # to another partition, by a split
+        again: list[bytes] = []  # a split has moved them, or the answer had no room for their old items
 
         async def write(route: PartitionRecord, keys: list[bytes]) -> None:
             nonlocal locked, full, conflicts
@@ -261,7 +261,7 @@ class ClusterItems:
             try:
                 answer = await self._router.call(route, request)
             except WrongEpoch:
-                moved.extend(keys)
+                again.extend(keys)
                 return
             except StorageFull:
                 full = True
@@ -271,7 +271,9 @@ class ClusterItems:
                     return  # no effect: the operation returns these writes as unprocessed
                 raise internal_server_error() from None
             for key, result in zip(keys, answer.results, strict=True):
-                if result.error is not None and result.error.code == INDEX_LAGS:
+                if result.error is not None and result.error.code == ANSWER_IS_FULL:
+                    again.append(key)
+                elif result.error is not None and result.error.code == INDEX_LAGS:
                     lagging.append(result.error.text)
                 elif result.error is not None and result.error.code == transaction_conflict().code:
                     locked = True  # the write is unprocessed, and the client sends it again
@@ -288,7 +290,7 @@ class ClusterItems:
                 for part in _in_parts(keys, by_key)
             ]
             await _for_each_partition(write, parts)
-            rest, moved = moved, []
+            rest, again = again, []
         if writes and not done and not locked:
             if lagging:
                 raise index_lags(table, self._view, lagging[0])

@@ -10,7 +10,7 @@ from trinamo.lsm.layout import STAMP
 from trinamo.model.requests.errors import replicated_write_conflict
 from trinamo.model.values.items import decode_item
 from trinamo.partition.evaluation.evaluation import Evaluation
-from trinamo.partition.evaluation.writes import INDEX_LAGS, evaluate
+from trinamo.partition.evaluation.writes import INDEX_LAGS, evaluate, while_answer_has_room
 from trinamo.partition.messages.replication import JournalWrite
 from trinamo.partition.messages.requests import WriteError, WriteResult, WriteResults
 from trinamo.partition.state.replication import StampItem
@@ -28,7 +28,7 @@ def write_journal(request: JournalWrite, evaluation: Evaluation) -> Message:
     # The effects of earlier writes prevent that the request is postponed.
     decode = evaluation.decoder.decode if len(request.writes) == 1 else decode_item
     results: list[WriteResult] = []
-    for each in request.writes:
+    for each in while_answer_has_room(request.writes, results, evaluation):
         held = evaluation.get(STAMP, each.key)
         if held and evaluation.pending.has(STAMP, each.key) and writer_of(held.data) != request.region:
             conflict = replicated_write_conflict()

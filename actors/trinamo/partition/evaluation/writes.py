@@ -4,7 +4,7 @@ Followers never evaluate an expression. The log contains the new image of each i
 new size of its item collection.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Final, NamedTuple
 
 import attrs
@@ -40,6 +40,11 @@ from trinamo.wire import Message
 INDEX_LAGS: Final = "IndexBehind"
 """The code of a `WriteError` if a global index lags so much that writes are refused. The text is the id of the index."""
 
+ANSWER_IS_FULL: Final = "AnswerIsFull"
+"""The code of a `WriteError` if the answer has no room for the old item. The sender repeats the write in another request."""
+OLD_ITEMS_SIZE_MAX: Final = 16 << 20
+"""An answer ends with the old item that makes it this large. An encoded item has at most 20 MB, so it fits into a frame."""
+
 Get = Callable[[Kind, bytes], Value | None]
 Decode = Callable[[bytes], Item]
 
@@ -66,7 +71,7 @@ def write(request: Write, evaluation: Evaluation) -> Message:
     indexes, is_global = evaluation.state.local_indexes, evaluation.replication is not None
     if is_global:
         evaluation.require_own_writes()
-    for each in request.writes:
+    for each in while_answer_has_room(request.writes, results, evaluation):
         if evaluation.is_locked(each.key):
             results.append(refused_by_lock())
         elif each.kind is PUT and each.condition is None and indexes is None:
@@ -93,6 +98,21 @@ def write(request: Write, evaluation: Evaluation) -> Message:
                 evaluation.add(command)
         evaluation.propose_if_large()
     return WriteResults(tuple(results))
+
+
+def while_answer_has_room(
+    writes: Sequence[ItemWrite], results: list[WriteResult], evaluation: Evaluation
+) -> Iterator[ItemWrite]:
+    """Yield writes, for each of which the caller appends a result. Reject the rest when the old items fill the answer."""
+    count = size = 0
+    for each in writes:
+        if count >= evaluation.rows_max or size >= OLD_ITEMS_SIZE_MAX:
+            results.append(WriteResult(True, 0, 0, None, WriteError(ANSWER_IS_FULL, "")))
+            continue
+        yield each
+        if each.return_old and (old := results[-1].old) is not None:
+            count += 1
+            size += len(old)
 
 
 def refused_by_lock() -> WriteResult:

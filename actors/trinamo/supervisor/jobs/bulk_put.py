@@ -30,7 +30,7 @@ from trinamo.model.tables.jobs import TABLE_IS_GONE
 from trinamo.model.tables.specs import TableStatus
 from trinamo.model.values.items import encode_item
 from trinamo.model.values.validation import read_attributes
-from trinamo.partition.evaluation.writes import INDEX_LAGS
+from trinamo.partition.evaluation.writes import ANSWER_IS_FULL, INDEX_LAGS
 from trinamo.partition.messages.replication import JournalWrite
 from trinamo.partition.messages.requests import PUT, ExpressionText, Get, ItemWrite, Write, WriteResult
 from trinamo.partition.state.stored import item_of
@@ -236,7 +236,8 @@ class BulkPut(Load[_Put]):
         """Count the result of a write. Returns False if it had no effect, and may have one later."""
         item, usage = put.item, self.progress.usage
         if result.error is not None:
-            if result.error.code in (INDEX_LAGS, REPLICATED_WRITE_CONFLICT, transaction_conflict().code):
+            temporary = (ANSWER_IS_FULL, INDEX_LAGS, REPLICATED_WRITE_CONFLICT, transaction_conflict().code)
+            if result.error.code in temporary:
                 return False
             self.progress.failed += 1
             self._report("ERROR", put.key, put.position, result.error.text)
