@@ -42,7 +42,12 @@ def find_peer(table: TableRecord, name: str, tables: Records) -> TableRecord | N
 
 
 def peers_of(table: TableRecord, tables: Records) -> list[TableRecord]:
-    """Return the replicas with which a table exchanges writes."""
+    """Return the other replicas of a table, without those that are being deleted."""
+    return [each for each in senders_of(table, tables) if not each.is_draining]
+
+
+def senders_of(table: TableRecord, tables: Records) -> list[TableRecord]:
+    """Return the replicas that send their writes to a table, including those that are draining."""
     found = (find_peer(table, peer.member, tables) for peer in table.peers)
     return [each for each in found if each is not None and not each.is_journal]
 
@@ -73,7 +78,8 @@ def with_peers(
     changed = {each.address: each for each in written}
     after = {address: each for address, each in tables.items() if each.catalog_key not in removed} | changed
     for member in groups.values():
-        staying = [each for each in _group_of(member, after) if each.status is not TableStatus.DELETING]
+        group = _group_of(member, after)
+        staying = [each for each in group if each.status is not TableStatus.DELETING or each.is_draining]
         changed.update((each.address, each) for each in _regroup(staying) if each != after[each.address])
     return list(changed.values())
 
@@ -81,7 +87,8 @@ def with_peers(
 def _regroup(members: Sequence[TableRecord]) -> Iterator[TableRecord]:
     """Yield the members with each other as peers. A new one whose source has left gets another, or is deleted."""
     named = {each.member.name: each for each in members if each.member}
-    complete = [name for name, each in named.items() if each.status is not TableStatus.CREATING]
+    new = [name for name, each in named.items() if each.status is TableStatus.CREATING]
+    complete = [name for name, each in named.items() if name not in new and not each.is_draining]
     if not complete:
         yield from (
             update_streams(attrs.evolve(each, status=TableStatus.DELETING), each.created_at)
@@ -91,7 +98,7 @@ def _regroup(members: Sequence[TableRecord]) -> Iterator[TableRecord]:
     sources = {
         name: each.member.source if each.member.source in complete else complete[0]
         for name, each in named.items()
-        if each.member and name not in complete
+        if each.member and name in new
     }
     for name, table in named.items():
         member = table.member
@@ -104,12 +111,18 @@ def _regroup(members: Sequence[TableRecord]) -> Iterator[TableRecord]:
         yield attrs.evolve(table, member=attrs.evolve(member, replication=replication, source=source))
 
 
+def begin_deletion(table: TableRecord, now: float) -> TableRecord:
+    """Return a table as DELETING. A replica stays a member until the other Regions have its writes."""
+    member = attrs.evolve(table.member, leaving=True) if table.member and table.peers else table.member
+    return update_streams(attrs.evolve(table, status=TableStatus.DELETING, member=member), now)
+
+
 def without_group(table: TableRecord) -> TableRecord:
     """Return a member as a table of its own. It keeps the rest of its record, since its stamps have yet to be removed."""
     assert table.member is not None
     replication = attrs.evolve(table.member.replication, peers=())
     member = attrs.evolve(
-        table.member, group="", replication=replication, source="", leaving=False, protected=True
+        table.member, group="", replication=replication, source="", leaving=table.is_draining, protected=True
     )
     return attrs.evolve(table, member=member)
 

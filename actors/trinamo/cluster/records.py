@@ -262,8 +262,8 @@ class Filling(Message):
 class GlobalMember(Message):
     """A table as a member of the global table with the id `group` (`trinamo.cluster.global_tables`).
 
-    `source` is the member from which it got its items. It is `protected` against disassociation, or `leaving` by one. After
-    that its group is "".
+    `source` is the member from which it got its items. It is `protected` against disassociation. It is `leaving` during
+    a disassociation, and from the start of its deletion. Once it has left, its group is "".
     """
 
     WIRE = "catalog.global_member"
@@ -373,9 +373,20 @@ class TableRecord(Message):
     @property
     def peers(self) -> tuple[Peer, ...]:
         """The other members of its global table, with which it exchanges writes."""
-        if self.member is None or self.status is TableStatus.DELETING or not self.is_visible:
-            return ()
-        return self.member.replication.peers
+        is_out = self.status is TableStatus.DELETING and not self.is_draining
+        return () if self.member is None or is_out or not self.is_visible else self.member.replication.peers
+
+    @property
+    def is_draining(self) -> bool:
+        """Whether it is a replica that is being deleted, and still sends its last writes to the other Regions."""
+        member = self.member
+        return self.status is TableStatus.DELETING and bool(member and member.leaving and member.group)
+
+    @property
+    def is_disassociating(self) -> bool:
+        """Whether it is a replica that is becoming a table of its own."""
+        member = self.member
+        return self.status is not TableStatus.DELETING and bool(member and member.leaving and member.group)
 
     @property
     def journal(self) -> str:
@@ -432,8 +443,9 @@ class TableRecord(Message):
 
     @property
     def keeps_replicas(self) -> bool:
-        """Whether the table has its items. One that is being deleted keeps them only for streams and copies."""
-        return self.status is not TableStatus.DELETING or bool(self.streams) or self.keeps_history
+        """Whether the table has its items. One that is being deleted keeps them only for streams, copies and peers."""
+        is_read = bool(self.streams) or self.keeps_history or self.is_draining
+        return self.status is not TableStatus.DELETING or is_read
 
     @property
     def history_is_pending(self) -> bool:

@@ -208,6 +208,6 @@ def retire(table: TableRecord) -> TableRecord:
         next_spec=None,
         indexes=(),
         splits=(),
-        member=None,
+        member=table.member if table.member and table.member.leaving else None,  # it must reject late writes
         shared_replicas=(),
     )

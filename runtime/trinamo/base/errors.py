@@ -93,7 +93,7 @@ class StorageFull(OperatingError):
 
 
 class WorkIsOver(OperatingError):
-    """The split or index that a worker named is complete, cancelled or unknown to the partition. The request had no effect."""
+    """The split, index or replica that a request needs is complete, cancelled, deleted or unknown. It had no effect."""
 
 
 class LocksRefused(OperatingError):

@@ -153,5 +153,5 @@ function lostWrite({ key, lost, won }) {
       h("div.faint", `${region}, ${new Date(time * 1000).toLocaleTimeString("en-GB")}`),
       item ? h("code", text(item)) : item === null ? "a delete" : "an item that is too large to be kept",
     );
-  return h("tr", h("td.key", text(key)), write(lost), write(won));
+  return h("tr", h("td.key", text(key)), write(lost), won ? write(won) : h("td.faint", "nothing: its replica was deleted"));
 }

@@ -3,7 +3,7 @@
 from collections.abc import Awaitable
 from typing import TypeVar
 
-from trinamo.base import OperatingError, StorageFull, WrongEpoch
+from trinamo.base import OperatingError, StorageFull, WorkIsOver, WrongEpoch
 from trinamo.cluster import CatalogView, Unroutable
 from trinamo.gateway.database import Table
 from trinamo.model.requests.errors import (
@@ -30,7 +30,7 @@ async def translate_errors(work: Awaitable[T]) -> T:
 def api_error(error: OperatingError) -> ApiError:
     """Return the error for the client: a 503 if its request certainly had no effect, a 500 if the outcome is unknown."""
     match error:
-        case WrongEpoch():
+        case WrongEpoch() | WorkIsOver():
             return resource_not_found()
         case StorageFull():
             return storage_full()

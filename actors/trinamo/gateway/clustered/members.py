@@ -44,7 +44,7 @@ class Members:
                 if each.region != record.region and not self._records.is_gone(each)
             ]
             protected = member.protected
-            table = attrs.evolve(table, status=TableStatus.UPDATING) if member.leaving else table
+            table = attrs.evolve(table, status=TableStatus.UPDATING) if record.is_disassociating else table
         else:
             return table
         if record.journal:
@@ -65,12 +65,13 @@ class Members:
         if (journal := journal_of(table, self._view.tables)) and not journal.is_open_journal:
             raise Conflict(replica_in_use(table.spec.name), temporary=True)
         for each in (table, *peers_of(table, self._view.tables)) if table.peers else ():
-            if each.status is TableStatus.CREATING or (each.member and each.member.leaving):
+            if each.status is TableStatus.CREATING or each.is_disassociating:
                 raise Conflict(replica_in_use(table.spec.name), temporary=True)
 
     def check_change(self, old: TableRecord, new: TableRecord) -> None:
         """Check a change of the settings of a replica, which the others will follow. Raises `Conflict`, `ApiError`."""
-        if not (old.peers or old.shared_replicas) or new.status is TableStatus.DELETING:
+        has_replicas = old.journal or old.shared_replicas or peers_of(old, self._view.tables)
+        if not has_replicas or new.status is TableStatus.DELETING:
             return
         before, after = old.target_spec, new.target_spec
         if old.journal:

@@ -9,7 +9,7 @@ import attrs
 
 from trinamo.cluster import Catalog, TableRecord, Tables
 from trinamo.cluster.catalog import Change
-from trinamo.cluster.global_tables import peers_of, witness_of
+from trinamo.cluster.global_tables import begin_deletion, peers_of, witness_of
 from trinamo.cluster.records import Counters, GlobalMember, SharedReplica
 from trinamo.cluster.replica_scaling import targets_of_new_replica
 from trinamo.cluster.transitions import update_streams
@@ -164,9 +164,9 @@ class ClusterRegions:
             self._members.check_may_leave(member, now)
             if member.spec.deletion_protection:
                 raise deletion_protected()
-            return Change([update_streams(attrs.evolve(member, status=TableStatus.DELETING), now)], [])
+            return Change([begin_deletion(member, now)], [])
 
-        await self._replicas.exchange(self._records.known(deleted))
+        await self._replicas.receive(self._records.known(deleted))  # for its stream and its last backup
         table = await self._change(address, decide, shows_old=True)
         await self._wait_until_active(deleted)
         assert table.replicas is not None, "it had this replica"

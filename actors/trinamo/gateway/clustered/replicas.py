@@ -1,17 +1,22 @@
 """The writes of the other replicas of a global table, as the requests of one Region meet them (docs/design/regions.md).
 
 In settled mode a request first waits until its Region has the writes that the others have acknowledged. It does not wait
-for writes that a fault holds back, nor for more than two seconds.
+for writes that a fault holds back, nor for more than two seconds. A wait that reaches its limit logs a warning.
 """
 
 from collections.abc import Callable, Iterable, Iterator
 from itertools import chain
+from typing import Final
+
+import trio
 
 from trinamo.base import OperatingError, WrongEpoch
+from trinamo.base.log import Logger
 from trinamo.cluster import PartitionRecord, Router, TableRecord
-from trinamo.cluster.global_tables import journal_of, peers_of
+from trinamo.cluster.global_tables import journal_of, peers_of, senders_of
 from trinamo.cluster.replication import replication_waits, wait_replicated
 from trinamo.cluster.tasks import for_each
+from trinamo.cluster.undelivered import record_undelivered
 from trinamo.faults.regions import RegionFaults
 from trinamo.gateway.clustered.records import TableRecords
 from trinamo.gateway.database import Table
@@ -22,6 +27,12 @@ from trinamo.world import Clock, move_on_at
 
 Link = tuple[TableRecord, str]
 """A member that sends writes, and the name of one that gets them."""
+
+EXCHANGE_MAX_S: Final = 30.0  # half of the read timeout of the SDKs
+RETRY_S: Final = 0.05
+WARNING_INTERVAL_S: Final = 60.0  # for each table
+
+_log = Logger("trinamo.gateway")
 
 
 class Replicas:
@@ -35,6 +46,7 @@ class Replicas:
         self._router = router
         self._asked: dict[str, list[tuple[PartitionRecord, WaitForIndex]]] = {}  # by the id of the table
         self._asked_in = self._view.tables
+        self._warned: dict[str, float] = {}  # when, by the id of the table
 
     def __repr__(self) -> str:
         return f"<Replicas {self.faults!r}>"
@@ -56,27 +68,78 @@ class Replicas:
         return all(self._router.answer_now(route, request) for route, request in asked)
 
     async def receive(self, table: Table | TableRecord | None) -> None:
-        """In settled mode, wait until a table has the writes of the other Regions."""
-        if table is not None and not self.has_received(table.table_id):
-            await self._wait(lambda: self._incoming(table.table_id))
+        """In settled mode, wait until a table has the writes of the other Regions. Warns if that takes too long."""
+        if table is None or self.has_received(table.table_id):
+            return
+        if not await self._wait(lambda: self._incoming(table.table_id), INDEX_WAIT_MAX_S):
+            now = self._clock.monotonic()
+            self._warned = {each: at for each, at in self._warned.items() if now < at + WARNING_INTERVAL_S}
+            if table.table_id not in self._warned:
+                self._warned[table.table_id] = now
+                _log.warning(
+                    "requests may miss writes of other Regions: replication lags", table=table.address.arn
+                )
 
     async def exchange(self, table: TableRecord | None) -> None:
-        """In settled mode, wait until a table and the other Regions have each other's writes, as it joins or leaves them."""
-        if table is not None and table.peers and self._records.settled:
-            await self._wait(lambda: chain(self._incoming(table.table_id), self._outgoing(table.table_id)))
-
-    async def _wait(self, links: Callable[[], Iterable[Link]]) -> None:
-        await move_on_at(self._clock, self._clock.monotonic() + INDEX_WAIT_MAX_S, lambda: self._ask(links))
-
-    async def _ask(self, links: Callable[[], Iterable[Link]]) -> None:
-        while True:
-            try:
-                await for_each(links(), lambda link: wait_replicated(self._router, *link, unless_held=True))
-            except WrongEpoch:
-                continue  # a partition was split, and the view shows that by now
-            except OperatingError:
-                pass  # eventual consistency is better than no answer
+        """Wait until the other Regions have the writes of a table, and in settled mode the reverse. Warns if they do not."""
+        if table is None or not table.peers:
             return
+        table_id = table.table_id
+        if not await self._wait(
+            lambda: chain(self._incoming(table_id), self._outgoing(table_id)), EXCHANGE_MAX_S
+        ):
+            _log.warning(
+                "replica has not exchanged all writes with the other Regions", table=table.address.arn
+            )
+
+    async def before_removal(self, table: TableRecord) -> None:
+        """Deliver the writes of a replica that a reset will remove at once, or count them as lost."""
+        await self.exchange(table)
+        routes = self._view.routes.get(table.table_id)
+        if routes is None or table.journal:  # a journal has all writes of a strong table
+            return
+        receivers = peers_of(routes.record, self._view.tables)
+        try:
+            if receivers:
+                await record_undelivered(self._router, routes.record, receivers, self._clock.wall())
+        except OperatingError as error:
+            _log.warning(
+                "lost writes of a removed replica not counted", table=table.address.arn, reason=str(error)
+            )
+
+    async def _wait(self, links: Callable[[], Iterable[Link]], wait_max_s: float) -> bool:
+        """Return whether the writes that no fault holds back have arrived in time."""
+        deadline, has_arrived = self._clock.monotonic() + wait_max_s, False
+
+        async def ask() -> None:
+            nonlocal has_arrived
+            while not await self._ask(links):
+                continue
+            has_arrived = True
+
+        await move_on_at(self._clock, deadline, ask)
+        return has_arrived
+
+    async def _ask(self, links: Callable[[], Iterable[Link]]) -> bool:
+        """Ask all senders once. Returns False early if the members change, since nobody answers for a link that has ended."""
+        asked, has_arrived = list(links()), False
+
+        async def watch_members() -> None:
+            while _names(links()) == _names(asked):
+                await self._view.wait_change()
+            nursery.cancel_scope.cancel()
+
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(watch_members)
+            try:
+                await for_each(asked, lambda link: wait_replicated(self._router, *link, unless_held=True))
+                has_arrived = True
+            except WrongEpoch:
+                pass  # a partition was split, and the view shows that by now
+            except OperatingError:
+                await self._clock.sleep_until(self._clock.monotonic() + RETRY_S)
+            nursery.cancel_scope.cancel()
+        return has_arrived
 
     def _outgoing(self, table_id: str) -> Iterator[Link]:
         if (routes := self._view.routes.get(table_id)) is not None:
@@ -89,6 +152,14 @@ class Replicas:
         if routes is not None and (member := routes.record.member) is not None:
             table = routes.record
             journal = journal_of(table, self._view.tables)
-            for peer in [journal] if journal else peers_of(table, self._view.tables):
+            for peer in [journal] if journal else senders_of(table, self._view.tables):
                 if peer.status is not TableStatus.CREATING:  # or it has taken no writes
                     yield peer, member.name
+
+
+def _names(links: Iterable[Link]) -> list[tuple[str, int, str]]:
+    return [
+        (sender.table_id, sender.member.replication.generation, receiver)
+        for sender, receiver in links
+        if sender.member is not None
+    ]

@@ -13,6 +13,7 @@ import attrs
 from trinamo.cluster import Catalog, Router, TableRecord
 from trinamo.cluster import Tables as Records
 from trinamo.cluster.announcements import UNCONFIRMED_MAX_S
+from trinamo.cluster.global_tables import begin_deletion
 from trinamo.cluster.transitions import update_streams
 from trinamo.gateway.clustered.counts import with_counts
 from trinamo.gateway.clustered.members import Members
@@ -291,9 +292,9 @@ class ClusterTables:
             check_recent_changes(record.spec, now)
             if record.spec.deletion_protection:
                 raise deletion_protected()
-            return update_streams(attrs.evolve(record, status=TableStatus.DELETING), now)
+            return begin_deletion(record, now)
 
-        await self._replicas.exchange(self._records.known(address))
+        await self._replicas.receive(self._records.known(address))  # for its stream and its last backup
         table = await self._alter(address, delete)
         if (
             self.settled

@@ -99,4 +99,4 @@ def _change(present: Settings, new: Settings, evaluation: Evaluation) -> None:
     ):  # otherwise the whole feed is trimmed, in steps
         trim_backfill(read_by_required(present, evaluation), read_by_required(new, evaluation), evaluation)
     evaluation.add(ChangeSettings(encode_settings(new)))
-    evaluation.replication = new.replication
+    evaluation.replication, evaluation.is_closed = new.replication, new.is_closed

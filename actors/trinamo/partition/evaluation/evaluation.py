@@ -38,6 +38,7 @@ class Evaluation:
         "_propose",
         "commands",
         "decoder",
+        "is_closed",
         "lagging_index",
         "log_bytes",
         "now",
@@ -91,6 +92,7 @@ class Evaluation:
         settings = self.state.settings if proposed is None else decode_settings(proposed)
         self.replication: Replication | None = settings.replication
         """Present if writes are stamped. A write that follows new settings in the log must have its stamp."""
+        self.is_closed = settings.is_closed
 
     def get(self, kind: Kind, key: bytes) -> Value | None:
         """Return the value of a key as this request must see it: with all earlier requests applied."""
@@ -118,7 +120,13 @@ class Evaluation:
             raise WorkIsOver(f"the partition has no consumer {name}")
 
     def require_own_writes(self) -> None:
-        """Raise `ProposalDropped` if the table is strong, so that its writes belong in the journal. The sender's catalog is old."""
+        """Reject a write whose sender has an old catalog.
+
+        Raises `WorkIsOver` if this replica of a global table is deleted, and `ProposalDropped` if the table is strong, so that
+        its writes belong in the journal.
+        """
+        if self.is_closed:
+            raise WorkIsOver("this replica of the global table is deleted")
         if self.replication is not None and self.replication.journal:
             raise ProposalDropped("the table takes writes only through its journal")
 

@@ -23,7 +23,14 @@ from trinamo.partition.evaluation import (
 )
 from trinamo.partition.evaluation.evaluation import Evaluation
 from trinamo.partition.messages.history import Fill, RaiseClock, TrimHistory
-from trinamo.partition.messages.replication import DropStamps, JournalWrite, Replicate, SaveResync
+from trinamo.partition.messages.replication import (
+    DropStamps,
+    JournalWrite,
+    ReadStamps,
+    RecordUndelivered,
+    Replicate,
+    SaveResync,
+)
 from trinamo.partition.messages.requests import (
     AdvanceCursors,
     ApplyIndexChanges,
@@ -103,6 +110,8 @@ EVALUATORS: Final[dict[type[PartitionRequest[Any]], Callable[[Any, Evaluation], 
     JournalWrite: journal.write_journal,
     SaveResync: replication.save_resync,
     DropStamps: replication.drop_stamps,
+    ReadStamps: replication.read_stamps,
+    RecordUndelivered: replication.record_undelivered,
 }
 
 

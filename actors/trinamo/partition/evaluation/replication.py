@@ -17,11 +17,14 @@ from trinamo.partition.evaluation.writes import change_item, change_stamped_item
 from trinamo.partition.messages.replication import (
     DropStamps,
     LostWrite,
+    ReadStamps,
     Received,
+    RecordUndelivered,
     Replicate,
     Replicated,
     SaveResync,
     StampedRow,
+    Stamps,
     StampsDropped,
 )
 from trinamo.partition.messages.requests import AdvanceCursors, Done
@@ -32,6 +35,7 @@ from trinamo.partition.state.replication import (
     LOST_KEPT,
     RECEIVED,
     RESYNC,
+    UNDELIVERED,
     RemoveStamps,
     Resync,
     SetReplicationRow,
@@ -114,9 +118,13 @@ def _record_loss(row: StampedRow, lost: bytes, evaluation: Evaluation) -> None:
     old = None if current is None else current.data
     if old is None and item is None:
         return
+    loss = LostWrite(key, time_of(lost), _kept(old), region_of(member_of(stamp)), time_of(stamp), _kept(item))
+    _add_loss(loss, evaluation)
+
+
+def _add_loss(loss: LostWrite, evaluation: Evaluation) -> None:
     held = evaluation.get(Kind.REPLICATION, LOST_COUNT)
     number = 0 if held is None else int.from_bytes(held.data)
-    loss = LostWrite(key, time_of(lost), _kept(old), region_of(member_of(stamp)), time_of(stamp), _kept(item))
     evaluation.add(SetReplicationRow(LOST + number.to_bytes(8), encode_row(loss)))
     evaluation.add(SetReplicationRow(LOST_COUNT, (number + 1).to_bytes(8)))
     if number >= LOST_KEPT:
@@ -150,6 +158,27 @@ def _count(request: Replicate, region: str, applied: list[tuple[int, int]], eval
         latencies[-1] if latencies else before.last_latency_us,
     )
     evaluation.add(SetReplicationRow(key, encode_row(after)))
+
+
+def read_stamps(request: ReadStamps, evaluation: Evaluation) -> Message:
+    """Return the stamps of some keys, and whether they have items."""
+    stamps = [(evaluation.get(STAMP, key), evaluation.pending.size(ITEM, key) > 0) for key in request.keys]
+    return Stamps(tuple((b"" if held is None else held.data, has_item) for held, has_item in stamps))
+
+
+def record_undelivered(request: RecordUndelivered, evaluation: Evaluation) -> Message:
+    """Count the writes that are lost with a replica. Its deletion starts over after a failover, so skip counted keys."""
+    progress, sender = UNDELIVERED + region_of(request.sender).encode(), request.sender.encode() + b"\x00"
+    held = evaluation.get(Kind.REPLICATION, progress)
+    counted = held.data.removeprefix(sender) if held is not None and held.data.startswith(sender) else b""
+    rows = [row for row in request.rows if row[0] > counted]
+    for key, _, item, stamp in rows:
+        _add_loss(
+            LostWrite(key, time_of(stamp), _kept(item), member_of(stamp), request.time_us, None), evaluation
+        )
+    if rows:
+        evaluation.add(SetReplicationRow(progress, sender + rows[-1][0]))
+    return Done()
 
 
 def save_resync(request: SaveResync, evaluation: Evaluation) -> Message:

@@ -1,7 +1,13 @@
 """Requests to a partition of a global table, and their answers (docs/design/regions.md)."""
 
 from trinamo.base import immutable
-from trinamo.partition.messages.requests import Done, PartitionRequest, WholePartitionRequest, Write
+from trinamo.partition.messages.requests import (
+    Done,
+    PartitionRequest,
+    WholePartitionRequest,
+    Write,
+    are_in_range,
+)
 from trinamo.wire import Message
 
 StampedRow = tuple[bytes, int, bytes | None, bytes]
@@ -112,7 +118,9 @@ class Received(Message):
 class LostWrite(Message):
     """A write of this Region at `time_us` that was overwritten by one of `winner`, which had not seen it.
 
-    `item` is None for a delete, and b"" if it was too large to be kept. So is `winning_item`.
+    `item` is None for a delete, and b"" if it was too large to be kept. So is `winning_item`. If `winner` is a member and
+    not a Region (`eu-west-1/7`), nothing won: that member made the write, and was removed at `winning_time_us` without having
+    delivered it.
     """
 
     WIRE = "replication.lost_write"
@@ -122,6 +130,40 @@ class LostWrite(Message):
     winner: str
     winning_time_us: int
     winning_item: bytes | None
+
+    @property
+    def is_undelivered(self) -> bool:
+        """Whether the write was lost with its replica."""
+        return "/" in self.winner
+
+
+@immutable
+class Stamps(Message):
+    """For each key, its stamp or b"", and whether it has an item."""
+
+    WIRE = "replication.stamps"
+    found: tuple[tuple[bytes, bool], ...]
+
+
+@immutable
+class ReadStamps(PartitionRequest[Stamps]):
+    """Read the stamps of some keys."""
+
+    WIRE = "replication.read_stamps"
+    keys: tuple[bytes, ...]
+
+    def fits_range(self, start: bytes, end: bytes) -> bool:
+        return are_in_range(self.keys, start, end)
+
+
+@immutable
+class RecordUndelivered(PartitionRequest[Done]):
+    """Count rows as lost with the member `sender` at `time_us`. Rows must come in the order of their keys, and count once."""
+
+    WIRE = "replication.record_undelivered"
+    sender: str
+    time_us: int
+    rows: tuple[StampedRow, ...]
 
 
 @immutable

@@ -4,6 +4,7 @@
     REPLICATION    "received/" Region    CBOR of `Received`
     REPLICATION    "lost"                the number of lost writes 8
     REPLICATION    "lost/" number 8      CBOR of `LostWrite`, for the last `LOST_KEPT`
+    REPLICATION    "undelivered/" Region a removed member | 0 | the last key of its writes that were counted as lost
 
 These rows stay in the partition that wrote them when it is split.
 """
@@ -24,6 +25,7 @@ RESYNC: Final = b"resync/"
 RECEIVED: Final = b"received/"
 LOST_COUNT: Final = b"lost"
 LOST: Final = b"lost/"
+UNDELIVERED: Final = b"undelivered/"
 LOST_KEPT: Final = 100
 LOST_ITEM_MAX: Final = 8192  # bytes, so that the lost writes of a partition take less than 2 MB
 

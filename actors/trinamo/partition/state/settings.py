@@ -27,6 +27,7 @@ class FeedConsumer(Message):
 
     A `required` consumer gets every change: writes are refused while it lags too much. Others may miss changes if these
     are too old or too many. A consumer that has `ended` can read existing records, but no new ones are written for it.
+    If it is also `required`, the partition rejects new writes instead: it is the peer of a replica that is being deleted.
     """
 
     WIRE = "partition.feed_consumer"
@@ -134,7 +135,7 @@ class Settings(Message):
     @cached_property  # read for every write of every replica
     def feed(self) -> bool:
         """Whether changes are recorded in the feed."""
-        return any(not consumer.ended for consumer in self.consumers)
+        return any(consumer.required or not consumer.ended for consumer in self.consumers)
 
     @cached_property
     def required(self) -> list[str]:
@@ -154,6 +155,12 @@ class Settings(Message):
             and bool(self.replication.journal)
             and not self.replication.is_open_journal
         )
+
+    @cached_property  # read for every batch of writes
+    def is_closed(self) -> bool:
+        """Whether this is a deleted replica of a global table. It rejects writes, because no other Region would get them."""
+        has_left = self.replication is not None and not self.replication.peers
+        return has_left or any(consumer.required and consumer.ended for consumer in self.consumers)
 
     def has_consumer(self, name: str) -> bool:
         """Whether the feed has this consumer."""

@@ -12,10 +12,12 @@ from trinamo.faults import Fault
 from trinamo.faults.regions import RegionFaults
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.model.tables.keys import decode_key
+from trinamo.model.tables.specs import TableStatus
 from trinamo.model.values.items import decode_item
 from trinamo.node.node import Node
 from trinamo.partition.messages.replication import LostWrite, ReadReplication, ReplicationState
 from trinamo.partition.state.replication import LOST_KEPT
+from trinamo.partition.state.settings import region_of
 from trinamo.server.control.live_cluster import LiveCluster, live_node
 
 LOST_SHOWN: Final = 20
@@ -37,7 +39,7 @@ async def show_regions(cluster: LiveCluster, query: dict[str, Any]) -> dict[str,
     except OperatingError as error:
         raise BadControlRequest(f"the catalog cannot be read: {error}") from error
     faults, shown = node.database.replicas.faults, []
-    for members in global_tables(node):
+    for members in (*global_tables(node), *_last_members(node)):
         first = members[0]
         if query.get("table", first.spec.name) == first.spec.name and (
             node.config.shared or query.get("account", first.account) == first.account
@@ -46,7 +48,9 @@ async def show_regions(cluster: LiveCluster, query: dict[str, Any]) -> dict[str,
                 await node.database.replicas.receive(member)
             journal = journal_of(first, node.view.tables)
             states = await read_states(node, [*members, journal] if journal else members, int(lost_max))
-            shown.append(_table(members, states, faults, int(lost_max)))
+            table = _table(members, states, faults, int(lost_max))
+            if first.shared_replicas or any(each.peers for each in members) or table["lost_writes"]:
+                shown.append(table)
     return {"shared": node.config.shared, "down": faults.down, "cuts": faults.groups, "tables": shown}
 
 
@@ -62,6 +66,19 @@ def global_tables(node: Node) -> list[list[TableRecord]]:
     return [members_of(record, tables) for record in ordered]
 
 
+def _last_members(node: Node) -> list[list[TableRecord]]:
+    """Return the tables whose other replicas are gone. They are shown if they have lost writes."""
+    found = [
+        each for each in node.view.tables.values() if each.is_visible and _is_member(each) and not each.peers
+    ]
+    return [[each] for each in sorted(found, key=lambda each: each.address)]
+
+
+def _is_member(table: TableRecord) -> bool:
+    is_last = table.member is not None and table.member.group and table.status is not TableStatus.DELETING
+    return bool(table.peers or is_last)
+
+
 async def read_states(node: Node, members: Sequence[TableRecord], lost_max: int = 0) -> States:
     """Ask all partitions of the members. One that does not answer is left out."""
     states: States = {member.region: [] for member in members}
@@ -74,7 +91,7 @@ async def read_states(node: Node, members: Sequence[TableRecord], lost_max: int 
             return
 
     await for_each(
-        [(each.region, route) for each in members if each.peers for route in each.partitions], read
+        [(each.region, route) for each in members if _is_member(each) for route in each.partitions], read
     )
     return states
 
@@ -99,7 +116,9 @@ def _table(
         "links": [_link(first.spec.name, *pair, journal, states, faults) for pair in pairs],
         "lost_writes": sum(state.lost for found in states.values() for state in found),
         "last_lost_writes": [_lost(first, region, write) for region, write in lost[:lost_max]],
-        "complete": all(len(states[each.region]) == len(each.partitions) for each in members if each.peers),
+        "complete": all(
+            len(states[each.region]) == len(each.partitions) for each in members if _is_member(each)
+        ),
     }
     if journal:
         cut_off = [each.region for each in members if each.peers and faults.cut(journal, each.region)]
@@ -128,8 +147,11 @@ def _link(
 
 
 def _lost(table: TableRecord, region: str, write: LostWrite) -> dict[str, Any]:
+    key = decode_key(table.spec.keys, write.key)
+    if write.is_undelivered:
+        return {"key": key, "lost": _write(region_of(write.winner), write.time_us, write.item), "won": None}
     return {
-        "key": decode_key(table.spec.keys, write.key),
+        "key": key,
         "lost": _write(region, write.time_us, write.item),
         "won": _write(write.winner, write.winning_time_us, write.winning_item),
     }

@@ -45,10 +45,16 @@ def settings_of(table: TableRecord, route: PartitionRecord) -> Settings:
 
 
 def _replication_of(table: TableRecord) -> Replication | None:
-    """A table that is being restored has no consumers for its peers yet, but takes stamps."""
+    """A table that is being restored has no consumers for its peers yet, but takes stamps.
+
+    A deleted replica keeps these settings, so that it rejects writes (`Settings.is_closed`).
+    """
     member = table.member
-    is_global = member is not None and member.replication.peers and table.status is not TableStatus.DELETING
-    return member.replication if member is not None and is_global else None
+    if member is None:
+        return None
+    is_global = member.replication.peers and table.status is not TableStatus.DELETING
+    is_deleted = member.leaving and not table.is_disassociating
+    return member.replication if is_global or is_deleted else None
 
 
 def is_outdated(settings: Settings, table: TableRecord, route: PartitionRecord) -> bool:

@@ -14,13 +14,13 @@ This node runs a worker for each partition that it leads and each peer of its ta
 """
 
 from collections.abc import Iterable, Sequence
-from contextlib import suppress
 from typing import Final
 
 import attrs
 
 from trinamo.base import OperatingError, WrongEpoch
-from trinamo.cluster.global_tables import find_peer, peers_of
+from trinamo.base.log import Logger
+from trinamo.cluster.global_tables import find_peer, senders_of
 from trinamo.cluster.records import PartitionRecord, TableRecord
 from trinamo.cluster.replication import wait_replicated
 from trinamo.cluster.tasks import for_each
@@ -58,13 +58,16 @@ LAG_MAX_S: Final = 0.8
 REFUSED_MIN_S: Final = 0.002  # a transaction has its locks for some milliseconds
 REFUSED_MAX_S: Final = 0.1
 
+_log = Logger("trinamo.cluster")
+
 
 class PeerWorkers(FeedWorkers):
     """Runs the workers that send writes to other Regions. Each peer is one consumer."""
 
     @staticmethod
     def consumers(table: TableRecord) -> Iterable[FeedConsumer]:
-        return [FeedConsumer(peer_consumer(peer.member), required=True) for peer in table.peers]
+        names = [peer_consumer(peer.member) for peer in table.peers]
+        return [FeedConsumer(name, required=True, ended=table.is_draining) for name in names]
 
     def make_worker(self, key: WorkerKey) -> "PeerWorker":
         return PeerWorker(self.context, key)
@@ -283,11 +286,17 @@ class PeerWorker(FeedWorker):
 
     async def _receive_last_writes(self, link: _Link) -> None:
         """Wait for the writes that are on their way from Regions with an outage, so that the resync passes them on."""
-        for peer in peers_of(link.led.table, self.context.view.tables):
+        for peer in senders_of(link.led.table, self.context.view.tables):
             if peer.region in link.down:
-                with suppress(OperatingError):
+                try:
                     await wait_replicated(
                         self.context.router, peer, link.replication.member, unless_held=True
+                    )
+                except OperatingError as error:
+                    _log.warning(
+                        "some writes of a Region with an outage may not be passed on until it is back",
+                        table=peer.address.arn,
+                        reason=str(error),
                     )
 
     def _unsent_entry(self, state: StateMachine, link: _Link, row: StampedRow) -> int:

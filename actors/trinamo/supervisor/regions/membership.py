@@ -8,15 +8,19 @@ from trinamo.base import DeadlineExceeded, OperatingError, WorkIsOver
 from trinamo.base.log import Logger
 from trinamo.cluster.announcements import UNCONFIRMED_MAX_S
 from trinamo.cluster.filling import wait_for_index
-from trinamo.cluster.global_tables import find_peer, without_group
+from trinamo.cluster.global_tables import find_peer, peers_of, without_group
 from trinamo.cluster.records import TableRecord
 from trinamo.cluster.replication import wait_replicated
+from trinamo.cluster.undelivered import record_undelivered
 from trinamo.model.tables.specs import TableStatus
 from trinamo.partition.messages.transactions import ReadPrepared
+from trinamo.supervisor.feed.partition_settings import configure_all
 from trinamo.supervisor.loop.control_context import ControlContext
 
 LEAVING_MAX_S: Final = 10.0  # a member whose writes are not delivered in this time stays
 LEAVING_CHECK_S: Final = 0.1
+DRAINED_LAG_MAX_MS: Final = 10_000  # a deletion waits for a lag up to this, and treats a longer one as a cut
+DRAIN_MAX_S: Final = 300.0  # DynamoDB takes two to four minutes to delete a replica
 
 _log = Logger("trinamo.cluster")
 
@@ -34,7 +38,8 @@ async def complete_membership(context: ControlContext, table: TableRecord) -> Ta
             raise WorkIsOver(f"the source {member.source} has left")
         await wait_replicated(context.router, source, member.name)
         if table.is_journal:
-            await _deliver_transactions(context, source, member.name)
+            await _check_no_transactions(context, source)
+            await wait_replicated(context.router, source, member.name)
         for index in table.indexes:
             for route in table.partitions:
                 await wait_for_index(context.router, route, index.index_id)
@@ -48,12 +53,65 @@ async def complete_membership(context: ControlContext, table: TableRecord) -> Ta
     return table
 
 
-async def _deliver_transactions(context: ControlContext, source: TableRecord, journal: str) -> None:
-    """Wait for the writes of transactions that were prepared before the source began to refuse them. Raises operating errors."""
-    for route in source.partitions:
+async def drain(context: ControlContext, table_id: str) -> TableRecord:
+    """Deliver the writes of a replica that is being deleted, and take it out of its global table.
+
+    Writes that cannot be delivered are counted as lost. Returns the new record. Raises `WorkIsOver` if the table is gone.
+    """
+    clock, has_warned = context.clock, False
+    began = clock.monotonic()
+    while (routes := context.view.routes.get(table_id)) is not None:
+        table = routes.record
+        if not table.is_draining:
+            await announce(
+                context
+            )  # later reads in the other Regions wait for the resyncs that pass its writes on
+            return table
+        waited_s = clock.monotonic() - began
+        try:
+            await _drain_once(context, table, gives_up=waited_s > DRAIN_MAX_S)
+        except OperatingError as error:
+            if waited_s > LEAVING_MAX_S and not has_warned:
+                has_warned = True
+                _log.warning("deleted replica is still draining", table=table.address.arn, reason=str(error))
+            await clock.sleep_until(clock.monotonic() + LEAVING_CHECK_S)
+    raise WorkIsOver("the replica was removed while it was draining")
+
+
+async def _drain_once(context: ControlContext, table: TableRecord, *, gives_up: bool) -> None:
+    """Commit that a replica has left, unless its record changes meanwhile. Raises operating errors."""
+    if receivers := peers_of(table, context.view.tables):
+        await configure_all(context.router, table)  # from here on, its partitions reject writes
+        if table.splits:  # the new partition would have writes that nobody waits for
+            raise DeadlineExceeded(f"{table.address.arn} is being split")
+        await _check_no_transactions(context, table)
+        if gives_up or not await _deliver_reachable(context, table, receivers):
+            await record_undelivered(context.router, table, receivers, context.clock.wall())
+    context.failpoints.crash_point("regions: drained, not removed")
+    await context.catalog.replace(table, without_group(table))
+
+
+async def _deliver_reachable(
+    context: ControlContext, table: TableRecord, receivers: list[TableRecord]
+) -> bool:
+    """Wait for the writes that no fault holds back. Returns whether some receiver has all, and so will pass them on."""
+    faults, is_delivered = context.region_faults, False
+    for receiver in receivers:
+        assert receiver.member is not None
+        lag = faults.lag(table.spec.name, table.region, receiver.region)
+        is_held = faults.cut(table.region, receiver.region) is not None or (
+            lag is not None and lag.fields["lag_ms"] > DRAINED_LAG_MAX_MS
+        )
+        await wait_replicated(context.router, table, receiver.member.name, unless_held=is_held)
+        is_delivered = is_delivered or not is_held
+    return is_delivered
+
+
+async def _check_no_transactions(context: ControlContext, table: TableRecord) -> None:
+    """Check that all transactions have ended that were prepared before a table began to reject them. Raises operating errors."""
+    for route in table.partitions:
         if (await context.router.call(route, ReadPrepared(route.epoch))).transactions:
-            raise DeadlineExceeded(f"{source.address.arn} has prepared transactions")
-    await wait_replicated(context.router, source, journal)
+            raise DeadlineExceeded(f"{table.address.arn} has prepared transactions")
 
 
 async def announce(context: ControlContext) -> None:

@@ -76,7 +76,7 @@ class SplitWorkers(WorkerSet[WorkerKey]):
     """Runs a worker for each split of a partition that this node leads, and purges partitions after their split."""
 
     def wanted(self, table: TableRecord) -> Iterator[WorkerKey]:
-        if table.is_visible and table.status is not TableStatus.DELETING:
+        if table.is_visible and (table.status is not TableStatus.DELETING or table.is_draining):
             for split in table.all_splits:
                 if self.context.leads(split.source):
                     yield WorkerKey(split.source, split.consumer)

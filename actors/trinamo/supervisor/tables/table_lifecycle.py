@@ -29,7 +29,7 @@ from trinamo.supervisor.feed.partition_settings import configure_all
 from trinamo.supervisor.loop.control_context import ControlContext
 from trinamo.supervisor.loop.worker_set import Worker, WorkerSet
 from trinamo.supervisor.regions.journals import end_journal
-from trinamo.supervisor.regions.membership import complete_membership
+from trinamo.supervisor.regions.membership import complete_membership, drain
 from trinamo.supervisor.tables.table_copies import copy_items, fix_moments
 
 TRANSITION_MIN_S: Final = 0.3
@@ -92,6 +92,8 @@ class TableLifecycle(WorkerSet[Key]):
 
     async def _delete(self, table: TableRecord) -> None:
         catalog = self.context.catalog
+        if table.is_draining:
+            table = await drain(self.context, table.table_id)
         if table.streams:
             await self._prepare(table)  # closes the shards of the streams
         async with self._committing:
