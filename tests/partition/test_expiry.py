@@ -162,7 +162,16 @@ def deleted(held: dict[bytes, bytes], keys: list[bytes]) -> tuple[tuple[bytes, .
     begun += [PutItem(key, 5, item, 0) for key, item in held.items()]
     state.apply([CommittedEntry(Index(1), Term(1), 1, begun)]).commit()
     pending = PendingView(state.keyspace.get)
-    evaluation = Evaluation(state, pending, lambda _: None, lambda: NOW * SECOND_US, 100, None, ItemDecoder())
+    evaluation = Evaluation(
+        state,
+        pending,
+        lambda _: None,
+        lambda: 2**60,
+        100,
+        None,
+        ItemDecoder(),
+        wall_us=lambda: NOW * SECOND_US,
+    )
     answer = delete_expired(DeleteExpired(1, tuple(keys)), evaluation)
     assert isinstance(answer, DeleteExpiredResult)
     return answer.kept, evaluation.commands

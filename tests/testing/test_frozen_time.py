@@ -1,5 +1,7 @@
 """A cluster in a thread, under freezegun and time-machine."""
 
+import gzip
+import json
 import time
 
 import boto3
@@ -57,3 +59,114 @@ async def test_a_cluster_in_a_thread_can_be_called_from_trio():
     with cluster_in_thread() as cluster:
         assert cluster.request("ListTables", {}) == {"TableNames": []}
         assert cluster.faults.show() == []
+
+
+PAST, HOUR = 1_299_196_800, 3_600
+STREAM = {"StreamSpecification": {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}}
+
+
+class Sessions:
+    """A table with a stream, a time to live and point-in-time recovery, which was made and written at the real time."""
+
+    def __init__(self, cluster):
+        self.cluster = cluster
+        self.arn = cluster.request("CreateTable", SESSIONS | STREAM)["TableDescription"]["TableArn"]
+        self.ask("UpdateTimeToLive", TimeToLiveSpecification={"Enabled": True, "AttributeName": "expires"})
+        self.ask(
+            "UpdateContinuousBackups", PointInTimeRecoverySpecification={"PointInTimeRecoveryEnabled": True}
+        )
+        self.put("real")
+        self.copies = 0
+
+    def ask(self, operation, **request):
+        return self.cluster.request(operation, {"TableName": "sessions", **request})
+
+    def put(self, *tokens, **numbers):
+        for token in tokens:
+            more = {name: {"N": str(number)} for name, number in numbers.items()}
+            self.ask("PutItem", Item={"token": {"S": token}, **more})
+
+    def tokens(self, table="sessions"):
+        return {item["token"]["S"] for item in self.ask("Scan", TableName=table)["Items"]}
+
+    def restored(self, **when):
+        self.copies += 1
+        request = {"SourceTableName": "sessions", "TargetTableName": f"copy{self.copies}", **when}
+        self.cluster.request("RestoreTableToPointInTime", request)
+        return self.tokens(f"copy{self.copies}")
+
+    def records(self):
+        """Return the times of the records in the stream, by token."""
+        stream = {"StreamArn": self.ask("DescribeTable")["Table"]["LatestStreamArn"]}
+        found = {}
+        for shard in self.cluster.request("DescribeStream", stream)["StreamDescription"]["Shards"]:
+            request = {**stream, "ShardId": shard["ShardId"], "ShardIteratorType": "TRIM_HORIZON"}
+            iterator = self.cluster.request("GetShardIterator", request)
+            for record in self.cluster.request("GetRecords", iterator)["Records"]:
+                found[record["dynamodb"]["Keys"]["token"]["S"]] = record["dynamodb"][
+                    "ApproximateCreationDateTime"
+                ]
+        return found
+
+
+@pytest.mark.slow
+def test_restores_exports_and_streams_follow_a_clock_that_went_back(tmp_path):
+    (tmp_path / "bucket").mkdir()
+    with cluster_in_thread(s3=tmp_path) as cluster:
+        table = Sessions(cluster)
+        real = time.time()
+        with time_machine.travel(PAST, tick=False) as frozen:
+            table.put("a", "b", "c")
+            frozen.shift(HOUR)
+            table.put("d", "e")
+            assert table.restored(RestoreDateTime=PAST + HOUR) == {"real", *"abcde"}
+            frozen.shift(HOUR)
+            table.put("f")
+            assert table.restored(RestoreDateTime=PAST) == {"real", *"abc"}
+            assert table.restored(RestoreDateTime=PAST + HOUR - 0.001) == {"real", *"abc"}
+            period = {"ExportFromTime": PAST + 60, "ExportToTime": PAST + 2 * HOUR}
+            request = {"TableArn": table.arn, "S3Bucket": "bucket", "ExportType": "INCREMENTAL_EXPORT"}
+            cluster.request("ExportTableToPointInTime", request | {"IncrementalExportSpecification": period})
+            lines = [
+                line
+                for file in tmp_path.rglob("*.gz")
+                for line in gzip.decompress(file.read_bytes()).splitlines()
+            ]
+            assert {
+                each["Keys"]["token"]["S"]: int(each["Metadata"]["WriteTimestampMicros"]["N"])
+                for each in map(json.loads, lines)
+            } == dict.fromkeys("de", (PAST + HOUR) * 10**6)
+            times = table.records()
+            assert [times[token] - PAST for token in "abcdef"] == [0, 0, 0, HOUR, HOUR, 2 * HOUR]
+        table.put("g")
+        assert table.restored(UseLatestRestorableTime=True) == {"real", *"abcdefg"}
+        with pytest.raises(Exception, match="the clock was set back"):
+            table.restored(RestoreDateTime=real)  # the clock has passed it before the freeze, and after it
+
+
+@pytest.mark.slow
+def test_records_age_by_the_frozen_time_while_timestamps_are_ahead():
+    with cluster_in_thread() as cluster:
+        cluster.request("CreateTable", SESSIONS | STREAM | {"TableName": "earlier"})
+        cluster.request("PutItem", {"TableName": "earlier", "Item": {"token": {"S": "a"}}})
+        with time_machine.travel(PAST, tick=False) as frozen:
+            table = Sessions(cluster)
+            frozen.shift(2 * HOUR)
+            table.put("young")
+            frozen.shift(23 * HOUR)
+            cluster.clock.advance(0)
+            assert table.records() == {"young": PAST + 2 * HOUR}
+
+
+@pytest.mark.slow
+def test_an_item_that_was_too_old_to_expire_expires_when_the_clock_has_gone_back():
+    with cluster_in_thread() as cluster:
+        table = Sessions(cluster)
+        table.put("old", expires=PAST + HOUR)
+        cluster.clock.advance(0)
+        with time_machine.travel(PAST, tick=False) as frozen:
+            cluster.clock.advance(0)
+            assert table.tokens() == {"real", "old"}
+            frozen.shift(2 * HOUR)
+            cluster.clock.advance(0)
+            assert table.tokens() == {"real"}

@@ -54,10 +54,12 @@ def begin_restore(
     spec: TableSpec,
     moment: float | None,
     now: float,
+    moment_us: int | None = None,
 ) -> Change:
     """Return the change that adds a table with the items of a backup, or of a table at a moment. It is the first record.
 
-    The moment None is the present: it includes every write that was acknowledged.
+    The moment None is the present: it includes every write that was acknowledged. `moment_us` is the timestamp of the
+    moment, if it differs from the wall-clock time.
     """
     if source.backup is not None:
         moment = source.backup.created_at
@@ -72,7 +74,9 @@ def begin_restore(
         (),
         filling=Filling(source.table_id, arn, now if moment is None else moment),
     )
-    return _begin_copy(placement, counters, bare, source, None if moment is None else round(moment * 1e6))
+    if moment_us is None and moment is not None:
+        moment_us = round(moment * 1e6)
+    return _begin_copy(placement, counters, bare, source, moment_us)
 
 
 def _begin_copy(

@@ -4,6 +4,8 @@ import math
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 
+import attrs
+
 from trinamo.base import OperatingError, WrongEpoch
 from trinamo.cluster.records import PartitionRecord, TableRecord
 from trinamo.cluster.router import Router
@@ -12,7 +14,7 @@ from trinamo.cluster.view import CatalogView, Routes
 from trinamo.model.tables.backups import DELAY_S, Window, earliest_restorable
 from trinamo.partition.messages.history import HistoryState, PastRow, RaiseClock, ReadHistoryState, ReadPast
 from trinamo.partition.messages.transactions import ReadPrepared
-from trinamo.world import Clock
+from trinamo.world import Clock, Timeline
 
 PREPARED_CHECK_S: Final = 0.005  # a transaction has its locks for some milliseconds
 PREPARED_CHECK_MAX_S: Final = 0.5  # an abandoned one for seconds
@@ -151,19 +153,40 @@ async def read_history_states(router: Router, table: TableRecord) -> list[Histor
     return states
 
 
-async def read_horizon(router: Router, table: TableRecord) -> float:
-    """Return the time up to which a table with point-in-time recovery has lost versions, or 0. Raises operating errors."""
+class HistoryBounds(NamedTuple):
+    """The timestamp up to which a table has lost versions, and the latest timestamp of its partitions."""
+
+    horizon_us: int = 0
+    latest_us: int = 0
+
+
+async def read_bounds(router: Router, table: TableRecord) -> HistoryBounds:
+    """Return the bounds of the history of a table with point-in-time recovery. Raises operating errors."""
     if table.spec.recovery is None:
-        return 0.0
-    return max(state.horizon_us for state in await read_history_states(router, table)) / 1e6
+        return HistoryBounds()
+    states = await read_history_states(router, table)
+    return HistoryBounds(max(each.horizon_us for each in states), max(each.clock for each in states))
 
 
-def window_of(table: TableRecord, horizon: float, now: float, *, settled: bool) -> Window | None:
+def window_of(
+    table: TableRecord, bounds: HistoryBounds, timeline: Timeline, *, settled: bool
+) -> Window | None:
     """Return the times to which a table can be restored, None if it has no point-in-time recovery."""
     recovery = table.spec.recovery
     if recovery is None:
         return None
-    since = now if table.history_since_us is None else table.history_since_us / 1e6
-    now = math.ceil(now * 1000) / 1000  # DynamoDB: times of the control plane are in milliseconds
+    since_us = table.history_since_us or timeline.issue()
+    since = timeline.earliest_since(since_us) / 1e6
+    horizon = timeline.earliest_since(bounds.horizon_us) / 1e6 if bounds.horizon_us else 0.0
+    now = math.ceil(timeline.now() / 1000) / 1000  # DynamoDB: times of the control plane are in milliseconds
+    if since < timeline.wall_of(since_us) / 1e6 or recovery.enabled_at > now:  # the clock has gone back
+        recovery = attrs.evolve(recovery, enabled_at=since)
     earliest = round(earliest_restorable(recovery, since, horizon, now), 3)
     return Window(earliest, max(earliest, now if settled else round(now - DELAY_S, 3)), recovery.period_days)
+
+
+def moment_of(table: TableRecord, bounds: HistoryBounds, timeline: Timeline, time: float) -> int | None:
+    """Return the timestamp for a time of the window, or None if the time names no single state of the table."""
+    since_us = table.history_since_us or timeline.issue()
+    moment_us = timeline.last_at(round(time * 1e6), since_us, bounds.latest_us)
+    return None if moment_us is None or moment_us < bounds.horizon_us else moment_us

@@ -57,6 +57,8 @@ class Router:
         self._random = random
         self._system = system
         self._failpoints = system.world.failpoints
+        self.timeline = system.world.timeline
+        """Converts the timestamps in the partitions' responses to wall-clock times, and back."""
         self._host = host
         self._view = view
         self._leaders: dict[PartitionId, NodeId] = {}

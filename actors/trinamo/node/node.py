@@ -119,6 +119,7 @@ class Node:
         placement = TablePlacement(world.random, self.view, config.partitions, self.system.is_silent)
         self.catalog = Catalog(self.system, self.router, self.view, placement)
         self.view.subscribe(lambda _: self.system.set_peers(self.view.topology.node_ids))
+        self.view.subscribe(self._follow_clock_offset)
         self.follower = CatalogFollower(world.clock, self.catalog)
         self.transactions = TransactionCoordinator(
             world.clock, world.random, world.failpoints, self.router, self.catalog
@@ -199,6 +200,10 @@ class Node:
 
         now = self.world.clock.wall()
         await charge_replicated(self.meter, self.limiter, source, target, request, answer, now)
+
+    def _follow_clock_offset(self, _: object) -> None:
+        if self.view.counters is not None:
+            self.world.timeline.follow(self.view.version, self.view.clock_offset_s)
 
     def __repr__(self) -> str:
         return f"<Node {self.id} {'alive' if self.alive else 'dead'} {self.host!r}>"

@@ -13,6 +13,7 @@ from trinamo.world.random import Random
 from trinamo.world.storage import Batch, Durability, Engine, Family, Reader, Snapshot, Storage
 from trinamo.world.system import SystemClock, seeded_random, system_random
 from trinamo.world.tcp import Address, TcpChannel, TcpNetwork, TcpPort, format_address, parse_address
+from trinamo.world.timeline import SharedTimeline, Timeline
 from trinamo.world.tls import Tls, read_tls
 from trinamo.world.world import World
 
@@ -37,12 +38,14 @@ __all__ = [
     "NoNetworkFaults",
     "Random",
     "Reader",
+    "SharedTimeline",
     "Snapshot",
     "Storage",
     "SystemClock",
     "TcpChannel",
     "TcpNetwork",
     "TcpPort",
+    "Timeline",
     "Tls",
     "World",
     "format_address",

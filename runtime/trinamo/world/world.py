@@ -9,6 +9,7 @@ from trinamo.world.network import Network
 from trinamo.world.network_faults import NetworkFaults, NoNetworkFaults
 from trinamo.world.random import Random
 from trinamo.world.storage import Storage
+from trinamo.world.timeline import Timeline
 
 
 @attrs.frozen
@@ -22,3 +23,4 @@ class World:
     random: Random
     network_faults: NetworkFaults = NoNetworkFaults()  # it has no state
     failpoints: Failpoints = NO_FAILPOINTS
+    timeline: Timeline = attrs.Factory(lambda self: Timeline(self.clock), takes_self=True)

@@ -14,7 +14,7 @@ from trinamo.base import OperatingError
 from trinamo.cluster import Catalog, Router, TableRecord
 from trinamo.cluster.backups import begin_backup, begin_restore
 from trinamo.cluster.catalog import Change, Tables
-from trinamo.cluster.past import read_horizon, window_of
+from trinamo.cluster.past import HistoryBounds, moment_of, read_bounds, window_of
 from trinamo.cluster.records import Counters
 from trinamo.gateway.clustered.errors import translate_errors
 from trinamo.gateway.clustered.journals import check_quorum
@@ -54,6 +54,7 @@ class ClusterBackups:
         self._view = catalog.view
         self._records = records
         self._router = router
+        self._timeline = router.timeline
         self._replicas = replicas
 
     def __repr__(self) -> str:
@@ -174,12 +175,12 @@ class ClusterBackups:
         return later if later is not None and later.table_id == record.table_id else record
 
     async def _continuous_backups(self, record: TableRecord) -> ContinuousBackups:
-        horizon = 0.0
+        bounds = HistoryBounds()
         with suppress(
             OperatingError
         ):  # the setting is shown even if a partition is unavailable; a restore asks again
-            horizon = await read_horizon(self._router, record)
-        window = window_of(record, horizon, self._clock.wall(), settled=self._records.settled)
+            bounds = await read_bounds(self._router, record)
+        window = window_of(record, bounds, self._timeline, settled=self._records.settled)
         return ContinuousBackups(record.status is not TableStatus.CREATING, window)
 
     # -- restores ---------------------------------------------------------------------------------------------
@@ -201,14 +202,14 @@ class ClusterBackups:
         self, source: TableAddress, moment: float | None, target: TableAddress, spec: RestoredSpec
     ) -> Table:
         await self._records.refresh()
-        known, horizon = self._records.known(source), 0.0
+        known, bounds = self._records.known(source), HistoryBounds()
         await self._replicas.receive(known)
         if known is not None and not self._records.is_gone(known):
-            horizon = await translate_errors(read_horizon(self._router, await self._with_history(known)))
+            bounds = await translate_errors(read_bounds(self._router, await self._with_history(known)))
 
         def decide(counters: Counters, _: Tables, now: float) -> Change:
             record, settled = self._source(source), self._records.settled
-            window = window_of(record, horizon, self._clock.wall(), settled=settled)
+            window = window_of(record, bounds, self._timeline, settled=settled)
             if window is None:
                 raise errors.recovery_disabled(source.name)
             if record.history_since_us is None:
@@ -216,7 +217,10 @@ class ClusterBackups:
             if moment is not None and not window.has(moment):
                 raise errors.invalid_restore_time(source.name, moment, window)
             chosen = window.latest if moment is None and not settled else moment
-            return self._begin_restore(counters, record, target, spec(record.spec), chosen, now)
+            moment_us = None if chosen is None else moment_of(record, bounds, self._timeline, chosen)
+            if chosen is not None and moment_us is None:
+                raise errors.ambiguous_time(source.name, chosen)
+            return self._begin_restore(counters, record, target, spec(record.spec), chosen, now, moment_us)
 
         record = await self._commit(decide)
         await self._wait_for_moment(record)
@@ -230,6 +234,7 @@ class ClusterBackups:
         spec: TableSpec,
         moment: float | None,
         now: float,
+        moment_us: int | None = None,
     ) -> Change:
         target, tables = self._records.resolve(target), self._view.tables
         existing = tables.get(target)
@@ -244,7 +249,7 @@ class ClusterBackups:
         restores = [each for each in tables.values() if each.filling and each.filling.source]
         if sum(each.account == target.account for each in restores) >= RESTORES_MAX:
             raise Conflict(errors.restores_exceeded(), temporary=True)
-        return begin_restore(self._catalog.placement, counters, source, target, spec, moment, now)
+        return begin_restore(self._catalog.placement, counters, source, target, spec, moment, now, moment_us)
 
     # -- common steps -----------------------------------------------------------------------------------------
 

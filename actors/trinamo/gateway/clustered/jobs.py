@@ -8,7 +8,7 @@ import attrs
 from trinamo.cluster import Catalog, JobLedger, Router, TableRecord
 from trinamo.cluster.catalog import Change
 from trinamo.cluster.jobs import end_orphans, with_running
-from trinamo.cluster.past import read_horizon, window_of
+from trinamo.cluster.past import HistoryBounds, moment_of, read_bounds, window_of
 from trinamo.cluster.records import Counters, Filling, Hold
 from trinamo.gateway.clustered.errors import translate_errors
 from trinamo.gateway.clustered.records import DESCRIBE_WAIT_MAX_S, Conflict, TableRecords, same_namespace
@@ -24,6 +24,7 @@ from trinamo.model.requests.errors import (
     tables_exceeded,
 )
 from trinamo.model.requests.limits import TABLES_MAX
+from trinamo.model.tables.backup_errors import ambiguous_time
 from trinamo.model.tables.jobs import KEPT_S, Job, NewJob, find_repeated, with_job
 from trinamo.model.tables.specs import TableAddress, TableSpec, TableStatus, with_creation_time
 from trinamo.world import Clock
@@ -68,21 +69,24 @@ class ClusterJobs:
 
     async def begin_export(self, table: TableAddress, new: NewJob, plan: PlanExport) -> Job:
         await self._records.refresh()
-        known, horizon = self._records.known(table), 0.0
+        known, bounds = self._records.known(table), HistoryBounds()
         await self._replicas.receive(known)
         if known is not None and known.status is not TableStatus.DELETING:
-            horizon = await translate_errors(read_horizon(self._router, known))
+            bounds = await translate_errors(read_bounds(self._router, known))
 
         def begin(_: Counters, id_: str, now: float) -> tuple[Job, Change]:
             record = self._records.known(table)
             if record is None or record.status is TableStatus.DELETING:
                 raise backed_up_table_not_found(table.arn)
-            window = window_of(record, horizon, self._clock.wall(), settled=True)
+            window = window_of(record, bounds, self._router.timeline, settled=True)
             times, moment = plan(table_of(record, now), window)
+            moment_us = None if moment is None else moment_of(record, bounds, self._router.timeline, moment)
+            if moment is not None and moment_us is None:
+                raise ambiguous_time(table.name, moment, "InvalidExportTimeException")
             arn = record.address.arn
             described = new._replace(description={**new.description, **times})
             job = described.begin(f"{arn}/", id_, now, TableArn=arn, TableId=record.table_id)
-            hold = Hold(job.arn, None if moment is None else round(moment * 1e6))
+            hold = Hold(job.arn, moment_us)
             return job, Change([attrs.evolve(with_running(record, job), holds=(*record.holds, hold))], [])
 
         job = await self._begin(table, new, begin)

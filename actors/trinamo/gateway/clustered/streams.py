@@ -124,7 +124,8 @@ class ClusterStreams:
     async def first_since(self, stream: Stream, id: ShardId, time_s: float) -> Position:
         async def read() -> Position:
             route = await self._existing_route(stream, id)
-            request = SeekTimestamp(route.epoch, max(0, math.ceil(time_s * 1_000_000)))
+            first = self._router.timeline.first_at(math.ceil(time_s * 1_000_000), id.began_ms * 1000)
+            request = SeekTimestamp(route.epoch, max(0, first))
             found = await self._router.call(route, request)
             return Position(found.index + route.log_offset, found.number)
 
@@ -165,7 +166,7 @@ class ClusterStreams:
         shown = [
             StreamChange(
                 position,
-                change.clock,
+                self._router.timeline.wall_of(change.clock),
                 change.key,
                 change.old,
                 change.new,

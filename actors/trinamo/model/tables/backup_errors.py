@@ -82,6 +82,15 @@ def restores_exceeded() -> ApiError:
     )
 
 
+def ambiguous_time(table: str, moment: float, code: str = "InvalidRestoreTimeException") -> ApiError:
+    """A time that names no single state. DynamoDB has no such error, because its clock never goes back."""
+    return ApiError(
+        code,
+        f"The state of table {table} at {_shown(moment)} is ambiguous or unknown, because the clock was set back. "
+        "Choose a later time, create a backup, or disable and enable point-in-time recovery.",
+    )
+
+
 def _shown(moment: float) -> str:
     try:
         return datetime.fromtimestamp(moment, UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z")

@@ -49,6 +49,7 @@ class Evaluation:
         "rows_max",
         "state",
         "timestamp",
+        "wall_us",
         "work",
     )
 
@@ -62,6 +63,7 @@ class Evaluation:
         lagging_index: str | None,
         decoder: ItemDecoder,
         now: float = 0.0,
+        wall_us: Callable[[], int] = lambda: 0,
     ) -> None:
         """`propose` proposes a log entry with the commands. If it raises an operating error, they are discarded."""
         self.state = state
@@ -76,6 +78,8 @@ class Evaluation:
         """Decodes and evaluates large items. It raises `Postponed`, so a request may use it only before its first command."""
         self.now = now
         """The monotonic clock of this node."""
+        self.wall_us = wall_us
+        """Returns the wall-clock time. Timestamps may be ahead of it."""
         self.commands: list[Command] = []
         self.log_bytes = 0
         self.work = 0

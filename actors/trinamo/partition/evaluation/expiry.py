@@ -49,6 +49,8 @@ class ExpiryQueue:
         """Items that expire in this second or later may be missing from the queue. None if no item is missing."""
         self.on_earlier: Callable[[], None] = lambda: None
         """Called when an item is added that expires before all others."""
+        self.latest_us = 0
+        """The latest time at which an item was found expired. If the clock goes back from there, the queue is outdated."""
         self._late_s = late_s
         self._known_max = known_max
         self._seconds: dict[bytes, int] = {}  # by key
@@ -63,7 +65,7 @@ class ExpiryQueue:
 
     def clear(self) -> None:
         """Empty the queue, because the partition will be read again."""
-        self.horizon = None
+        self.horizon, self.latest_us = None, 0
         self._seconds.clear()
         self._keys.clear()
         self._order.clear()
@@ -89,6 +91,8 @@ class ExpiryQueue:
     def update(self, key: bytes, item: bytes | None, now: int, not_before: int = 0) -> None:
         """Update the queue with the item of a key, None if it is deleted. `now` and `not_before` are in microseconds."""
         expiry = None if item is None else expires_at(decode_item(item), self.attribute)
+        if expiry is not None and expiry < now:
+            self.latest_us = max(self.latest_us, now)
         if expiry is None or expiry < now - AGE_MAX_US:
             self._forget(key)
             return
@@ -147,7 +151,7 @@ def delete_expired(request: DeleteExpired, evaluation: Evaluation) -> Message:
     attribute = evaluation.settings().expiry
     if attribute is None:
         return DeleteExpiredResult(request.keys)
-    now, end = evaluation.timestamp(), evaluation.end
+    now, end = evaluation.wall_us(), evaluation.end
     kept: list[bytes] = []
     deleted = 0
     for key in request.keys:

@@ -7,7 +7,7 @@ requests the replica must prove it, so `evaluate` returns their answers.
 """
 
 from collections import deque
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from typing import Any
 
 import attrs
@@ -23,6 +23,7 @@ from trinamo.partition.state.state_machine import StateMachine
 from trinamo.partition.state.state_update import CommittedEntry
 from trinamo.raft import Entry, EntryKind, RaftCore
 from trinamo.wire import Message
+from trinamo.world import Timeline
 
 Answer = tuple[Reply[Any], Message]
 
@@ -39,10 +40,12 @@ class _Waiting:
 class Proposer:
     """The entries that this leader has proposed and not yet applied, and the answers that wait for them."""
 
-    def __init__(self, core: RaftCore, state: StateMachine, wall_us: Callable[[], int]) -> None:
+    def __init__(self, core: RaftCore, state: StateMachine, timeline: Timeline) -> None:
         self._core = core
         self._state = state
-        self._wall_us = wall_us
+        self._timeline = timeline
+        if state.settings.history:
+            timeline.inherit(state.applied.clock)
         self._timestamp = state.applied.clock  # the greatest one so far
         self._entries: dict[int, tuple[Term, int, Sequence[Command]]] = {}
         self._waiting: deque[_Waiting] = deque()
@@ -77,6 +80,7 @@ class Proposer:
             lagging_index,
             self.decoder,
             now,
+            self._timeline.now,
         )
         left: list[Envelope] = []
         postponed = False
@@ -144,7 +148,11 @@ class Proposer:
 
     def _next_timestamp(self, after: int = 0) -> int:
         """Return a hybrid timestamp greater than any before, and than `after`."""
-        self._timestamp = max(self._wall_us(), self._timestamp + 1, self._state.applied.clock + 1, after + 1)
+        after, settings = max(after, self._timestamp, self._state.applied.clock), self._state.settings
+        if settings.feed or settings.history or settings.replication or self.pending.settings() is not None:
+            self._timestamp = self._timeline.issue(after)
+        else:  # nobody sees these timestamps, and those of the system partition outlive a reset of the clock
+            self._timestamp = max(self._timeline.now(), after + 1)
         return self._timestamp
 
     def answer_at(self, index: int, answers: list[Answer]) -> None:

@@ -71,6 +71,7 @@ class Host:
     ) -> None:
         self.node = world.node
         self.clock = world.clock
+        self.timeline = world.timeline
         self.random = world.random
         self.failpoints = world.failpoints
         self.store = store

@@ -62,7 +62,7 @@ from trinamo.partition.state.state_update import Events
 from trinamo.raft import Entry, RaftConfig, RaftCore, RaftLog, RaftMessage, Ready
 from trinamo.raft.storage import load
 from trinamo.wire import Message
-from trinamo.world import Clock, Durability, Random
+from trinamo.world import Clock, Durability, Random, Timeline
 
 TRUNCATION_STEP: Final = 128
 """When a log in memory is full, it is truncated by this many entries, plus the number just applied so that it cannot grow.
@@ -95,6 +95,7 @@ class ReplicaHost(SnapshotHost, Protocol):
     """The methods of `Host` that a replica uses."""
 
     clock: Clock
+    timeline: Timeline
     random: Random
     outbox: Outbox
     raft: RaftConfig
@@ -184,7 +185,7 @@ class Replica(Actor):
             partial(host.spawn, self.partition),
         )
         self.reads.keep_history(host.history_s)
-        self.proposer = Proposer(self.core, self.state, self._wall_us)
+        self.proposer = Proposer(self.core, self.state, host.timeline)
         self.feed_progress = FeedProgress(self.state, host.clock.monotonic)
         self._expiries: ExpiryQueue | None = None
 
@@ -202,10 +203,7 @@ class Replica(Actor):
 
     def _update_expiries(self, events: Events) -> None:
         assert self._expiries is not None
-        self._expiries.update_all(events.new_items.items(), self._wall_us())
-
-    def _wall_us(self) -> int:
-        return int(self.host.clock.wall() * 1e6)
+        self._expiries.update_all(events.new_items.items(), self.host.timeline.now())
 
     # -- the actor --------------------------------------------------------------------------------------------
 

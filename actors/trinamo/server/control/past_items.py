@@ -12,11 +12,12 @@ import orjson
 
 from trinamo.base import OperatingError
 from trinamo.cluster import TableRecord
-from trinamo.cluster.past import Past, PastItem
+from trinamo.cluster.past import HistoryBounds, Past, PastItem, moment_of, read_bounds
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.gateway.database import StoredItem, Table, Unread
 from trinamo.model.requests.errors import ApiError
+from trinamo.model.tables.backup_errors import ambiguous_time
 from trinamo.model.tables.backups import Window
 from trinamo.model.tables.keys import encode_key_parameter
 from trinamo.model.tables.specs import table_address
@@ -48,7 +49,7 @@ async def show_past(cluster: LiveCluster, region: str, query: Query) -> dict[str
                 f"the table can be read as it was from {earliest} to {latest}, not at {at}"
             )
         only_changed = query.get("changed") == "true"
-        past, (rest, end) = source.past(round(at * 1e6), only_changed=only_changed), source.key_range(query)
+        past, (rest, end) = source.past(source.moment(at), only_changed=only_changed), source.key_range(query)
         items: list[dict[str, Any]] = []
         size = 0
         for _ in range(SLICES_MAX):
@@ -71,18 +72,22 @@ async def show_changes(cluster: LiveCluster, region: str, query: Query) -> dict[
         source = await _Source.find(live_node(cluster), region, query)
         earliest, latest, _ = source.window
         since = min(max(earliest, _time(query, "since", earliest)), latest)
-        begin_us, end_us = round(since * 1e6), round(latest * 1e6)
+        begin_us, end_us = source.timestamps_since(since)
         if "key" in query:
             times = await source.item_changes(source.key_range(query), begin_us, end_us)
         else:
             times = await source.table_changes(begin_us, end_us)
-    return {"earliest": earliest, "latest": latest, "changes": [time / 1e6 for time in sorted(times)]}
+    changes = sorted({live_node(cluster).router.timeline.wall_of(time) / 1e6 for time in times})
+    return {"earliest": earliest, "latest": latest, "changes": changes}
 
 
 class _Source:
     """A table with point-in-time recovery. Its window reaches to now in both modes."""
 
-    def __init__(self, node: Node, table: Table, record: TableRecord, window: Window) -> None:
+    def __init__(
+        self, node: Node, table: Table, record: TableRecord, window: Window, bounds: HistoryBounds
+    ) -> None:
+        self._bounds = bounds
         self._node = node
         self._table = table
         self._record = record
@@ -103,7 +108,21 @@ class _Source:
         if window is None or routes is None or routes.record.history_since_us is None:
             raise BadControlRequest(f"the table {address.name!r} has no point-in-time recovery")
         now = math.ceil(node.world.clock.wall() * 1000) / 1000
-        return cls(node, table, routes.record, window._replace(latest=max(window.latest, now)))
+        bounds = await read_bounds(node.router, routes.record)
+        return cls(node, table, routes.record, window._replace(latest=max(window.latest, now)), bounds)
+
+    def moment(self, time: float) -> int:
+        """Return the timestamp for a time of the window. Raises `ApiError`."""
+        moment_us = moment_of(self._record, self._bounds, self._node.router.timeline, time)
+        if moment_us is None:
+            raise ambiguous_time(self._record.spec.name, time)
+        return moment_us
+
+    def timestamps_since(self, time: float) -> tuple[int, int]:
+        """Return the first and the last timestamp of the period from a time until now."""
+        timeline = self._node.router.timeline
+        first = timeline.first_at(round(time * 1e6), self._record.history_since_us or 0)
+        return first, timeline.issue(max(first, self._bounds.latest_us))
 
     def past(self, moment_us: int, *, only_changed: bool = False) -> Past:
         node = self._node

@@ -20,6 +20,7 @@ from trinamo.world import (
     MemoryHub,
     Network,
     Random,
+    SharedTimeline,
     TcpNetwork,
     TcpPort,
     World,
@@ -35,6 +36,7 @@ class AllNodes(Deployment):
     ) -> None:
         super().__init__(cluster, slots, injector, Topology.of_new_cluster(()))
         self._random = random
+        self._timeline = SharedTimeline(cluster.clock)
         self._config = config
         self._hub = MemoryHub()
         self._port = TcpPort({}, new_secret()) if config.transport == "tcp" else None
@@ -65,7 +67,13 @@ class AllNodes(Deployment):
             self._hub.network(slot.id) if self._port is None else TcpNetwork(slot.id, self._port, "")
         )
         return World(
-            slot.id, self._cluster.clock, network, slot.storage, self._random, self._injector.network_faults
+            slot.id,
+            self._cluster.clock,
+            network,
+            slot.storage,
+            self._random,
+            self._injector.network_faults,
+            timeline=self._timeline,
         )
 
     async def add_node(self, start: Callable[[NodeSlot], Awaitable[None]]) -> NodeId:

@@ -95,7 +95,7 @@ class KinesisWorker(FeedWorker):
                 place = f"{self.key.partition}/{entry}/{number}"
                 delivered = KinesisChange(
                     place,
-                    change.clock,
+                    self.context.router.timeline.wall_of(change.clock),
                     change.key,
                     change.old,
                     change.new,

@@ -4,7 +4,7 @@ On the partitions that this node leads, it closes shards that have been open for
 that are older than a day. If all feeds of the node together are too large, it removes the oldest changes. It also
 removes changes that no consumer needs any more.
 
-1. Ages are measured by hybrid timestamps and the wall clock, so they grow when users advance it.
+1. Ages are measured by the wall clock, so they grow when users advance it.
 2. Every request may be sent twice, by any node, in any order.
 """
 
@@ -68,20 +68,22 @@ class Retention(TableLoop):
         await self._trim(led)
 
     async def _remove_old(self, led: LedPartition) -> None:
-        replica, now = led.replica, int(self.context.clock.wall() * _US)
+        replica, timeline = led.replica, self.context.router.timeline
+        now = timeline.now()
         opened = replica.state.shards.open
-        if opened is not None and now - opened.opened_at >= self.context.shard_s * _US:
+        if opened is not None and now - timeline.wall_of(opened.opened_at) >= self.context.shard_s * _US:
             await self.context.router.call(led.route, Roll(led.route.epoch, opened.after))
         horizon = now - int(RETENTION_S * _US)
         shards = [
             each.after
             for each in replica.state.shards.all
-            if each.closed_at is not None and each.closed_at <= horizon
+            if each.closed_at is not None and timeline.wall_of(each.closed_at) <= horizon
         ]
         oldest = replica.state.feed.oldest_change()
-        is_old = oldest is not None and oldest[1] < horizon
-        if shards or is_old:
-            kept_from = replica.state.feed.first_since(horizon) if is_old else 0
+        kept_from = 0
+        if oldest is not None and timeline.wall_of(oldest[1]) < horizon:
+            kept_from = replica.state.feed.first_since(timeline.first_at(horizon, oldest[1]))
+        if shards or kept_from:
             await self._skip_changes(led, kept_from - 1, tuple(shards))
 
     async def _skip_changes(self, led: LedPartition, up_to: int, shards: tuple[int, ...] = ()) -> None:

@@ -98,6 +98,8 @@ class TtlWorker(PartitionWorker):
             expiries = replica.expiries = ExpiryQueue(attribute, self._draw_delay_s)
             expiries.on_earlier = self.notify
             self._read_again(expiries)
+        elif self._now_us() < expiries.latest_us:
+            self._read_again(expiries)
         return await self._delete_next(led, expiries)
 
     def _draw_delay_s(self) -> int:
@@ -153,7 +155,7 @@ class TtlWorker(PartitionWorker):
             expiries.read_item(led.replica.state, key, self._now_us())
 
     def _now_us(self) -> int:
-        return int(self.context.clock.wall() * 1e6)
+        return self.context.host.timeline.now()
 
     def release(self) -> None:
         if self._replica is not None:

@@ -1,0 +1,176 @@
+"""Timestamps that never go back, and their wall-clock times (docs/design/time.md). All times are in microseconds.
+
+A timestamp equals the wall clock, unless an earlier timestamp is as great. Then it is *ahead*. That happens when the wall clock
+stands still or goes back. Timestamps decide order, and are stored. Users only see and name wall-clock times.
+"""
+
+from bisect import bisect_right
+from collections.abc import Iterator
+from itertools import pairwise
+from operator import itemgetter
+from typing import Final, NamedTuple
+
+from trinamo.world.clock import Clock
+
+SKEW_MAX_US: Final = 5_000_000  # a timestamp that is further ahead is not explained by the skew of clocks
+SPANS_MAX: Final = 100_000  # about 15 MB
+_SECOND_US: Final = 1_000_000
+_ROUNDING_US: Final = 1_000  # DynamoDB reports times in milliseconds
+_RESOLUTION_US: Final = 10  # even a running clock gives the same reading a few times
+
+
+class Timeline:
+    """The timestamps of a node with a clock of its own. It takes each timestamp for a wall-clock time."""
+
+    def __init__(self, clock: Clock) -> None:
+        self._clock = clock
+        self._offset_s = 0.0
+        self._version = -1
+
+    def follow(self, version: int, offset_s: float) -> None:
+        """Adopt the clock offset of a version of the catalog, unless a later version is known."""
+        if version > self._version:
+            self._version, self._offset_s = version, offset_s
+
+    def now(self) -> int:
+        """Return the wall-clock time."""
+        return int((self._clock.wall() + self._offset_s) * 1e6)
+
+    def issue(self, after: int = 0) -> int:
+        """Return a timestamp for the present that is greater than `after`."""
+        return max(self.now(), after + 1)
+
+    def inherit(self, timestamp: int) -> None:
+        """Note the last timestamp of a history that was opened."""
+
+    def wall_of(self, timestamp: int) -> int:
+        """Return the wall-clock time at which a timestamp was issued."""
+        return timestamp
+
+    def earliest_since(self, timestamp: int) -> int:
+        """Return the earliest time that the wall clock has shown since a timestamp."""
+        return timestamp
+
+    def first_at(self, wall: int, since: int) -> int:
+        """Return the timestamp at which the wall clock first reached a time, from the timestamp `since` on."""
+        return wall
+
+    def last_at(self, wall: int, since: int, latest: int) -> int | None:
+        """Return the timestamp that separates the writes up to a wall-clock time from all later ones.
+
+        The writes have timestamps from `since` to `latest`. Returns None unless exactly one such point is known.
+        """
+        return wall if latest <= self.now() + SKEW_MAX_US else None
+
+
+class _Span(NamedTuple):
+    """The timestamps from `start` on, which were issued while the wall clock went from `low` to `high`.
+
+    Either the clock ran and the timestamps equal it, or all of them were issued at one reading.
+    """
+
+    start: int
+    low: int
+    high: int
+    unseen: int = 0
+    """If the clock went back before this span: how long nobody had read it. It may have run on either side of the step."""
+
+
+class SharedTimeline(Timeline):
+    """The timestamps of all nodes of a process. They grow across partitions, and it remembers the times of those that are ahead.
+
+    While the wall clock runs forward, there is one span. Only memory has the spans, so a restart forgets them.
+    """
+
+    def __init__(self, clock: Clock, spans_max: int = SPANS_MAX) -> None:
+        super().__init__(clock)
+        self._spans_max = spans_max
+        self._inherited = 0
+        self._begin()
+
+    def _begin(self) -> None:
+        self._began = self._last = self.now()
+        self._spans = [_Span(0, 0, 0)]
+        self._high = self._last  # of the last span, which is completed when the next one begins
+        self._read_at = self._clock.monotonic()
+        self._forgotten = 0  # the times of earlier timestamps are unknown
+
+    def follow(self, version: int, offset_s: float) -> None:
+        is_first, before = self._version < 0, self._offset_s
+        super().follow(version, offset_s)
+        if is_first:  # until now the offset was unknown
+            self._begin()
+        elif self._offset_s < before:  # a reset has removed all tables
+            self._inherited = 0
+            self._begin()
+
+    def issue(self, after: int = 0) -> int:
+        wall, read_at = self.now(), self._clock.monotonic()
+        timestamp = max(wall, self._last + 1, after + 1)
+        runs_on = timestamp == wall and self._last == self._high
+        if not runs_on and not self._spans[-1].low == self._high == wall:
+            unseen = int((read_at - self._read_at) * 1e6) + _ROUNDING_US if wall < self._high else 0
+            self._add_span(_Span(timestamp, wall, wall, unseen))
+        self._last, self._high, self._read_at = timestamp, wall, read_at
+        return timestamp
+
+    def _add_span(self, span: _Span) -> None:
+        spans = self._spans
+        spans[-1] = spans[-1]._replace(high=self._high)
+        spans.append(span)
+        if len(spans) > self._spans_max:
+            count = max(2, self._spans_max // 10)
+            for old, following in pairwise(spans[: count + 1]):
+                if old.low == old.high and old.start - old.low > _RESOLUTION_US:
+                    self._forgotten = following.start
+            spans[:count] = [] if self._forgotten else [_Span(0, 0, spans[count - 1].high)]
+
+    def inherit(self, timestamp: int) -> None:
+        if timestamp > self._last or self._version < 0:
+            self._inherited = max(self._inherited, timestamp)
+
+    def wall_of(self, timestamp: int) -> int:
+        position = self._position(timestamp)
+        span = self._spans[position]
+        high = self._high if position == len(self._spans) - 1 else span.high
+        return high if span.low == high else timestamp
+
+    def earliest_since(self, timestamp: int) -> int:
+        self.issue()
+        return self._earliest(timestamp)[0]
+
+    def first_at(self, wall: int, since: int) -> int:
+        return next(self._passes(wall - 1, since), since - 1) + 1
+
+    def last_at(self, wall: int, since: int, latest: int) -> int | None:
+        passes = list(set(self._passes(wall, since, latest)))
+        if not passes:
+            earliest, timestamp = self._earliest(since)
+            # The window of point-in-time recovery begins at a whole second.
+            passes = [timestamp] if 0 < earliest - wall <= _SECOND_US else []
+        inherited = self._inherited if self._inherited > self._began + SKEW_MAX_US else 0
+        return passes[0] if len(passes) == 1 and passes[0] >= max(self._forgotten, inherited) else None
+
+    def _position(self, timestamp: int) -> int:
+        return max(0, bisect_right(self._spans, timestamp, key=itemgetter(0)) - 1)
+
+    def _earliest(self, since: int) -> tuple[int, int]:
+        """Return the earliest wall-clock time from a timestamp on, and the timestamp at which the clock began to show it."""
+        later = ((span.low, span.start - 1) for span in self._spans[self._position(since) + 1 :])
+        return min([(self.wall_of(since), since), *later])
+
+    def _passes(self, wall: int, since: int, latest: int = 0) -> Iterator[int]:
+        """For each time that the clock has run or jumped forward over `wall`, yield the last timestamp up to then."""
+        self.issue(latest)
+        spans = self._spans
+        for position in range(self._position(since), len(spans) - 1):
+            span, following = spans[position], spans[position + 1]
+            end = span.high + following.unseen if following.unseen else following.low
+            timestamp = wall if wall < span.high else following.start - 1
+            if span.low <= wall < end and timestamp >= since:
+                yield timestamp
+            if following.low - following.unseen <= wall < following.low:
+                yield following.start - 1
+        timestamp = wall if wall < self._high else max(self._last, since)
+        if spans[-1].low <= wall and timestamp >= since:
+            yield timestamp
