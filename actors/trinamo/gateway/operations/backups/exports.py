@@ -133,7 +133,9 @@ def _plan(
     given: dict[str, Any], table: Table, window: Window | None
 ) -> tuple[dict[str, object], float | None]:
     increment = given.get(_INCREMENT.name)
-    if increment is not None and increment["ExportFromTime"] < math.floor(table.created_at):
+    # If the clock has gone back, the window begins before the creation time.
+    created_at = table.created_at if window is None else min(table.created_at, window.earliest)
+    if increment is not None and increment["ExportFromTime"] < math.floor(created_at):
         shown = _shown(increment["ExportFromTime"])
         raise _invalid_time(
             f"Incremental export period from time cannot be less than the table creation time : {shown}"
