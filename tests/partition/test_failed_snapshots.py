@@ -1,0 +1,132 @@
+"""A follower gets its snapshot although a transfer is rejected, unreadable, or not installed at first."""
+
+import attrs
+import pytest
+import trio
+
+from cluster.clusters import node, replica, restart, until
+from partition.test_snapshot_transfer import lagging
+from trinamo.base import StorageError
+from trinamo.lsm import ReplicaSnapshot, SnapshotInstall
+from trinamo.lsm.layout import KEYSPACE_END, U64, keyspace_prefix
+from trinamo.partition.messages.peers import SnapshotAck, SnapshotChunk
+from trinamo.partition.replica.snapshot_transfer import (
+    INSTALLED,
+    RESEND_S,
+    SILENCE_MAX_S,
+)
+from trinamo.world import Family
+
+ITEMS = 20
+
+
+async def catch_up(cluster, partition):
+    """Restart n3, and return when it has all items and no rows of an abandoned transfer."""
+    await restart(cluster, "n3")
+    one = node(cluster, "n3")
+    replicas = one.host.replicas
+    await until(
+        cluster, lambda: partition in replicas and replicas[partition].state.applied.counts[:1] == (ITEMS,)
+    )
+    await trio.sleep(2)
+    rows = one.store.engine.scan(Family.DATA, keyspace_prefix(0), keyspace_prefix(KEYSPACE_END))
+    assert {U64.unpack_from(key)[0] for key, _ in rows} <= {each.keyspace for each in one.store.records()}
+
+
+def sent_chunks(monkeypatch, cluster, alter=lambda chunk: chunk):
+    """Return the numbers of the chunks that n1 sends. `alter` returns what arrives instead, None for nothing."""
+    host, numbers = node(cluster, "n1").host, []
+    tell = host.tell
+
+    def tell_altered(peer, partition, message):
+        if isinstance(message, SnapshotChunk):
+            numbers.append(message.number)
+            message = alter(message)
+        if message is not None:
+            tell(peer, partition, message)
+
+    monkeypatch.setattr(host, "tell", tell_altered)
+    return numbers
+
+
+@pytest.mark.parametrize(
+    ("owner", "method", "call"), [(ReplicaSnapshot, "next_chunk", 5), (SnapshotInstall, "finish", 1)]
+)
+async def test_a_transfer_begins_again_after_a_storage_error(
+    autojump_clock, monkeypatch, owner, method, call
+):
+    real, calls = getattr(owner, method), []
+
+    def fail_once(*arguments):
+        calls.append(None)
+        if len(calls) == call:
+            raise StorageError("the disk failed")
+        return real(*arguments)
+
+    async with lagging(ITEMS) as (cluster, partition):
+        monkeypatch.setattr(owner, method, fail_once)
+        numbers = sent_chunks(monkeypatch, cluster)
+        await catch_up(cluster, partition)
+        assert numbers.count(0) == 2
+
+
+async def test_a_chunk_of_an_older_term_is_rejected_and_ends_its_transfer(autojump_clock, monkeypatch):
+    async with lagging(ITEMS) as (cluster, partition):
+
+        def outdate_once(chunk):
+            return attrs.evolve(chunk, leader_term=0) if numbers == [0, 1] else chunk
+
+        numbers, began = sent_chunks(monkeypatch, cluster, outdate_once), trio.current_time()
+        await catch_up(cluster, partition)
+        assert numbers.count(0) == 2
+        assert trio.current_time() < began + SILENCE_MAX_S
+
+
+async def test_a_transfer_that_the_follower_never_gets_times_out_and_begins_again(
+    autojump_clock, monkeypatch
+):
+    async with lagging(ITEMS) as (cluster, partition):
+
+        def lose_first_transfer(chunk):
+            return None if chunk.number > 2 and numbers.count(0) == 1 else chunk
+
+        numbers = sent_chunks(monkeypatch, cluster, lose_first_transfer)
+        await catch_up(cluster, partition)
+        first = numbers[: numbers.index(0, 1)]
+        assert first.count(3) == pytest.approx(SILENCE_MAX_S / RESEND_S, abs=1)
+
+
+async def test_a_slow_installation_does_not_time_out(autojump_clock, monkeypatch):
+    finish = SnapshotInstall.finish
+
+    async def finish_slowly(*arguments):
+        await trio.sleep(2 * SILENCE_MAX_S)
+        await finish(*arguments)
+
+    async with lagging(ITEMS) as (cluster, partition):
+        monkeypatch.setattr(SnapshotInstall, "finish", finish_slowly)
+        numbers, sender = (
+            sent_chunks(monkeypatch, cluster),
+            replica(cluster, "n1", partition)._snapshot_sender,
+        )
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(catch_up, cluster, partition)
+            await trio.sleep(1.8 * SILENCE_MAX_S)
+            assert sender.active
+        assert numbers.count(0) == 1
+
+
+async def test_a_late_acknowledgement_of_another_snapshot_does_not_end_a_transfer(
+    autojump_clock, monkeypatch
+):
+    async with lagging(ITEMS) as (cluster, partition):
+
+        def acknowledge_another(chunk):
+            if chunk.number == 3:
+                late = SnapshotAck(partition, chunk.index - 1, INSTALLED, True)
+                node(cluster, "n3").host.tell("n1", partition, late)
+            return chunk
+
+        numbers = sent_chunks(monkeypatch, cluster, acknowledge_another)
+        await catch_up(cluster, partition)
+        assert numbers == list(range(len(numbers)))

@@ -1,0 +1,136 @@
+"""A replica that cannot serve a request says so, and its error says correctly whether the request had an effect."""
+
+import attrs
+import pytest
+import trio
+
+from cluster.clusters import node, until
+from partition.test_replica import ABSENT, group, put, refused
+from trinamo.actor import Envelope, Reply
+from trinamo.base import NotLeader, OutcomeUnknown, ProposalDropped, WrongEpoch
+from trinamo.partition.evaluation import evaluation
+from trinamo.partition.messages.replication import JournalWrite
+from trinamo.partition.messages.requests import ApplyIndexChanges, Configure, Get, Read, Write
+from trinamo.partition.messages.splits import EndRange
+from trinamo.partition.reads import reads
+from trinamo.partition.state.settings import encode_settings
+from trinamo.partition.state.stored import item_of
+
+
+def deliver(replica, *requests):
+    """Give a replica one batch of requests, and return their replies. No entry is committed within the batch."""
+    replies = [Reply(replica.host.clock.monotonic() + 5) for _ in requests]
+    with replica.host.outbox:
+        replica.receive([Envelope(replica.host.node, *each) for each in zip(requests, replies, strict=True)])
+    return replies
+
+
+def allow_one_uncommitted_entry(leader):
+    role = leader.core.role
+    role._config = attrs.evolve(role._config, uncommitted_bytes_max=1)
+
+
+async def call(one, request):
+    return await node(one.cluster, "n1").router.call(one.route, request)
+
+
+async def test_a_write_whose_second_entry_is_dropped_has_an_unknown_outcome(autojump_clock, monkeypatch):
+    """After `ProposalDropped` the router would send it again, and its first items would be written twice."""
+    monkeypatch.setattr(evaluation, "ENTRY_BYTES_MAX", 1)
+    async with group() as one:
+        allow_one_uncommitted_entry(one.replica("n1"))
+        partial, dropped = deliver(
+            one.replica("n1"), Write(1, (put(b"a"), put(b"b"))), Write(1, (put(b"c"),))
+        )
+        assert type(await refused(partial)) is OutcomeUnknown
+        assert type(await refused(dropped)) is ProposalDropped
+        await one.until_equal()
+        assert set(one.rows("n1")) == {b"a"}
+
+
+async def test_a_dropped_write_is_not_seen_by_later_conditions(autojump_clock):
+    async with group() as one:
+        leader = one.replica("n1")
+        allow_one_uncommitted_entry(leader)
+        with leader.host.outbox:
+            [kept], [dropped] = (deliver(leader, Write(1, (put(key),))) for key in (b"a", b"b"))
+        assert type(await refused(dropped)) is ProposalDropped
+        await kept.wait()
+        again = await one.write(put(b"a", ABSENT), put(b"b", ABSENT))
+        assert [result.condition_met for result in again.results] == [False, True]
+
+
+async def test_a_read_is_rejected_if_its_key_moves_while_it_waits_for_a_quorum(autojump_clock):
+    async with group() as one:
+        leader = one.replica("n1")
+        leader.core.role.rounds.end_lease()
+        one.cluster.faults.delay_frames(ms=5)
+        [ended] = deliver(leader, EndRange(1, b"m"))
+        await trio.sleep(0.002)
+        assert not leader.state.end, "the reads are admitted before the range ends"
+        moved, kept = deliver(leader, Get(1, (b"z",)), Get(1, (b"a",)))
+        assert (await ended.wait()).done
+        assert type(await refused(moved)) is WrongEpoch
+        assert (await kept.wait()).values == (None,)
+
+
+async def test_a_leader_that_transfers_its_leadership_rejects_writes_and_serves_reads(autojump_clock):
+    async with group() as one:
+        leader = one.replica("n1")
+        one.cluster.faults.isolate("n2")
+        leader.transfer("n2")
+        write, read = deliver(leader, Write(1, (put(b"a"),)), Get(1, (b"a",)))
+        error = await refused(write)
+        assert (type(error), error.leader) == (NotLeader, None)
+        assert (await read.wait()).values == (None,)
+        await until(one.cluster, lambda: leader.core.accepts_proposals)  # the transfer times out
+        await one.write(put(b"a"))
+
+
+async def test_a_request_that_does_not_fit_back_into_the_mailbox_is_rejected(autojump_clock, monkeypatch):
+    monkeypatch.setattr("trinamo.partition.evaluation.proposer.WORK_MAX", 0)
+    async with group() as one:
+        leader = one.replica("n1")
+        limit, leader.mailbox.limit = leader.mailbox.limit, 0
+        first, second = deliver(leader, Write(1, (put(b"a"),)), Write(1, (put(b"b"),)))
+        leader.mailbox.limit = limit
+        assert (await refused(second)).retryable
+        await first.wait()
+        assert set(one.rows("n1")) == {b"a"}
+
+
+async def test_a_write_for_a_journal_is_rejected_by_an_ordinary_table(autojump_clock):
+    async with group() as one:
+        [reply] = deliver(one.replica("n1"), JournalWrite(1, (put(b"a"),), "us-east-1"))
+        assert type(await refused(reply)) is ProposalDropped
+        assert one.rows("n1") == {}
+
+
+async def test_late_settings_do_not_replace_newer_ones(autojump_clock):
+    async with group() as one:
+        leader = one.replica("n1")
+        newer = attrs.evolve(leader.state.settings, version=1000, expiry="new")
+        older = attrs.evolve(newer, version=999, expiry="old")
+        for reply in deliver(leader, *(Configure(1, encode_settings(each)) for each in (newer, older))):
+            await reply.wait()
+        assert leader.state.settings.expiry == "new"
+
+
+@pytest.mark.parametrize(("after", "up_to"), [(0, 9), (7, 9), (5, 5)], ids=["late", "early", "empty"])
+async def test_index_changes_that_do_not_follow_the_last_ones_are_ignored(autojump_clock, after, up_to):
+    async with group() as one:
+        await call(one, ApplyIndexChanges(1, one.route.end, "p9", 0, 5, ((b"k", 1, b"first"),)))
+        answer = await call(
+            one, ApplyIndexChanges(1, one.route.end, "p9", after, up_to, ((b"k", 1, b"second"),))
+        )
+        assert (answer.position, item_of(one.rows("n1")[b"k"])) == (5, b"first")
+
+
+async def test_a_response_ends_with_the_item_that_makes_it_too_large(autojump_clock, monkeypatch):
+    keys = (b"a", b"b", b"c")
+    async with group() as one:
+        await one.write(*(put(key, None, "x" * 1000) for key in keys))
+        monkeypatch.setattr(reads, "ANSWER_SIZE_MAX", 1500)
+        found, page = await call(one, Get(1, keys)), await call(one, Read(1, b"", b"", 100, 1 << 20))
+        assert list(found.values) == [one.rows("n1")[key] for key in keys[:2]]
+        assert ([key for key, _ in page.rows], page.done) == ([b"a", b"b"], False)
