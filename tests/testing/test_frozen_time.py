@@ -170,3 +170,22 @@ def test_an_item_that_was_too_old_to_expire_expires_when_the_clock_has_gone_back
             frozen.shift(2 * HOUR)
             cluster.clock.advance(0)
             assert table.tokens() == {"real"}
+
+
+@pytest.mark.slow
+def test_the_later_of_two_regions_wins_whichever_clock_was_ahead():
+    regions = ["us-east-1", "eu-west-1"]
+    with cluster_in_thread(regions=True) as cluster:
+        config = {"endpoint_url": cluster.url, "aws_access_key_id": "a", "aws_secret_access_key": "b"}
+        first, second = (boto3.client("dynamodb", region, **config) for region in regions)
+        first.create_table(**SESSIONS)
+        first.update_table(TableName="sessions", ReplicaUpdates=[{"Create": {"RegionName": regions[1]}}])
+        second.get_waiter("table_exists").wait(TableName="sessions", WaiterConfig={"Delay": 1})
+        cluster.faults.partition_regions(regions[:1], regions[1:])
+        key = {"token": {"S": "a"}}
+        with time_machine.travel(time.time() + 100 * HOUR, tick=False):
+            first.put_item(TableName="sessions", Item=key | {"write": {"S": "earlier"}})
+        second.put_item(TableName="sessions", Item=key | {"write": {"S": "later"}})
+        cluster.faults.clear()
+        for db in (first, second):
+            assert db.get_item(TableName="sessions", Key=key)["Item"]["write"] == {"S": "later"}

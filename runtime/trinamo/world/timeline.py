@@ -86,23 +86,23 @@ class SharedTimeline(Timeline):
         super().__init__(clock)
         self._spans_max = spans_max
         self._inherited = 0
-        self._begin()
+        self._begin(0)
 
-    def _begin(self) -> None:
-        self._began = self._last = self.now()
+    def _begin(self, now: int) -> None:
+        self._began = self._last = now
         self._spans = [_Span(0, 0, 0)]
         self._high = self._last  # of the last span, which is completed when the next one begins
-        self._read_at = self._clock.monotonic()
+        self._read_at = self._clock.monotonic() if now else 0.0
         self._forgotten = 0  # the times of earlier timestamps are unknown
 
     def follow(self, version: int, offset_s: float) -> None:
         is_first, before = self._version < 0, self._offset_s
         super().follow(version, offset_s)
         if is_first:  # until now the offset was unknown
-            self._begin()
+            self._begin(self.now())
         elif self._offset_s < before:  # a reset has removed all tables
             self._inherited = 0
-            self._begin()
+            self._begin(self.now())
 
     def issue(self, after: int = 0) -> int:
         wall, read_at = self.now(), self._clock.monotonic()

@@ -176,10 +176,6 @@ def _new_stamp(key: bytes, evaluation: Evaluation) -> bytes:
     assert replication is not None, "the table is global"
     replaced = None if held is None else held.data
     time_us = evaluation.timestamp(max(replication.stable_us, 0 if replaced is None else time_of(replaced)))
-    last = evaluation.state.last_stamp
-    if time_us <= last.time_us < time_us + last.AHEAD_MAX_US:
-        time_us = evaluation.timestamp(last.time_us)
-    last.time_us = time_us
     return next_stamp(time_us, replication.origin, replication.stable_us, replaced)
 
 

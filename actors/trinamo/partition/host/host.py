@@ -46,7 +46,6 @@ from trinamo.partition.host.ticker import Ticker
 from trinamo.partition.reads.vector_search import BlockMemory
 from trinamo.partition.replica.bounds import Bounds
 from trinamo.partition.replica.replica import Replica, Send
-from trinamo.partition.state.stamps import LastStamp
 from trinamo.raft import HeartbeatAck, RaftConfig
 from trinamo.wire import Message
 from trinamo.world import Batch, World
@@ -89,7 +88,6 @@ class Host:
         )
         self.bounds = bounds
         self.history_s = 0.0
-        self.last_stamp = LastStamp()
         self.vector_memory = BlockMemory()
         self.replicas: dict[PartitionId, Replica] = {}
         """The replicas that are running."""

@@ -56,7 +56,6 @@ from trinamo.partition.reads.vector_search import BlockMemory
 from trinamo.partition.replica.read_index import ReadIndexQueue
 from trinamo.partition.replica.replica_log import ReplicaLog
 from trinamo.partition.replica.snapshot_transfer import SnapshotHost, SnapshotReceiver, SnapshotSender
-from trinamo.partition.state.stamps import LastStamp
 from trinamo.partition.state.state_machine import StateMachine
 from trinamo.partition.state.state_update import Events
 from trinamo.raft import Entry, RaftConfig, RaftCore, RaftLog, RaftMessage, Ready
@@ -103,7 +102,6 @@ class ReplicaHost(SnapshotHost, Protocol):
     """How long replaced values are kept for the fault `stale_reads`; 0 keeps none."""
     vector_memory: BlockMemory
     """The memory for the vectors that replicas keep for searches."""
-    last_stamp: LastStamp
     send: Send
 
     def on_leadership_change(self, replica: "Replica") -> None:
@@ -176,7 +174,6 @@ class Replica(Actor):
         host = self.host
         self.record = host.store.record(self.partition)
         self.state = StateMachine(host.store.keyspace(self.partition), self.record.schema)
-        self.state.last_stamp = host.last_stamp
         self.reads = Reads(
             self.state,
             host.clock,

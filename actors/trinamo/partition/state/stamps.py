@@ -16,15 +16,6 @@ _TIME: Final = struct.Struct(">Q")
 _SIZE: Final = _TIME.size
 
 
-class LastStamp:
-    """The time of a node's last stamp. By it writes to different partitions stay in order while a test has frozen the clock."""
-
-    AHEAD_MAX_US: Final = 1_000_000  # a later time is from before a reset, or from a clock that is wrong
-
-    def __init__(self) -> None:
-        self.time_us = 0
-
-
 def next_stamp(time_us: int, member: bytes, stable_us: int, replaced: bytes | None) -> bytes:
     """Return the stamp of a write in `member`, whose name ends with the zero byte."""
     seen = b""

@@ -29,7 +29,6 @@ from trinamo.partition.state.locks import Locks
 from trinamo.partition.state.old_entries import OldEntries
 from trinamo.partition.state.settings import decode_settings, first_needed_entry
 from trinamo.partition.state.shards import Shards
-from trinamo.partition.state.stamps import LastStamp
 from trinamo.partition.state.state_update import CommittedEntry, Events, StateUpdate
 from trinamo.partition.state.stored import item_of
 
@@ -53,8 +52,6 @@ class StateMachine:
         """No later entry has executed a transaction whose items are all in this partition."""
         self.old_entries = OldEntries()
         """Only for the evaluation of requests."""
-        self.last_stamp = LastStamp()
-        """The same. The replicas of a node share it."""
         self.feed = ChangeFeed(keyspace, lambda: self.applied.index)
         self.history = History(keyspace)
         moved = keyspace.get(RANGE, b"")
