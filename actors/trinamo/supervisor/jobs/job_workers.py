@@ -14,7 +14,7 @@ from trinamo.supervisor.loop.worker_set import Worker, WorkerSet
 JOBS_AT_ONCE: Final = 4  # each has some megabytes in memory; the others wait
 DELAY_S: Final = 1.0  # before a job begins in realistic mode, so that clients see it IN_PROGRESS
 CRASHES_MAX: Final = 3  # without a checkpoint between them. Then the job is taken to be their cause
-_CRASHED: Final = (
+CRASHED: Final = (
     f"The server stopped {CRASHES_MAX} times while the job was at the same position, so the job is not tried again."
     " Its input may need more memory than the server has."
 )
@@ -72,7 +72,7 @@ class _JobWorker(Worker):
             crashes = job.count_crashes() if is_new else 0
             if crashes >= CRASHES_MAX:
                 _log.warning("job failed after repeated crashes", job=job.arn, crashes=crashes)
-                await job.fail("InternalServerError", _CRASHED)
+                await job.fail("InternalServerError", CRASHED)
                 return
             async with workers.last_attempt if crashes == CRASHES_MAX - 1 else nullcontext():
                 if is_new or not job.is_resumed:

@@ -8,7 +8,8 @@
     split, jump of the clock
 
 1. A copy has the items of its moment (`trinamo.sim.workloads.backup_history`), and its index matches it.
-2. A copy that was accepted becomes ACTIVE, unless versions were lost to the bound of the histories or a jump of a day.
+2. A copy that was accepted becomes ACTIVE, unless versions were lost to the bound of the histories or a jump of a day,
+   or its export or import has failed after repeated crashes.
 3. Nothing but its user changes a restored table.
 """
 
@@ -34,6 +35,7 @@ from trinamo.sim.workloads.requests import (
     WorkloadContext,
 )
 from trinamo.sim.workloads.workload import Workload, declare
+from trinamo.supervisor.jobs.job_workers import CRASHED
 
 REGISTERS: Final = 6
 JOURNALS: Final = 8  # that are in use at a time
@@ -346,7 +348,9 @@ class Backup(Workload):
         outcome = await self._send("DescribeExport", {"ExportArn": export})
         status = outcome.answer["ExportDescription"]["ExportStatus"] if isinstance(outcome, Done) else None
         if status == "FAILED":
-            self._note_lost(copy)
+            assert isinstance(outcome, Done)
+            if outcome.answer["ExportDescription"]["FailureMessage"] != CRASHED:
+                self._note_lost(copy)
             return None
         if status == "COMPLETED":
             folder = f"AWSDynamoDB/{export.rpartition('/')[2]}/data/"
@@ -365,11 +369,26 @@ class Backup(Workload):
         if copy.is_promised and not self._may_lose_versions:
             self.violations.append(f"{copy} was accepted, and is gone")
 
+    async def _explain_loss(self, copy: _Copy) -> Step | None:
+        """A copy may be missing because its import has met too many crashes."""
+        listed = await self._send(
+            "ListImports", {"TableArn": TableAddress(DEFAULT_ACCOUNT, self.region, copy.name).arn}
+        )
+        if not isinstance(listed, Done):
+            return partial(self._explain_loss, copy)
+        for each in listed.answer["ImportSummaryList"]:
+            outcome = await self._send("DescribeImport", {"ImportArn": each["ImportArn"]})
+            if not isinstance(outcome, Done):
+                return partial(self._explain_loss, copy)
+            if outcome.answer["ImportTableDescription"].get("FailureMessage") == CRASHED:
+                return None
+        self._note_lost(copy)
+        return None
+
     async def _compare(self, copy: _Copy) -> Step | None:
         outcome = await self._send("DescribeTable", {"TableName": copy.name})
         if outcome == _NOT_FOUND and (self.context.settled or await self._is_gone(copy.name)):
-            self._note_lost(copy)
-            return None
+            return partial(self._explain_loss, copy)
         is_active = isinstance(outcome, Done) and outcome.answer["Table"]["TableStatus"] == "ACTIVE"
         found = await self._scan(copy.name, ConsistentRead=True) if is_active else None
         if found is None:
