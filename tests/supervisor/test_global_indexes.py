@@ -9,6 +9,7 @@ import trio
 import trio.testing
 from hypothesis import given, settings
 from hypothesis import strategies as st
+from structlog.testing import capture_logs
 from trio.testing import MockClock, wait_all_tasks_blocked
 
 from cluster.clusters import HERE, KEYS, LIMIT_S, LOOK_S, node, running, spec, until
@@ -368,7 +369,9 @@ async def test_a_settled_read_waits_for_the_index_for_two_seconds_at_most(
         node = cluster.nodes[0]
         items = ClusterItems(node.world.clock, node.view, node.router)  # which do not know of the fault
         begin = cluster.clock.monotonic()
-        await items.wait_for_index(table, "by-g")
+        with capture_logs() as logs:
+            await items.wait_for_index(table, "by-g")
+        assert [each["index"] for each in logs if each["log_level"] == "warning"] == ["by-g"]
         assert 1.9 < cluster.clock.monotonic() - begin < 2.2
         assert items.index_wait_timeouts == 1
         cluster.faults.remove(fault.id)

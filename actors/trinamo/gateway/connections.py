@@ -165,7 +165,13 @@ class ConnectionServer(ABC, Generic[C]):
                 self._finish(connection)
             if self._connections:
                 self._all_closed = trio.Event()
-                await move_on_at(self._clock, self._clock.monotonic() + self._grace_s, self._all_closed.wait)
+                deadline = self._clock.monotonic() + self._grace_s
+                if not await move_on_at(self._clock, deadline, self._all_closed.wait) and self._grace_s:
+                    self._log.warning(
+                        "stopped waiting for requests; their connections are closed",
+                        connections=len(self._connections),
+                        limit_s=self._grace_s,
+                    )
             connections.cancel_scope.cancel()
 
     def stop(self, grace_s: float = STOP_GRACE_S) -> None:

@@ -12,6 +12,7 @@ import trio
 
 from trinamo.actor import ActorSystem, supervise
 from trinamo.base import OperatingError
+from trinamo.base.log import Logger
 from trinamo.cluster import (
     SYSTEM_PARTITION,
     Catalog,
@@ -55,6 +56,8 @@ ELECTIONS_MAX_S: Final = 20.0  # a thousand tables take a few seconds, more on a
 ELECTIONS_CHECK_S: Final = 0.02
 UNUSED_MAX_S: Final = 10.0  # longer than any request waits
 UNUSED_CHECK_S: Final = 0.02
+
+_log = Logger("trinamo.node")
 
 
 @attrs.frozen(kw_only=True)
@@ -242,11 +245,12 @@ class Node:
     async def wait_unused(self) -> None:
         """Return when this node has no replicas and performs no operations, or has ended. A removed node soon does."""
         clock, until = self.world.clock, self.world.clock.monotonic() + UNUSED_MAX_S
-        while (
-            self.alive
-            and (self._requests or self.fast_path.in_flight or self.store.records())
-            and clock.monotonic() < until
-        ):
+        while self.alive and (self._requests or self.fast_path.in_flight or self.store.records()):
+            if clock.monotonic() >= until:
+                _log.warning(
+                    "stopped waiting for a removed node to become unused", node=self.id, limit_s=UNUSED_MAX_S
+                )
+                return
             await clock.sleep_until(clock.monotonic() + UNUSED_CHECK_S)
 
     async def wait_ready(self) -> None:
@@ -265,9 +269,16 @@ class Node:
             else:
                 break
         limit = clock.monotonic() + ELECTIONS_MAX_S
-        while clock.monotonic() < limit and any(
+        while any(
             self.router.leader(each) is None for each in self.view.partitions if each in self.host.replicas
         ):
+            if clock.monotonic() >= limit:
+                _log.warning(
+                    "stopped waiting for elections; some partitions have no leader",
+                    node=self.id,
+                    limit_s=ELECTIONS_MAX_S,
+                )
+                return
             await clock.sleep_until(clock.monotonic() + ELECTIONS_CHECK_S)
 
     async def run(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar, Unpack
 
 import trio
 
+from trinamo.base.log import Logger
 from trinamo.faults import Fault
 from trinamo.faults.verbs import VerbMethods
 from trinamo.s3.choice import StoreChoice
@@ -38,6 +39,8 @@ R = TypeVar("R")
 
 START_SECONDS_MAX = 30.0
 STOP_SECONDS_MAX = 10.0
+
+_log = Logger("trinamo.node")
 
 
 class _Thread:
@@ -69,6 +72,10 @@ class _Thread:
             tell(self.wait(self.cluster._cluster.finish))  # it may take longer than a stop
         self._token.run_sync_soon(self._stop.set)
         self._thread.join(STOP_SECONDS_MAX)
+        if self._thread.is_alive():
+            _log.warning(
+                "stopped waiting for the cluster's thread; it is still running", limit_s=STOP_SECONDS_MAX
+            )
         if self._failure is not None:
             raise RuntimeError("the cluster failed") from self._failure
 

@@ -299,7 +299,7 @@ class ClusterBackups:
         """Read the catalog. In settled mode, then wait a limited time for copies in progress."""
         await self._records.refresh()
         if self._records.settled:
-            await self._records.wait_for(is_done, DESCRIBE_WAIT_MAX_S)
+            await self._records.wait_quietly(is_done, DESCRIBE_WAIT_MAX_S)
 
 
 def _known(record: TableRecord) -> KnownBackup:

@@ -12,6 +12,7 @@ import trio
 
 from trinamo.actor import Request
 from trinamo.base import OperatingError, StorageFull, WrongEpoch
+from trinamo.base.log import Logger
 from trinamo.cluster import CatalogView, PartitionRecord, Router
 from trinamo.gateway.clustered.errors import index_lags
 from trinamo.gateway.clustered.journals import Journals, write_request
@@ -59,6 +60,8 @@ WRITE_SIZE_MAX: Final = 1024 * 1024  # a request ends with the item that makes i
 
 IsDelayed = Callable[[TableAddress, str], bool]
 """Whether a fault delays a global index of a table, so that reads must not wait for it."""
+
+_log = Logger("trinamo.cluster")
 
 
 def never_delayed(_table: TableAddress, _index: str) -> bool:
@@ -197,6 +200,12 @@ class ClusterItems:
         deadline = self._clock.monotonic() + INDEX_WAIT_MAX_S
         if not await retry_after_split(lambda: self._catch_up(table, index, deadline)):
             self.index_wait_timeouts += 1
+            _log.warning(
+                "stopped waiting for a GSI; the read may miss recent writes",
+                table=table.address.arn,
+                index=index,
+                limit_s=INDEX_WAIT_MAX_S,
+            )
 
     async def _catch_up(self, table: Table, index: str, deadline: float) -> bool:
         """Wait until a global index has applied all changes of its table. Returns False if that takes too long."""

@@ -164,7 +164,7 @@ class ClusterJobs:
         """In settled mode, wait a limited time for the end of a job."""
         if self._records.settled:
             view = self._view
-            await self._records.wait_for(
+            await self._records.wait_quietly(
                 lambda: all(arn not in each.jobs for each in view.tables.values()), wait_max_s
             )
 

@@ -7,6 +7,7 @@ from collections.abc import Awaitable, Callable
 from typing import Final, TypeVar
 
 from trinamo.base import OperatingError
+from trinamo.base.log import Logger
 from trinamo.cluster import Catalog, TableRecord, Tables
 from trinamo.cluster.announcements import UNCONFIRMED_MAX_S
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
@@ -23,6 +24,9 @@ DESCRIBE_WAIT_MAX_S: Final = 2.0
 REFRESH_INTERVAL_S: Final = 0.25  # how often a wait reads the catalog, in case a notification was lost
 
 _SHARED_REGION: Final = "us-east-1"
+_NOT_IN_FORCE: Final = "stopped waiting for a change of a table to take effect"
+
+_log = Logger("trinamo.cluster")
 
 
 class Conflict(Exception):
@@ -79,9 +83,11 @@ class TableRecords:
         await self.refresh()
         record = self.known(address)
         if record is not None and self.settled:
-            record = await self.wait_until(
-                address, lambda each: self.is_gone(each) or ready(each), DESCRIBE_WAIT_MAX_S
+            await self.wait_quietly(
+                lambda: (each := self.known(address)) is None or self.is_gone(each) or ready(each),
+                DESCRIBE_WAIT_MAX_S,
             )
+            record = self.known(address)
         return None if record is None or self.is_gone(record) else record
 
     async def refresh(self) -> None:
@@ -98,14 +104,27 @@ class TableRecords:
     ) -> TableRecord | None:
         """Wait until the record of a table meets a condition, and return it. Returns None if there is no such table.
 
-        After `wait_max_s`, or if the catalog cannot be read, it returns the record from this node's view. So a request
-        succeeds once its change is committed, even if the change may not be in force yet.
+        After `wait_max_s`, or if the catalog cannot be read, it logs a warning and returns the record from this node's view. So
+        a request succeeds once its change is committed, even if the change may not be in force yet.
         """
-        await self.wait_for(lambda: (record := self.known(address)) is None or reached(record), wait_max_s)
+        if not await self.wait_quietly(
+            lambda: (record := self.known(address)) is None or reached(record), wait_max_s
+        ):
+            _log.warning(_NOT_IN_FORCE, table=address.arn, limit_s=wait_max_s)
         return self.known(address)
 
     async def wait_for(self, reached: Callable[[], bool], wait_max_s: float = STATUS_WAIT_MAX_S) -> bool:
-        """Wait until this node's view meets a condition. Returns False after `wait_max_s`, or if the catalog cannot be read."""
+        """Wait until this node's view meets a condition. Otherwise this is as `wait_quietly`, but it logs a warning."""
+        if await self.wait_quietly(reached, wait_max_s):
+            return True
+        _log.warning(_NOT_IN_FORCE, limit_s=wait_max_s)
+        return False
+
+    async def wait_quietly(self, reached: Callable[[], bool], wait_max_s: float) -> bool:
+        """Wait until this node's view meets a condition. Returns False after `wait_max_s`, or if the catalog cannot be read.
+
+        Use this only if the response shows the status that was reached.
+        """
         deadline = self._clock.monotonic() + wait_max_s
         while not reached():
             if self._clock.monotonic() >= deadline:

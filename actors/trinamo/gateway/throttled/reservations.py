@@ -6,6 +6,7 @@ from contextlib import asynccontextmanager
 from typing import Final
 
 from trinamo.base import OutcomeUnknown
+from trinamo.base.log import Logger
 from trinamo.cluster import CatalogView, TableRecord, Unroutable
 from trinamo.gateway.clustered.routing import retry_after_split, routes_of
 from trinamo.gateway.database import Table
@@ -16,6 +17,8 @@ from trinamo.throttling.messages import Charge, Decision, Limit, Refusal
 from trinamo.world import Clock
 
 UPDATE_MAX_S: Final = 1.0  # an update takes milliseconds, unless it also fills an index
+
+_log = Logger("trinamo.cluster")
 
 
 class Reservation:
@@ -49,13 +52,23 @@ class Reservations:
         self.limiter = limiter
         self._view = view
         self._settled = settled
+        self._overdue: tuple[str, int] | None = None
 
     async def _record(self, table: Table) -> TableRecord:
         """Return the record of a table. In settled mode, wait for an update of its capacity that is in progress."""
         deadline = self.clock.monotonic() + UPDATE_MAX_S
         while True:
             record = routes_of(table, self._view).record
-            if not (self._settled and _capacity_changes(record) and self.clock.monotonic() < deadline):
+            if not (self._settled and _capacity_changes(record)):
+                return record
+            if self.clock.monotonic() >= deadline:
+                if self._overdue != (table.table_id, record.version):  # one warning, not one for each request
+                    self._overdue = table.table_id, record.version
+                    _log.warning(
+                        "stopped waiting for new capacity; the old one applies",
+                        table=record.address.arn,
+                        limit_s=UPDATE_MAX_S,
+                    )
                 return record
             await self._view.wait_change_until(self.clock, deadline)
 

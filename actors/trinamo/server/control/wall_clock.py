@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from trinamo.base import OperatingError, PartitionId
+from trinamo.base.log import Logger
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.model.tables.streams import RETENTION_S
 from trinamo.server.control.live_cluster import LiveCluster, everywhere, live_node
@@ -16,6 +17,8 @@ ADVANCE_MAX_S: Final = 100 * 365 * 86_400.0
 
 _UNITS: Final = {"ms": 0.001, "s": 1.0, "m": 60.0, "h": 3600.0, "d": 86_400.0}
 _DURATION: Final = re.compile(r"(?:\d+(?:\.\d+)?(?:ms|s|m|h|d))+")
+
+_log = Logger("trinamo.node")
 
 
 class WallClock:
@@ -52,7 +55,10 @@ class WallClock:
         await everywhere(self._cluster, "follow catalog", version=catalog.view.version)
         if self._settled:
             clock = self._cluster.clock
-            await move_on_at(clock, clock.monotonic() + EXPIRY_MAX_S, self._delete_expired)
+            if not await move_on_at(clock, clock.monotonic() + EXPIRY_MAX_S, self._delete_expired):
+                _log.warning(
+                    "stopped waiting for TTL deletions; they continue in the background", limit_s=EXPIRY_MAX_S
+                )
             await everywhere(self._cluster, "remove outdated")
             if catalog.view.targets:
                 await everywhere(self._cluster, "scale")

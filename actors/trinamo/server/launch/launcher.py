@@ -298,15 +298,24 @@ class Launcher:
         """End all processes when all have answered their last requests."""
         for child in self._children.values():
             child.process.terminate()
-        with trio.move_on_after(DRAIN_MAX_S):
+        with trio.move_on_after(DRAIN_MAX_S) as draining:
             while self._children.keys() - self._waiting.keys():
                 self._arrived = trio.Event()
                 await self._arrived.wait()
+        if draining.cancelled_caught:
+            busy = sorted(self._children.keys() - self._waiting.keys())
+            _log.warning("stopped waiting for the last requests of nodes", nodes=busy, limit_s=DRAIN_MAX_S)
         self._continue()
-        with trio.move_on_after(END_MAX_S):
+        with trio.move_on_after(END_MAX_S) as ending:
             while self._children:
                 self._arrived = trio.Event()
                 await self._arrived.wait()
+        if ending.cancelled_caught:
+            _log.warning(
+                "stopped waiting for nodes to exit; they are killed",
+                nodes=sorted(self._children),
+                limit_s=END_MAX_S,
+            )
         scope.cancel()
 
 

@@ -136,7 +136,8 @@ class Triggers:
                     await trigger.caught_up()
 
         clock = self._context.clock
-        await move_on_at(clock, clock.monotonic() + CATCH_UP_MAX_S, wait)
+        if not await move_on_at(clock, clock.monotonic() + CATCH_UP_MAX_S, wait):
+            _log.warning("stopped waiting for triggers; they may miss stream records", limit_s=CATCH_UP_MAX_S)
 
     def reset(self) -> None:
         """Remove the triggers that were added later, and all checkpoints, because all tables were removed."""

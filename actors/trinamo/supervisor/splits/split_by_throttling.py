@@ -2,6 +2,7 @@
 
 from typing import Final
 
+from trinamo.base.log import Logger
 from trinamo.cluster.records import TableRecord
 from trinamo.model.tables.specs import TableStatus
 from trinamo.supervisor.loop.control_loop import ControlLoop
@@ -11,6 +12,8 @@ from trinamo.throttling.key_ranges import KeyRangeLimit
 
 SPLITS_MAX_S: Final = 10.0  # how long an advance of the clock waits for the splits that are due
 REPORT_AGAIN_S: Final = 0.1
+
+_log = Logger("trinamo.cluster")
 
 
 class SplitByThrottling(ControlLoop):
@@ -25,7 +28,13 @@ class SplitByThrottling(ControlLoop):
         """Return when the splits that are due are complete, or after `SPLITS_MAX_S`. An isolated node gets none."""
         clock, router = self.context.clock, self.context.router
         deadline = clock.monotonic() + SPLITS_MAX_S
-        while router.has_quorum_contact() and self._report_all() and clock.monotonic() < deadline:
+        while router.has_quorum_contact() and self._report_all():
+            if clock.monotonic() >= deadline:
+                _log.warning(
+                    "stopped waiting for splits of hot partitions; they continue in the background",
+                    limit_s=SPLITS_MAX_S,
+                )
+                return
             await self.context.view.wait_change_until(clock, clock.monotonic() + REPORT_AGAIN_S)
 
     def _report_all(self) -> bool:

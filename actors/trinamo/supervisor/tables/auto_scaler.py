@@ -72,15 +72,22 @@ class AutoScaler(ControlLoop):
         view, clock = self.context.view, self.context.clock
         if not view.targets or not self.context.leads(SYSTEM_PARTITION):
             return
-        deadline = clock.monotonic() + UPDATE_WAIT_MAX_S
+        deadline, is_late = clock.monotonic() + UPDATE_WAIT_MAX_S, False
         for _ in range(ROUNDS):
             await self.attempt()
-            while clock.monotonic() < deadline and any(
+            while any(
                 view.routes[each].record.next_spec is not None
                 for each in view.targets_of
                 if each in view.routes
             ):
+                if clock.monotonic() >= deadline:
+                    is_late = True
+                    break
                 await view.wait_change_until(clock, deadline)
+        if is_late:
+            _log.warning(
+                "stopped waiting for auto scaling; it continues in the background", limit_s=UPDATE_WAIT_MAX_S
+            )
 
     async def reconcile(self) -> None:
         self._watch_tables()
