@@ -1,4 +1,4 @@
-"""What a restore of a snapshot writes into the members of a global table (docs/design/regions.md, rule 14).
+"""What a restore of a snapshot writes into the members of a global table (docs/design/regions.md, rule 15).
 
 1. Members are copied one after another, and a job may write meanwhile. Only the member that has made a write sends it. So each
    also gets its own writes from the copies of the others.
