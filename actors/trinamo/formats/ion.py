@@ -9,11 +9,12 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import IO, Any, Final
 
 from trinamo.formats.errors import InvalidFile, MissingExtra
-from trinamo.formats.ion_lists import BEGINS_WITH_LIST, without_outer_lists
+from trinamo.formats.ion_binary import BINARY_ION, checked_binary
+from trinamo.formats.ion_limits import BadIon
+from trinamo.formats.ion_text import checked_text
 from trinamo.formats.streams import LINE_SIZE_MAX, joined, peek, pieces_of
 from trinamo.model.values.items import AttributeValue, Item
 
-BINARY_ION: Final = b"\xe0\x01\x00\xea"
 _TEXT_SIZE_MAX: Final = 2 << 20  # of one string or blob; the library's default is less than an item can hold
 _SETS: Final = {"$dynamodb_SS": "SS", "$dynamodb_NS": "NS", "$dynamodb_BS": "BS"}
 
@@ -29,8 +30,11 @@ def read_structs(
         raise MissingExtra(f"{name} is Ion, which", "ion") from None
 
     head, file = peek(file)
-    binary = head.startswith(BINARY_ION)
-    source = _Source(pieces_of(file) if binary else _utf8(decode(file), size_max), name, size_max)
+    if head.startswith(BINARY_ION):
+        pieces = checked_binary(pieces_of(file), size_max)
+    else:
+        pieces = map(str.encode, checked_text(decode(file), size_max))
+    source = _Source(pieces, name, size_max)
     number = 1
     try:
         values = simpleion.load(
@@ -38,23 +42,15 @@ def read_structs(
         )
         for value in values:
             source.size = 0
-            for record in value if isinstance(value, list) else [value]:
-                if not isinstance(record, Mapping):
-                    raise ValueError("an item is a struct")
-                yield _item(record)
-                number += 1
-    except (IonException, RecursionError, ValueError, ArithmeticError) as error:
-        source.raise_error()
-        deep = "recursion" in str(error)
-        cause = "it is nested too deeply" if deep else f"this is not Ion of DynamoDB: {str(error).strip()}"
+            if not isinstance(value, Mapping):
+                raise ValueError("an item is a struct")
+            yield _item(value)
+            number += 1
+    except (IonException, ValueError, ArithmeticError) as error:
+        source.raise_error(number)
+        cause = f"this is not Ion of DynamoDB: {str(error).strip()}"
         raise InvalidFile(f"{name}, item {number}: {cause}") from None
-    source.raise_error()
-
-
-def _utf8(pieces: Iterator[str], size_max: int) -> Iterator[bytes]:
-    first = next(pieces, "")
-    text = itertools.chain([first], pieces)
-    yield from map(str.encode, without_outer_lists(text, size_max) if BEGINS_WITH_LIST.match(first) else text)
+    source.raise_error(number)
 
 
 class _Source:
@@ -75,7 +71,9 @@ class _Source:
         except (Exception, KeyboardInterrupt) as error:  # noqa: BLE001 - `raise_error` raises it again
             self._error = error
 
-    def raise_error(self) -> None:
+    def raise_error(self, number: int) -> None:
+        if isinstance(self._error, BadIon):
+            raise InvalidFile(f"{self._name}, item {number}: {self._error}")
         if self._error is not None:
             raise self._error
         if self.size > self._size_max:
@@ -83,7 +81,13 @@ class _Source:
 
 
 def _item(struct: Any) -> Item:
-    return {name: _value(value, name) for name, value in struct.items()}
+    return {_known(name): _value(value, name) for name, value in struct.items()}
+
+
+def _known(symbol: str | None) -> str:
+    if symbol is None:
+        raise ValueError("a symbol has no text")
+    return symbol
 
 
 def _value(value: Any, name: str) -> AttributeValue:
@@ -93,7 +97,7 @@ def _value(value: Any, name: str) -> AttributeValue:
         case "STRING":
             return {"S": str(value)}
         case "SYMBOL":
-            return {"S": value.text}
+            return {"S": _known(value.text)}
         case "DECIMAL" | "INT" | "FLOAT":
             return {"N": str(value)}
         case "BOOL":

@@ -9,6 +9,7 @@ import orjson
 from trinamo.model.values.items import AttributeValue, Item, decode_item
 
 _IDENTIFIER: Final = re.compile(r"(?!(null|true|false|nan)\Z)[A-Za-z_][A-Za-z0-9_]*")
+_SYMBOL_ID: Final = re.compile(r"\$[0-9]+")
 
 
 class ChangedItem(NamedTuple):
@@ -61,6 +62,8 @@ def _struct(item: Item) -> str:
 
 
 def _name(name: str) -> str:
+    if _SYMBOL_ID.fullmatch(name):
+        return f"'{name}'"  # in double quotes, amazon-ion takes it for the number of a symbol
     return name if _IDENTIFIER.fullmatch(name) else _string(name)
 
 

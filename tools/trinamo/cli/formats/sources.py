@@ -13,7 +13,7 @@ from trinamo.cli.formats.ion_files import read_ion
 from trinamo.cli.formats.json_files import read_json
 from trinamo.cli.formats.s3_export import MANIFESTS, DataFile, export_files
 from trinamo.formats.errors import InvalidFile
-from trinamo.formats.ion import BINARY_ION
+from trinamo.formats.ion_binary import BINARY_ION
 from trinamo.formats.streams import PIECE_SIZE, peek
 
 ENDINGS: Final = {
