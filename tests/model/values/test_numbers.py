@@ -230,3 +230,8 @@ def test_a_sum_beyond_38_digits_is_refused_not_rounded() -> None:
     with pytest.raises(NumberError, match="overflow"):
         add(canonical("9" * 38 + "E88"), canonical("1E88"))
     assert subtract("0.1", "0.1") == "0"
+
+
+def test_a_long_text_that_is_no_number_is_rejected_without_backtracking():
+    with pytest.raises(NumberError, match="cannot be converted"):
+        canonical("7" * 99_000 + "x")  # with backtracking, this takes minutes

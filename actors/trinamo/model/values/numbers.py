@@ -31,7 +31,8 @@ UNDERFLOW: Final = (
     "Number underflow. Attempting to store a number with magnitude smaller than supported range"
 )
 
-_GRAMMAR = re.compile(r"([+-]?)(?:([0-9]+)\.?([0-9]*)|\.([0-9]+))(?:[eE]([+-]?)([0-9]+))?")
+# Possessive, or a long text that is no number would take quadratic time.
+_GRAMMAR = re.compile(r"([+-]?)(?:([0-9]++)\.?([0-9]*+)|\.([0-9]++))(?:[eE]([+-]?)([0-9]++))?")
 _CANONICAL = re.compile(r"-?(?:0|[1-9][0-9]*)(?:\.[0-9]*[1-9])?")
 _LENGTH_MAX = 100_000  # ours: characters; longer texts would be checked for too long
 _EXPONENT_LENGTH_MAX = 19  # longer ones certainly exceed 64 bits
