@@ -5,6 +5,7 @@ The content decides which it is. A tree has at most `DEPTH_MAX` levels, and alia
 
 import functools
 import re
+from itertools import islice
 from pathlib import Path
 from typing import Any, Final
 
@@ -17,23 +18,25 @@ DEPTH_MAX: Final = 100  # an item has 32 levels, which are 64 in DynamoDB's JSON
 ALIASED_MAX: Final = 100_000
 FILE_BYTES_MAX: Final = 256 << 20
 
+_CHARACTERS_OF_A_VALUE: Final = 100
 _PROGRAMS: Final = (".js", ".cjs", ".mjs", ".ts", ".py", ".java", ".go", ".cs", ".rb", ".sh")
 _EXPORT: Final = re.compile(r"^[ \t]*(?:module\.exports\s*=|export\s+default\b)", re.MULTILINE)
 _JAVASCRIPT: Final = re.compile(
     r"""(?P<comment>//[^\n]*|/\*.*?(?:\*/|\Z))
-      | "(?:[^"\\\n]|\\.)*"
+      | "(?:[^"\\\n]++|\\.)*+"?
       | '(?P<single>[^'"\\\n]*)' | `(?P<template>[^`"\\\n$]*)`
       | (?P<word>[\w$]+)(?P<colon>\s*:)?""",
     re.VERBOSE | re.DOTALL,
 )
-_LAST_COMMA: Final = re.compile(r'("(?:[^"\\\n]|\\.)*")|,(?=\s*[]}])')
+_LAST_COMMA: Final = re.compile(r'("(?:[^"\\\n]++|\\.)*+"?)|,(?=\s*[]}])')
 
 
 def read_source(path: Path) -> Source:
     """Return the text of a file. Raises `ValueError` with one line."""
     try:
         with path.open("rb") as file:
-            content = file.read(FILE_BYTES_MAX + 1)
+            pieces = iter(lambda: file.read(1 << 20), b"")  # one read would reserve the whole limit
+            content = b"".join(islice(pieces, (FILE_BYTES_MAX >> 20) + 1))
     except OSError as error:
         raise ValueError(f"{path}: {error.strerror}") from error
     if len(content) > FILE_BYTES_MAX:
@@ -168,6 +171,9 @@ def _check_yaml(source: Source) -> None:
         elif isinstance(event, yaml.CollectionEndEvent):
             anchor, before = opened.pop()
             sizes[anchor] = values - before
+        elif isinstance(event, yaml.ScalarEvent):
+            sizes[event.anchor] = len(event.value) // _CHARACTERS_OF_A_VALUE
+            values += sizes[event.anchor]
         elif isinstance(event, yaml.AliasEvent):
             place = f"{source.name}:{event.start_mark.line + 1}"
             if any(anchor == event.anchor for anchor, _ in opened):
@@ -202,6 +208,8 @@ def _loader(yaml_1_2: bool) -> Any:
 
     def number(loader: Any, node: Any) -> Any:
         """Return a number, or its text if the number would be written differently: 007, 1.10, 12:30."""
+        if ":" in node.value:  # base 60 takes quadratic time
+            return node.value
         value = yaml.CSafeLoader.yaml_constructors[node.tag](loader, node)
         return value if str(value) == node.value else node.value
 

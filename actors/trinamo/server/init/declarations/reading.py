@@ -120,6 +120,9 @@ class Reading:
     _documents: dict[Path, tuple[Source, Any]] = attrs.field(factory=dict)
     _entered: set[Hashable] = attrs.field(factory=set)
     _steps: int = 0
+    _characters: int = 0  # less than those of a step
+    matching_seconds: float = 0
+    """The CPU time that regular expressions of the user have taken."""
 
     def region(self, named: object = None) -> str | None:
         """Return the Region of tables for which a file names this one. None if nothing names one."""
@@ -166,9 +169,14 @@ class Reading:
         if self._steps > STEPS_MAX:
             raise Unbounded(f"{source}: this expands to more than {STEPS_MAX:,} values")
 
+    def spend_text(self, source: Source, length: int) -> None:
+        """Count characters as steps. Raises `Unbounded`."""
+        steps, self._characters = divmod(self._characters + length, _CHARACTERS_OF_A_STEP)
+        self.spend(source, steps)
+
     def join(self, source: Source, separator: str, parts: list[str]) -> str:
         """Return a text of parts. Its length counts as steps, since texts can double with each reference."""
-        self.spend(source, (sum(map(len, parts)) + len(separator) * len(parts)) // _CHARACTERS_OF_A_STEP)
+        self.spend_text(source, sum(map(len, parts)) + len(separator) * len(parts))
         return separator.join(parts)
 
     @contextmanager

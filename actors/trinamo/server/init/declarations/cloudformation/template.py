@@ -27,8 +27,8 @@ STACKS: Final = {"AWS::CloudFormation::Stack": "TemplateURL", "AWS::Serverless::
 _STACK_NAME: Final = "stack"
 _STEPS_OF_AN_ITERATION: Final = 10  # it takes as long as so many values
 _LOOP: Final = "Fn::ForEach::"
-_PLACEHOLDER: Final = re.compile(r"\$\{(!?)([^}]+)\}")
-_DYNAMIC_REFERENCE: Final = re.compile(r"\{\{resolve:[\w-]+:([^}]+)\}\}")
+_PLACEHOLDER: Final = re.compile(r"\$\{(!?)([^{}]+)\}")
+_DYNAMIC_REFERENCE: Final = re.compile(r"\{\{resolve:[\w-]+:([^{}]+)\}\}")
 
 
 @attrs.frozen
@@ -109,13 +109,18 @@ class Node:
 
     def _resolve(self, text: str) -> str:
         """Replace dynamic references, such as `{{resolve:ssm:NAME}}`."""
+        self.template.reading.spend_text(self.source, len(text))
         require = self.template.reading.require
         return _DYNAMIC_REFERENCE.sub(
             lambda at: require(at[1], self.source, f"{at[0]} is only known on AWS"), text
         )
 
     def _name(self, key: str) -> str:
+        self.template.reading.spend_text(self.source, len(key))
         for identifier, value in self.loops.items() if "{" in key else ():
+            self.template.reading.spend_text(
+                self.source, key.count(f"{{{identifier}}}") * len(value) + len(value)
+            )
             key = key.replace(f"${{{identifier}}}", value)
             key = key.replace(f"&{{{identifier}}}", re.sub(r"[^A-Za-z0-9]", "", value))
         return key
@@ -189,6 +194,7 @@ class Node:
         node = self.template.root["Mappings"]
         for key in (name, *keys):  # YAML makes numbers and booleans of some keys
             written = members(node.chosen().value, node.source)
+            self.template.reading.spend_text(self.source, len(written))
             spelled = next((each for each in written if text_of(each, node.source) == key), key)
             node = node.chosen()[spelled]
         if node.value is not None:
@@ -198,7 +204,10 @@ class Node:
         raise ValueError(f"{self.source}: the mapping {name} has no {', '.join(keys)}")
 
     def _refer(self, name: str) -> Any:
-        return self.loops[name] if name in self.loops else self.template.refer(self._name(name), self.source)
+        if name not in self.loops:
+            return self.template.refer(self._name(name), self.source)
+        self.template.reading.spend_text(self.source, len(self.loops[name]))
+        return self.loops[name]
 
     def _substitute(self, text: str, values: "Node") -> str:
         parts = _PLACEHOLDER.split(text)

@@ -124,6 +124,7 @@ class Variables:
         return found
 
     def _interpolate(self, text: str, source: Source) -> Any:
+        self.reading.spend_text(source, len(text))
         pieces, position = [], 0
         while start := _START.search(text, position):
             alternatives, end = _split(text, start.start(), source)
@@ -138,6 +139,7 @@ class Variables:
         """Return the first alternative that has a value: `opt:stage, self:provider.stage, 'dev'`."""
         missing: list[tuple[str, str | None, str]] = []
         failure = None
+        self.reading.spend(source, len(alternatives))
         for written in alternatives:
             try:
                 if written.startswith(("'", '"')):

@@ -3,14 +3,16 @@
 import operator
 import re
 from collections.abc import Callable, Iterator, Mapping
+from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
 import attrs
 
-from trinamo.server.init.declarations.documents import parse, read_source
+from trinamo.server.init.declarations.documents import read_source
 from trinamo.server.init.declarations.reading import Reading
 from trinamo.server.init.declarations.source import Source, Unbounded, Unresolved
+from trinamo.server.init.declarations.terraform.expansion import EXPANDING, Expansion
 from trinamo.server.init.declarations.terraform.functions import FUNCTIONS
 from trinamo.server.init.declarations.terraform.syntax import (
     Expression,
@@ -193,11 +195,11 @@ class Scope:
         own: dict[str, Callable[..., Any]] = {
             "file": self._file,
             "fileexists": lambda path: self._path(path).is_file(),
-            "join": self._join,
             "templatefile": self._template_file,
-            "yamldecode": self._yaml,
         }
         function = own.get(name) or FUNCTIONS.get(name)
+        if name in EXPANDING:
+            function = partial(EXPANDING[name], Expansion(self.reading, self.source))
         if function is None:
             raise Unresolved(
                 f"{self.source}: the function {name} is not evaluated here: give the output of `terraform show -json`"
@@ -214,6 +216,10 @@ class Scope:
             "merge",
         ):  # these do not look into their elements
             self._weigh(arguments)
+        elif name == "merge":
+            self.reading.spend(
+                self.source, sum(len(each) for each in arguments if isinstance(each, dict)) // 100
+            )
         try:
             result = function(*arguments)
         except (Unresolved, Unbounded):
@@ -224,30 +230,19 @@ class Scope:
         return known(result)
 
     def _weigh(self, value: Any, *, needs_all: bool = False) -> None:
-        """Count a whole value as steps. References make values that are small in memory, but huge for who visits them."""
-        if needs_all:
-            known(value)
-        self.reading.spend(self.source, len(value) // 100 if isinstance(value, str) else 0)
-        if isinstance(value, list | dict):
-            self.reading.spend(self.source, 1 + len(value) // 10)
-            for each in value.values() if isinstance(value, dict) else value:
-                self._weigh(each, needs_all=needs_all)
+        Expansion(self.reading, self.source).weigh(value, needs_all=needs_all)
 
     def _path(self, path: str) -> Path:
         return Path(self.resolve("path", self.source)["root"], path)
 
     def _file(self, path: str) -> str:
-        return read_source(self._path(path)).text
+        content = read_source(self._path(path)).text
+        self.reading.spend_text(self.source, len(content))
+        return content
 
     def _template_file(self, path: str, variables: Mapping[str, Any]) -> Any:
         with self.reading.evaluating(("template", path), self.source, path):
             return self.bind(variables)._json(self._file(path))
-
-    def _yaml(self, content: str) -> Any:
-        return parse(Source("the text.yaml", content))
-
-    def _join(self, separator: str, *lists: list[Any]) -> str:
-        return self.reading.join(self.source, separator, [text(each) for values in lists for each in values])
 
     def _loop(self, header: Tree) -> Iterator["Scope"]:
         """Yield a scope for each element of `for key, value in collection`."""

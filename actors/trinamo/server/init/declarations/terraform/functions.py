@@ -1,4 +1,7 @@
-"""Those of Terraform's functions that compute names, keys and tags. `try` and `can` are part of the expressions."""
+"""Those of Terraform's functions that compute names, keys and tags.
+
+`try` and `can` are part of the expressions. Functions with results far larger than their arguments are in `expansion`.
+"""
 
 import base64
 import csv
@@ -9,49 +12,13 @@ import math
 import posixpath
 import re
 from collections.abc import Callable, Iterator, Mapping
-from itertools import islice, product
+from itertools import islice
 from typing import Any, Final
 
 from trinamo.server.init.declarations.reading import STEPS_MAX
 from trinamo.server.init.declarations.terraform.values import Set, boolean, known, number, pairs, text
 
 _RANGE_MAX: Final = 1024  # Terraform's
-_VERB: Final = re.compile(r"%([-+ 0]*[0-9]{0,3}(?:\.[0-9]{1,2})?)(?:\[([0-9]+)\])?(.)")
-
-
-def _format(template: str, *values: Any) -> str:
-    remaining = list(values)
-
-    def replace(match: re.Match[str]) -> str:
-        flags, position, verb = match.groups()
-        if verb == "%":
-            return "%"
-        value = values[int(position) - 1] if position else remaining.pop(0)
-        if verb in "svtq":
-            return f"%{flags}s" % (json.dumps(text(value)) if verb == "q" else text(value))
-        return f"%{flags}{verb}" % number(value)
-
-    return _VERB.sub(replace, template)
-
-
-def _format_list(template: str, *values: Any) -> list[str]:
-    count = max((len(each) for each in values if isinstance(each, list)), default=1)
-    columns = [each if isinstance(each, list) else [each] * count for each in values]
-    return [_format(template, *row) for row in zip(*columns, strict=True)]
-
-
-def _replace(subject: Any, old: str, new: Any) -> str:
-    subject, new = text(subject), text(new)
-    if len(subject) * len(new) > 100 * STEPS_MAX:
-        raise ValueError("the result would be too long")
-    if len(old) > 1 and old[0] == old[-1] == "/":
-        return re.sub(old[1:-1], re.sub(r"\$\{?(\w+)\}?", r"\\g<\1>", new.replace("\\", "\\\\")), subject)
-    return str(subject.replace(old, new))
-
-
-def _matches(pattern: str, subject: str) -> list[Any]:
-    found = re.finditer(pattern, subject)
-    return [match.groupdict() or list(match.groups()) or match[0] for match in found]
 
 
 def _rows(content: str) -> list[dict[str, str]]:
@@ -107,10 +74,6 @@ def _digest(algorithm: str) -> Callable[[Any], str]:
     return lambda value: hashlib.new(algorithm, text(value).encode(), usedforsecurity=False).hexdigest()
 
 
-def _plain(value: Any) -> Any:
-    return dict(known(value))
-
-
 FUNCTIONS: Final[dict[str, Callable[..., Any]]] = {
     "abs": lambda value: abs(number(value)),
     "alltrue": lambda values: all(map(boolean, values)),
@@ -126,18 +89,12 @@ FUNCTIONS: Final[dict[str, Callable[..., Any]]] = {
     "contains": lambda values, value: value in map(known, values),
     "csvdecode": _rows,
     "dirname": posixpath.dirname,
-    "distinct": lambda values: list(
-        {json.dumps(each, sort_keys=True, default=_plain): each for each in values}.values()
-    ),
     "element": lambda values, index: values[int(number(index)) % len(values)],
     "endswith": str.endswith,
     "flatten": lambda values: _bounded(_flatten(values)),
     "floor": lambda value: math.floor(number(value)),
-    "format": _format,
-    "formatlist": _format_list,
     "index": lambda values, value: [known(each) for each in values].index(value),
     "jsondecode": json.loads,
-    "jsonencode": lambda value: json.dumps(value, separators=(",", ":"), sort_keys=True, default=_plain),
     "keys": sorted,
     "length": len,
     "list": lambda *values: list(values),
@@ -151,16 +108,8 @@ FUNCTIONS: Final[dict[str, Callable[..., Any]]] = {
     "nonsensitive": known,
     "one": lambda values: values[0] if len(values) == 1 else _first(iter([] if values else [None])),
     "range": _range,
-    "regex": lambda pattern, subject: _matches(pattern, subject)[0],
-    "regexall": _matches,
-    "replace": _replace,
     "reverse": lambda values: values[::-1],
     "sensitive": known,
-    "setintersection": lambda first, *others: Set(
-        each for each in first if all(each in other for other in others)
-    ),
-    "setproduct": lambda *sets: _bounded(map(list, product(*sets))),
-    "setsubtract": lambda first, second: Set(each for each in first if each not in second),
     "setunion": lambda *sets: Set(each for values in sets for each in values),
     "sha1": _digest("sha1"),
     "sha256": _digest("sha256"),
@@ -178,7 +127,7 @@ FUNCTIONS: Final[dict[str, Callable[..., Any]]] = {
     "tonumber": _unless_null(number),
     "toset": _unless_null(Set),
     "tostring": _unless_null(text),
-    "trim": str.strip,
+    "trim": lambda value, characters=None: str.strip(value, characters and "".join(set(characters))),
     "trimprefix": str.removeprefix,
     "trimspace": str.strip,
     "trimsuffix": str.removesuffix,

@@ -15,6 +15,7 @@ from trinamo.gateway.http.protocol import DEFAULT_REGION
 from trinamo.model.requests.arns import aws_partition
 from trinamo.server.init.declarations.reading import TABLES_MAX, Reading, advice, table_arn
 from trinamo.server.init.declarations.source import Source, Unbounded, Unresolved
+from trinamo.server.init.declarations.terraform.expansion import Expansion
 from trinamo.server.init.declarations.terraform.expressions import Invalid, Scope
 from trinamo.server.init.declarations.terraform.files import Files, module_directory, read_module, read_values
 from trinamo.server.init.declarations.terraform.resources import TABLE
@@ -56,7 +57,10 @@ class Body(Mapping[str, Any]):
         if name in self.block.arguments:
             expression = self.block.arguments[name]
             with self.scope.reading.evaluating((id(self), name), expression.source, name):
-                return self.scope.evaluate(expression)
+                value = self.scope.evaluate(expression)
+            if isinstance(value, list | dict):
+                Expansion(self.scope.reading, expression.source).weigh(value)
+            return value
         if name not in self:
             raise KeyError(name)
         return [body for block in self.block.blocks if _name(block) == name for body in self._expand(block)]
