@@ -1,0 +1,32 @@
+"""CSV: the server and the command read what was written, and give items or their own errors for a damaged file."""
+
+import io
+
+from fuzzers.items import check_any, comparable, read_by_command, read_by_server, value
+from fuzzers.mutation import damaged, text
+from trinamo.cli.formats.csv_cells import cell_of
+from trinamo.cli.formats.csv_files import Dialect, write_csv
+from trinamo.formats.records import InputFormat
+
+
+def check(random, directory):
+    model = {f"c{text(random)}{at}": value(random, 1) for at in range(random.randint(1, 4))}
+    model = {name: each for name, each in model.items() if cell_of(each)}
+    items = [
+        {"id": {"S": text(random, 1)}} | {name: each for name, each in model.items() if random.random() < 0.8}
+        for _ in range(random.randint(1, 4))
+    ]
+    delimiter, file = random.choice(",;\t|"), io.BytesIO()
+    types = write_csv(items, ["id", *model], file, Dialect(delimiter))
+    content, format_ = file.getvalue(), InputFormat("CSV", delimiter=delimiter)
+    if b"\x00" in content or random.random() < 0.7:  # the command takes NUL for a sign of a binary file
+        dialect = Dialect(
+            random.choice((None, delimiter)), types, random.random() < 0.2, random.random() < 0.2
+        )
+        return check_any(damaged(random, content), format_, "csv", dialect)
+    as_strings = [{name: {"S": cell_of(each)} for name, each in item.items()} for item in items]
+    assert read_by_server(content, format_) == as_strings, content
+    assert comparable(read_by_command(content, "csv", Dialect(delimiter, types))) == comparable(items), (
+        content
+    )
+    return "exact"
