@@ -45,7 +45,9 @@ def test_a_record_beyond_a_limit_ends_its_file(kind):
         simpleion.dumps(FIRST, binary=True) + make() if "binary" in kind else b'{Item:{id:"a"}}' + make()
     )
     assert first == {"Item": {"id": {"S": "a"}}}
-    assert second.is_last and reason in second.reason and "item 2" in second.reason
+    assert second.is_last
+    assert reason in second.reason
+    assert "item 2" in second.reason
 
 
 @pytest.mark.slow

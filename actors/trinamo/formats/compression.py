@@ -3,18 +3,18 @@
 import gzip
 import sys
 import zlib
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import IO, Any, Final, cast
 
 from trinamo.formats.errors import MissingExtra
-from trinamo.formats.streams import PIECE_SIZE, joined, peek, pieces_of
+from trinamo.formats.streams import PIECE_SIZE, joined, peek
 
 READ_ERRORS: Final = (OSError, EOFError, zlib.error)
 """What reading a damaged or cut file raises."""
 ENDINGS: Final = {".gz": "GZIP", ".zst": "ZSTD"}
 _MAGIC: Final = {b"\x1f\x8b": "GZIP", b"\x28\xb5\x2f\xfd": "ZSTD"}
 IDLE_MAX: Final = 512 << 10
-"""Bytes of padding and empty members in a gzip file. One read skips them all, and no other task runs meanwhile."""
+"""Bytes of padding and empty members or frames. One read skips them all, and no other task runs meanwhile."""
 GZIP_LEVEL: Final = 4  # much faster than the default of 9, and files are hardly larger
 
 
@@ -26,7 +26,7 @@ def compression_of(head: bytes) -> str:
 def decompressed(file: IO[bytes], compression: str) -> IO[bytes]:
     """Return the content of a file. Raises `MissingExtra`; reading it raises `READ_ERRORS`."""
     if compression == "GZIP":
-        return joined(_gzip_pieces(file))
+        return joined(_pieces(file, lambda counted: gzip.GzipFile(fileobj=counted, mode="rb")))
     return joined(_zstd_pieces(_zstd(), file)) if compression == "ZSTD" else file
 
 
@@ -44,6 +44,9 @@ class _Counted:
         self._file = file
         self._count = 0
 
+    def seekable(self) -> bool:
+        return False
+
     def reset(self) -> None:
         self._count = 0
 
@@ -55,9 +58,9 @@ class _Counted:
         return data
 
 
-def _gzip_pieces(file: IO[bytes]) -> Iterator[bytes]:
+def _pieces(file: IO[bytes], open_content: Callable[[Any], Any]) -> Iterator[bytes]:
     counted = _Counted(file)
-    content = gzip.GzipFile(fileobj=cast(IO[bytes], counted), mode="rb")
+    content = open_content(counted)
     while piece := content.read1(PIECE_SIZE):
         counted.reset()
         yield piece
@@ -68,7 +71,7 @@ def _zstd_pieces(zstd: Any, file: IO[bytes]) -> Iterator[bytes]:
     if not head:
         return  # as for gzip, an empty file has no content
     try:
-        yield from pieces_of(zstd.ZstdFile(whole))
+        yield from _pieces(whole, zstd.ZstdFile)
     except zstd.ZstdError as error:
         raise OSError(str(error)) from None
 

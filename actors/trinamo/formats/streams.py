@@ -7,6 +7,8 @@ from typing import IO, Any, Final
 
 LINE_SIZE_MAX: Final = 64 << 20
 """A compressed file can hold a line of 1 GB in 1 MB. Items are far smaller: the JSON of one has up to 4 MB."""
+SEPARATORS_MAX: Final = 1_000_000
+"""In one record. Each short value takes about 100 bytes of memory, and an item has at most 409,600 values."""
 PIECE_SIZE: Final = 64 << 10
 
 

@@ -26,7 +26,7 @@ from trinamo.cli.formats.csv_cells import (
 from trinamo.cli.formats.csv_header import LINES_MAX, Header, find_header
 from trinamo.cli.formats.files import decoded
 from trinamo.formats.errors import FileError, InvalidFile
-from trinamo.formats.streams import LINE_SIZE_MAX, joined
+from trinamo.formats.streams import LINE_SIZE_MAX, SEPARATORS_MAX, joined
 
 _CELL_MAX: Final = 16 * 1024 * 1024  # an item has at most 400 KB; base64 and escapes make it longer
 _HEAD_SIZE_MAX: Final = 1 << 20  # of the lines in which the header is looked for
@@ -69,15 +69,25 @@ def read_csv(file: IO[bytes], name: str, dialect: Dialect, options: ReadOptions)
         head, name, dialect.delimiter, {*options.key_types, *options.key, *dialect.types}, unescape, options
     )
     columns = _Columns(header, name, dialect, options)
-    body = itertools.chain(head[header.last_line :], lines)
-    rows = csv.reader(body, delimiter=header.delimiter, skipinitialspace=header.spaced, strict=True)
-    begin = header.last_line + 1
+    begin, size, separators = header.last_line + 1, 0, 0
+
+    def body() -> Iterator[str]:
+        """Yield the lines below the header. With quotes, a row may have any number of them."""
+        nonlocal size, separators
+        for line in itertools.chain(head[header.last_line :], lines):
+            size, separators = size + len(line), separators + line.count(header.delimiter)
+            if size > LINE_SIZE_MAX or separators > SEPARATORS_MAX:
+                limits = f"{LINE_SIZE_MAX >> 20} MB or {SEPARATORS_MAX:,} delimiters"
+                raise InvalidFile(f"{name}:{begin}: more than {limits} in one row")
+            yield line
+
+    rows = csv.reader(body(), delimiter=header.delimiter, skipinitialspace=header.spaced, strict=True)
     try:
         for row in rows:
             where = f"{name}:{begin}"
             if any(row) and (item := columns.item_of(row, where)) is not None:
                 yield put(item, where)
-            begin = header.last_line + rows.line_num + 1
+            begin, size, separators = header.last_line + rows.line_num + 1, 0, 0
     except csv.Error as error:
         line = header.last_line + rows.line_num
         if "expected after" in str(error):

@@ -14,6 +14,7 @@ import attrs
 from trinamo.cli.common.values import TYPES
 from trinamo.cli.formats.changes import ReadOptions, listed
 from trinamo.formats.errors import InvalidFile
+from trinamo.formats.streams import SEPARATORS_MAX
 
 LINES_MAX: Final = 50  # in which the header is looked for
 _DELIMITERS: Final = ",;\t|"
@@ -87,6 +88,8 @@ def _headers_at(
 ) -> Iterator[Header]:
     """Yield what a row would be as the header, with each delimiter."""
     for delimiter in delimiters:
+        if lines[at].count(delimiter) > SEPARATORS_MAX:
+            continue
         try:
             rows = csv.reader(lines[at:], delimiter=delimiter)
             cells = next(rows)

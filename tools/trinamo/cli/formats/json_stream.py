@@ -10,7 +10,7 @@ from typing import Any, Final
 
 from trinamo.cli.common.values import Digits, NotPlainJson, reject_constant
 from trinamo.formats.errors import InvalidFile
-from trinamo.formats.streams import LINE_SIZE_MAX, PIECE_SIZE
+from trinamo.formats.streams import LINE_SIZE_MAX, PIECE_SIZE, SEPARATORS_MAX
 
 _DECODER: Final = json.JSONDecoder(parse_int=Digits, parse_float=Digits, parse_constant=reject_constant)
 _NOT_BLANK: Final = re.compile(r"[^ \t\r\n]")
@@ -77,6 +77,10 @@ class JsonStream:
                 cut = error.pos + _TOKEN_MAX > len(self._text) or error.msg.startswith("Unterminated")
                 if cut and len(self._text) - self._at > size_max:
                     raise TooLarge from None
+                if cut and sum(self._text.count(each, self._at) for each in ",[{") > 3 * SEPARATORS_MAX:
+                    raise InvalidFile(
+                        f"{self.where()}: more than {SEPARATORS_MAX:,} values in one JSON value"
+                    ) from None
                 if not (cut and self._read()):
                     raise self._syntax_error(error.msg, error.pos) from None
             except NotPlainJson as error:

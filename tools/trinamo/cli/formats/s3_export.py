@@ -76,7 +76,7 @@ def _find_export(path: Path) -> Path | None:
 def _load(path: Path) -> dict[str, Any]:
     try:
         loaded = json.loads(path.read_bytes())
-    except (OSError, ValueError) as error:
+    except (OSError, ValueError, RecursionError) as error:
         raise InvalidFile(f"{path}: {error}") from None
     if not isinstance(loaded, dict):
         raise InvalidFile(f"{path} is not a manifest")
@@ -100,7 +100,7 @@ def _listed(export: Path, line: bytes) -> DataFile:
         listed = json.loads(line)
         key = str(listed["dataFileS3Key"])
         file = DataFile(_path_of(export, key), int(listed["itemCount"]), listed.get("md5Checksum"))
-    except (ValueError, LookupError, TypeError) as error:
+    except (ValueError, LookupError, TypeError, OverflowError, RecursionError) as error:
         raise InvalidFile(f"{export / FILES}: {type(error).__name__}: {error}") from None
     if not file.path.is_file():
         raise InvalidFile(f"{file.path} is listed in the manifest, but missing")
