@@ -123,7 +123,7 @@ async def test_the_other_replicas_can_be_changed_and_deleted_while_one_drains(au
 
 
 @pytest.mark.parametrize(
-    ("way", "fault"), [("UpdateTable", "outage"), ("DeleteTable", "lag"), ("DeleteTable", "cut")]
+    ("way", "fault"), [("UpdateTable", "outage"), ("DeleteTable", "lag"), ("reset", "cut")]
 )
 async def test_writes_that_a_fault_holds_back_are_listed_as_lost(autojump_clock, way, fault):
     async with global_table(EU, partitions=2) as table:

@@ -78,7 +78,7 @@ class ClusterRegions:
             await self._records.wait_until_stable(address)
         elif self._records.settled:
             await self._wait_until_active(address, new)
-            await self._replicas.exchange(self._records.known(new))  # so that all links are up
+            await self._replicas.wait_for_links(self._records.known(new))
         shown = table.replicas
         assert shown is not None, "it has the new replica"
         others = tuple(each for each in shown.others if each.address.region != new.region)

@@ -80,7 +80,7 @@ class Replicas:
                     "requests may miss writes of other Regions: replication lags", table=table.address.arn
                 )
 
-    async def exchange(self, table: TableRecord | None) -> None:
+    async def wait_for_links(self, table: TableRecord | None) -> None:
         """Wait until the other Regions have the writes of a table, and in settled mode the reverse. Warns if they do not."""
         if table is None or not table.peers:
             return
@@ -92,9 +92,9 @@ class Replicas:
                 "replica has not exchanged all writes with the other Regions", table=table.address.arn
             )
 
-    async def before_removal(self, table: TableRecord) -> None:
-        """Deliver the writes of a replica that a reset will remove at once, or count them as lost."""
-        await self.exchange(table)
+    async def exchange(self, table: TableRecord) -> None:
+        """Exchange the last writes of a replica that a reset will remove at once. Those that stay behind count as lost."""
+        await self.wait_for_links(table)
         routes = self._view.routes.get(table.table_id)
         if routes is None or table.journal:  # a journal has all writes of a strong table
             return
