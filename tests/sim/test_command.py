@@ -14,7 +14,7 @@ from trinamo.sim.command import sim
 from trinamo.sim.network import Hub
 from trinamo.sim.run import Settings
 
-BUG = "entries are never taken out"  # of an index: found in nearly every seed of that workload
+BUG = "a GSI never deletes entries"  # found in nearly every seed of the index workload
 SHORT = ("--minutes", "0.02")
 
 

@@ -1,49 +1,63 @@
-"""A simulator that finds nothing proves nothing: each planted bug is found by the seed that is kept for it.
+"""A check that cannot fail proves nothing: each planted bug causes the failure that it states."""
 
-The seeds are in `found.json`, which `python -m sim.hunt --keep` writes. Bugs that show in a single partition take less than a second
-each and are looked for in every run of the tests. Those that need a whole cluster take seconds each: `tools/test --all` hunts for
-them.
-"""
-
+import attrs
 import pytest
 
-from sim.hunt import UNPROVEN, found
-from sim.planted import PLANTED, Planted
-from sim.planted.planting import run_partition, run_plain
+from sim.planted import PLANTED
+from sim.planted.bug import DoesNotFit
+from sim.planted.scenarios import Directed
 
-FOUND = found()
-CASES = [
-    pytest.param(name, seed, id=name, marks=() if PLANTED[name].run is run_partition else pytest.mark.soak)
-    for name, seed in FOUND.items()
-]
+each_bug = pytest.mark.parametrize("bug", PLANTED.values(), ids=PLANTED)
 
 
-SEEDS = 30
-"""Any change of the code changes the runs. If the kept seed no longer shows a bug, one of these does."""
-PLAIN_SEEDS = 100
-"""The same for the bugs that get no workload and no faults of their own."""
+@each_bug
+def test_a_planted_bug_fits_the_code_and_its_scenario(bug):
+    with bug.planted():
+        bug.scenario.check_fit()
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("name", "seed"), CASES)
-def test_a_planted_bug_is_found(name: str, seed: int) -> None:
-    others = range(PLAIN_SEEDS if PLANTED[name].run is run_plain else SEEDS)
-    assert any(PLANTED[name].found_by(each) for each in (seed, *others))
+@each_bug
+def test_a_planted_bug_is_found_for_its_own_reason(bug):
+    bug.find()
 
 
-@pytest.mark.soak
-def test_every_planted_bug_is_found() -> None:
-    assert list(FOUND) == [name for name in PLANTED if name not in UNPROVEN]
+VOTES_TWICE = PLANTED["a node votes twice in a term"]
+
+
+@pytest.mark.parametrize(
+    ("changes", "complaint"),
+    [
+        ({"old": "member.ballot"}, "0 times"),
+        ({"old": "member.vote"}, r"[2-9] times"),
+        ({"new": "member.ballot or"}, "does not use ballot"),
+        ({"new": "ballot or"}, "does not use ballot"),
+        ({"scenario": Directed("raft.test_core", "test_that_was_removed")}, "has no test_that_was_removed"),
+        ({"scenario": attrs.evolve(VOTES_TWICE.scenario, arguments={"term": 1})}, "other parameters"),
+    ],
+)
+def test_a_bug_that_no_longer_fits_is_rejected(changes, complaint):
+    with pytest.raises(DoesNotFit, match=complaint):
+        test_a_planted_bug_fits_the_code_and_its_scenario(attrs.evolve(VOTES_TWICE, **changes))
+
+
+@pytest.mark.parametrize(
+    ("changes", "complaint"),
+    [
+        ({"new": "member.vote_withheld() or", "reason": "."}, "the planted code crashed: .*TypeError"),
+        ({"reason": "is not linearizable"}, "no run failed with .*\nassert "),
+        ({"new": VOTES_TWICE.old}, "no run failed with .*\npassed"),
+    ],
+    ids=["crash", "other failure", "no failure"],
+)
+def test_a_bug_is_not_found_unless_it_causes_its_failure(changes, complaint):
+    with pytest.raises(AssertionError, match=complaint):
+        attrs.evolve(VOTES_TWICE, **changes).find()
 
 
 @pytest.mark.slow
-def test_nothing_is_found_where_nothing_is_planted() -> None:
-    seeds = {seed for name, seed in FOUND.items() if PLANTED[name].run is run_partition}
-    for seed in sorted(seeds):
-        assert run_partition(seed).failures == ()
-
-
-@pytest.mark.parametrize("planted", PLANTED.values(), ids=PLANTED)
-def test_a_bug_replaces_something_that_exists(planted: Planted) -> None:
-    with planted.planted():
-        pass
+def test_a_crash_that_a_worker_only_logs_does_not_count():
+    bug = PLANTED["recovery aborts a committed transaction"]
+    broken = attrs.evolve(bug, new="transaction)", reason=".")
+    with pytest.raises(AssertionError, match=r"the planted code crashed: .*TypeError"):
+        broken.find()

@@ -12,7 +12,6 @@ from pathlib import Path
 import pytest
 
 from sim.group import SimulatedGroup
-from sim.planted.moves import STALE_ASSIGNMENTS
 from trinamo.sim.chaos import JOINS_AND_LEAVES
 from trinamo.sim.cluster import SimulatedCluster
 from trinamo.sim.run import Build, Settings, run_seed
@@ -80,7 +79,8 @@ def test_replicas_move_while_nodes_join_leave_and_crash() -> None:
 @pytest.mark.parametrize("seed", range(20))
 def test_leaders_that_missed_a_move_do_not_undo_it(seed: int) -> None:
     """This fault is not among the usual ones."""
-    report = STALE_ASSIGNMENTS(seed)
+    settings = Settings(seed, nodes=3, workload="append", think_mean_s=0.2, faults=("stale assignments",))
+    report = run_seed(settings, SimulatedCluster)
     assert not report.failures, "\n".join([str(report), *report.failures])
 
 

@@ -1,50 +1,12 @@
-"""Bugs that are planted on purpose, to test the simulator. Each breaks one rule of the protocols by replacing a function for a while.
+"""Bugs that are planted on purpose, to show that the simulator and the directed tests can fail.
 
-`python -m sim.hunt` (with `tests/` on the path) searches for the first seed that finds each of them, and prints a table. `--keep` writes the seeds to
-`found.json`; the tests run that one seed for each bug.
+`bug.py` defines a bug, and `scenarios.py` the runs that find one. The other modules list the bugs by mechanism.
 """
 
-from sim.planted import (
-    backups,
-    disks,
-    feed,
-    idle,
-    indexes,
-    kinesis,
-    modes,
-    moves,
-    queries,
-    regions,
-    replication,
-    splits,
-    strong,
-    tables,
-    throttling,
-    transactions,
-    triggers,
-    undirected,
-)
-from sim.planted.planting import PLANTED, Planted
+from sim.planted import backups, feeds, regions, replication, splits, tables, transactions
 
-__all__ = [
-    "PLANTED",
-    "Planted",
-    "backups",
-    "disks",
-    "feed",
-    "idle",
-    "indexes",
-    "kinesis",
-    "modes",
-    "moves",
-    "queries",
-    "regions",
-    "replication",
-    "splits",
-    "strong",
-    "tables",
-    "throttling",
-    "transactions",
-    "triggers",
-    "undirected",
-]
+PLANTED = {
+    bug.name: bug
+    for module in (replication, transactions, splits, feeds, tables, backups, regions)
+    for bug in module.BUGS
+}

@@ -1,0 +1,74 @@
+"""Bugs in the consumers of the change feed: GSIs, streams, Kinesis and triggers."""
+
+from sim.planted.bug import Bug
+from sim.planted.scenarios import Directed, whole_cluster
+from trinamo.partition.evaluation.feed_commands import apply_index_changes
+from trinamo.partition.state.global_indexes import GlobalIndex
+from trinamo.partition.state.settings import first_needed_entry
+from trinamo.partition.state.state_update import StateUpdate
+from trinamo.server.triggers.invoker import Invoker
+from trinamo.supervisor.feed.kinesis_delivery import KinesisWorker
+
+BUGS = (
+    Bug(
+        "a GSI never deletes entries",
+        GlobalIndex._add,
+        old="derived[bisect_right",
+        new="if change[2] is not None: derived[bisect_right",
+        scenario=whole_cluster("index", chaos_s=0.2),
+        reason="the table holds .* and its index",
+    ),
+    Bug(
+        "a GSI accepts changes out of order",
+        apply_index_changes,
+        old="position != request.after or ",
+        new="",
+        scenario=Directed(
+            "partition.test_feed", "test_an_index_takes_every_change_of_a_source_once_and_in_order"
+        ),
+        reason="assert await take.* a gap",
+    ),
+    Bug(
+        "the feed is trimmed as soon as its fastest consumer has read it",
+        first_needed_entry,
+        old="return min(",
+        new="return max(",
+        scenario=Directed(
+            "supervisor.test_late_workers",
+            "test_a_new_partition_waits_until_the_index_has_the_backfill_of_the_old_one",
+        ),
+        reason=r"assert await contents\(cluster, IndexName=",
+    ),
+    Bug(
+        "stream records have no old image",
+        StateUpdate.change_item,
+        old="self.record(key, old, item,",
+        new="self.record(key, None if item else old, item,",
+        scenario=whole_cluster("stream", chaos_s=0.3),
+        reason="held .*, and the record says None",
+    ),
+    Bug(
+        "an old image is read from before the batch of log entries",
+        StateUpdate.item,
+        old="key in self._items",
+        new="False",
+        scenario=whole_cluster("stream"),
+        reason="replicas differ",
+    ),
+    Bug(
+        "records that Kinesis rejected are not sent again",
+        KinesisWorker._put,
+        old="records = left",
+        new="records = []",
+        scenario=whole_cluster("kinesis"),
+        reason="was acknowledged, but not delivered",
+    ),
+    Bug(
+        "a trigger does not call a failed function again",
+        Invoker._call,
+        old="if error is None:\n",
+        new="if True:\n",
+        scenario=whole_cluster("trigger"),
+        reason="was acknowledged, but not delivered",
+    ),
+)
