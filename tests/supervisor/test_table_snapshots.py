@@ -2,6 +2,7 @@
 
 import tracemalloc
 from collections.abc import Awaitable, Callable
+from contextlib import suppress
 from functools import partial
 from typing import Any, TypeVar
 
@@ -11,8 +12,10 @@ import trio
 from trio.testing import MockClock
 
 from cluster.clusters import HERE, crash, node, running, spec, until
+from supervisor.splits import HeldRequests
+from supervisor.test_table_copies import back_up, recover
 from trinamo.actor import Request
-from trinamo.base import OperatingError, OutcomeUnknown, WrongEpoch
+from trinamo.base import DeadlineExceeded, OperatingError, OutcomeUnknown, WrongEpoch
 from trinamo.cluster import Catalog, PartitionRecord, Router
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.gateway.database import Put
@@ -20,8 +23,9 @@ from trinamo.model.tables.keys import KeyAttribute, encode_put_key
 from trinamo.model.tables.specs import IndexSpec, Projection, TableSpec, TableStatus
 from trinamo.model.values.items import encode_item
 from trinamo.model.values.sizes import item_size
-from trinamo.partition.messages.requests import CompareAndSwap, Read, Write
-from trinamo.server.control.snapshots import HOLD_S, requests_held
+from trinamo.partition.messages.history import Fill, RaiseClock
+from trinamo.partition.messages.requests import CompareAndSwap, Configure, Read
+from trinamo.server.control.snapshots import FILLING_MAX_S, HOLD_S, requests_held
 from trinamo.server.control.splits import split_table
 from trinamo.server.service.cluster import Cluster
 from trinamo.server.service.config import Config
@@ -61,8 +65,8 @@ class RecordingRouter(Router):
         self.written: list[int] = []
 
     async def call(self, route: PartitionRecord, request: Request[R]) -> R:
-        if isinstance(request, Write):
-            self.written.append(sum(len(write.item) for write in request.writes))
+        if isinstance(request, Fill):
+            self.written.append(sum(len(item) for _, _, item in request.rows))
         return await super().call(route, request)
 
 
@@ -141,7 +145,7 @@ async def test_a_restore_that_cannot_write_leaves_the_table(autojump_clock: Mock
     async with running() as cluster:
         copies = await copied(cluster)
         with pytest.raises(OutcomeUnknown):
-            await restore(cluster, copies, LossyRouter(cluster, Write, 1))
+            await restore(cluster, copies, LossyRouter(cluster, Fill, 1))
         assert await items(cluster) == {"before", "after"}
         assert only_shown(cluster)
 
@@ -332,3 +336,96 @@ async def test_a_kinesis_destination_gets_no_restored_items(autojump_clock):
         await trio.sleep(5)
         assert [b"after the restore" in record.data for record in received] == [True]
         nursery.cancel_scope.cancel()
+
+
+@pytest.mark.parametrize("step", [Fill, Configure, RaiseClock])
+@pytest.mark.parametrize("ending", ["error", "cancelled"])
+async def test_a_restore_that_fails_keeps_the_tables_that_it_should_replace(
+    autojump_clock, monkeypatch, step, ending
+):
+    async with running() as cluster:
+        one = node(cluster, "n1")
+        await one.database.tables.create(HERE, spec())
+        await recover(cluster)
+        await put(cluster, "before")
+        copies = await take(cluster)
+        await put(cluster, "after")
+        table_id, call, scope = one.view.tables[HERE].table_id, Router.call, trio.CancelScope()
+
+        async def fail(router, route, request):
+            if isinstance(request, step):
+                if ending == "cancelled":
+                    scope.cancel()
+                raise DeadlineExceeded("no leader")
+            return await call(router, route, request)
+
+        with monkeypatch.context() as patch, scope, suppress(DeadlineExceeded):
+            patch.setattr(Router, "call", fail)
+            await restore(cluster, copies)
+            pytest.fail("the restore has succeeded")
+        assert only_shown(cluster)
+        assert one.view.tables[HERE].table_id == table_id
+        assert await items(cluster) == {"before", "after"}
+
+
+async def test_a_late_write_of_a_restore_does_not_undo_the_write_of_a_user(autojump_clock, monkeypatch):
+    async with running() as cluster:
+        copies = await copied(cluster)
+        sent = HeldRequests(monkeypatch, Fill, lambda _, request: request.rows)
+        sent.release()
+        await restore(cluster, copies)
+        await put(cluster, "before", "changed")
+        await node(cluster, "n1").router.call(*sent.seen[0])
+        [item] = (await cluster.ask("Scan", {"TableName": HERE.name}))["Items"]
+        assert item["g"] == {"S": "changed"}
+
+
+async def test_a_restored_table_has_its_history_when_it_becomes_visible(autojump_clock):
+    async with running() as cluster:
+        one = node(cluster, "n1")
+        await one.database.tables.create(HERE, spec())
+        await recover(cluster)
+        await put(cluster, "before")
+        snapshot, starts = await cluster.snapshots.take(), []
+        one.view.subscribe(lambda _: starts.append(one.view.tables[HERE].history_since_us))
+        await cluster.snapshots.restore(snapshot)
+        assert starts
+        assert None not in starts
+        history = one.host.replicas[one.view.tables[HERE].partitions[0].partition].state.history
+        assert not history.totals.size
+        await put(cluster, "after")
+        await until(cluster, lambda: history.totals.size)
+
+
+async def backup_in_progress(cluster, monkeypatch):
+    await node(cluster, "n1").database.tables.create(HERE, spec())
+    await put(cluster, "before")
+    held = HeldRequests(monkeypatch, Fill)
+    await back_up(cluster)
+    return held
+
+
+async def test_a_snapshot_waits_for_a_backup_without_holding_requests(autojump_clock, monkeypatch):
+    async with running() as cluster, trio.open_nursery() as nursery:
+        held = await backup_in_progress(cluster, monkeypatch)
+
+        async def finish_later():
+            await trio.sleep(HOLD_S + 1)
+            assert not cluster.barrier.is_closed
+            held.release()
+
+        nursery.start_soon(finish_later)
+        await cluster.snapshots.restore(await cluster.snapshots.take())
+        [backup] = (await cluster.ask("ListBackups", {}))["BackupSummaries"]
+        assert backup["BackupStatus"] == "AVAILABLE"
+
+
+async def test_a_snapshot_fails_rather_than_leave_out_what_is_being_filled(autojump_clock, monkeypatch):
+    async with running() as cluster:
+        await backup_in_progress(cluster, monkeypatch)
+        begin = trio.current_time()
+        with pytest.raises(BadControlRequest, match=r"the backup first in .* is still being filled"):
+            await cluster.snapshots.take()
+        assert trio.current_time() - begin >= FILLING_MAX_S
+        with pytest.raises(DeadlineExceeded, match="still being filled"):
+            await take(cluster)  # as if the backup had begun just before the requests were held

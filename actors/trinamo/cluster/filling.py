@@ -1,4 +1,4 @@
-"""Writes the items of a table that is being filled: a backup, a restored table or an imported one.
+"""Writes the items of a table that is being filled: a backup, an import, or the restore of a backup or snapshot.
 
 Such a table is CREATING, and is not split. Any write may be repeated. After `end_filling`, none has an effect.
 """

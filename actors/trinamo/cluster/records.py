@@ -439,7 +439,7 @@ class TableRecord(Message):
     def keeps_history(self) -> bool:
         """Whether the partitions must keep the items that changes replace. A backup has no changes."""
         wanted = self.target_spec.recovery is not None or bool(self.holds)
-        return wanted and self.backup is None and not self.is_restoring
+        return wanted and self.backup is None
 
     @property
     def keeps_replicas(self) -> bool:

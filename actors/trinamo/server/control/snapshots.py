@@ -22,12 +22,20 @@ from trinamo.cluster.scalable_targets import copy_targets, replace_targets
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.model.scaling.targets import ScalableTarget
 from trinamo.server.control.live_cluster import LiveCluster, elsewhere, everywhere, live_node
-from trinamo.supervisor.tables.table_snapshots import TableCopy, restore_snapshot, take_snapshot
+from trinamo.supervisor.tables.table_snapshots import (
+    TableCopy,
+    restore_snapshot,
+    take_snapshot,
+    wait_until_filled,
+)
 from trinamo.world.spool import Spool
 
 SNAPSHOTS_MAX: Final = 64
 HOLD_S: Final = 10.0  # the lease: longer than a read waits for an election
 RENEW_AFTER_S: Final = 1.0
+FILLING_MAX_S: Final = (
+    20.0  # for backups, restores, imports and new replicas. Requests are not held meanwhile
+)
 
 Chosen = Callable[[TableRecord], bool]
 
@@ -117,6 +125,9 @@ class Snapshots:
         with ExitStack() as on_failure:
             on_failure.callback(spool.close)
             try:
+                await wait_until_filled(
+                    node.catalog, tables_of(account, region), node.world.clock, FILLING_MAX_S
+                )
                 async with requests_held(self._cluster, id_) as renew:
                     copies = await take_snapshot(
                         node.catalog, node.router, tables_of(account, region), node.world.clock, spool, renew

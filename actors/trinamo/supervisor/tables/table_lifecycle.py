@@ -60,9 +60,9 @@ class TableLifecycle(WorkerSet[Key]):
         return _TransitionWorker(self, key)
 
     def pending(self, table: TableRecord) -> dict[str, Transition]:
-        """Return the pending transitions of a table, by name. A table that is being restored has none."""
+        """Return the pending transitions of a table, by name. A hidden table of a restore only begins its history."""
         if table.is_restoring:
-            return {}
+            return {_HISTORY: partial(fix_moments, self.context)} if table.history_is_pending else {}
         if table.filling is not None:  # an import has a worker of its own
             return {"copy": partial(copy_items, self.context)} if table.filling.source else {}
         if table.is_journal and len(table.peers) < 2:

@@ -11,6 +11,8 @@ catalog replaces the old tables with the new ones. The caller must prevent write
 4. Items are streamed to a spool and back in slices, so a table need not fit into memory.
 5. The members of a global table are copied with their stamps and tombstones, so they converge after a restore. Those that
    are restored together are a global table again. One that is restored alone is a table of its own.
+6. A snapshot has every chosen table. It waits for those that are being filled, and fails if that takes too long.
+7. The history of a table with PITR begins before the table is visible, so it has every write of a user.
 """
 
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
@@ -25,16 +27,15 @@ import trio
 from trinamo.base import DeadlineExceeded, OperatingError, OutcomeUnknown, WorkIsOver, WrongEpoch
 from trinamo.base.log import Logger
 from trinamo.cluster.catalog import Catalog, Change, Tables
-from trinamo.cluster.filling import wait_for_index
+from trinamo.cluster.filling import end_filling, fill, wait_for_index
 from trinamo.cluster.records import RESTORING, Counters, PartitionRecord, TableRecord
 from trinamo.cluster.router import Router
 from trinamo.cluster.tasks import for_each
 from trinamo.cluster.transitions import complete, update_streams
 from trinamo.cluster.view import Routes
 from trinamo.model.tables.specs import TableStatus, stream_label
-from trinamo.partition.evaluation.writes import INDEX_LAGS
 from trinamo.partition.messages.replication import ReadStamped, Replicate, StampedRow
-from trinamo.partition.messages.requests import ItemWrite, Read, WaitForIndex, Write, WriteKind
+from trinamo.partition.messages.requests import Read
 from trinamo.partition.messages.transactions import PreparedTransactions, ReadPrepared
 from trinamo.partition.reads.reads import ROWS_PER_SLICE
 from trinamo.partition.state.stored import item_of, size_of
@@ -45,7 +46,8 @@ from trinamo.world.spool import Spool
 
 _SIZE_AT_ONCE: Final = 1 << 20
 _PREPARED_CHECK_S: Final = 0.05  # between two checks whether all prepared transactions are finished
-_COPY_WAIT_MAX_S: Final = 2.0  # for a backup or restore that has just begun; a longer one is left out
+_FILLING_MAX_S: Final = 5.0  # for a backup or restore that has just begun; all requests wait meanwhile
+_HISTORY_MAX_S: Final = 20.0  # for the supervisor to begin a history: several elections
 RENEW_S: Final = 10.0  # a third of the time after which a restore counts as abandoned
 
 _log = Logger("trinamo.cluster")
@@ -88,7 +90,7 @@ async def take_snapshot(
     spool: Spool,
     on_progress: Callable[[], Awaitable[None]],
 ) -> list[TableCopy]:
-    """Copy the chosen tables and backups into a spool, without those that are being deleted or filled. Raises operating errors.
+    """Copy the chosen tables and backups into a spool, without those that are being deleted. Raises operating errors.
 
     A transaction whose coordinator has failed may be committed in some partitions only. So all transactions are finished
     first. One in a single partition may still be on its way although its client has given up. If it arrives during the copy,
@@ -139,37 +141,48 @@ async def _read_prepared(
     return {route.partition: await router.call(route, ReadPrepared(route.epoch)) for route in partitions}
 
 
+async def wait_until_filled(
+    catalog: Catalog, chosen: Callable[[TableRecord], bool], clock: Clock, seconds: float
+) -> None:
+    """Return when no chosen table or backup is being filled. Raises `DeadlineExceeded` after `seconds`."""
+    deadline = clock.monotonic() + seconds
+    while filled := next(filter(_is_being_filled, _tables_to_copy(catalog, chosen)), None):
+        if clock.monotonic() >= deadline:
+            name = f"table {filled.spec.name}" if filled.backup is None else f"backup {filled.backup.name}"
+            raise DeadlineExceeded(
+                f"the {name} in {filled.region} is still being filled; try again when it is complete"
+            )
+        await catalog.view.wait_change_until(clock, deadline)
+
+
+def _is_being_filled(table: TableRecord) -> bool:
+    """Whether a backup, a restore, an import or another Region has yet to write the items of a table."""
+    return table.filling is not None or (bool(table.peers) and table.status is TableStatus.CREATING)
+
+
+def _tables_to_copy(catalog: Catalog, chosen: Callable[[TableRecord], bool]) -> list[TableRecord]:
+    return [
+        record
+        for record in catalog.view.tables.values()
+        if chosen(record)
+        and (record.is_visible or record.backup is not None)
+        and not record.is_restoring
+        and record.status is not TableStatus.DELETING
+    ]
+
+
 async def _tables_without_transactions(
     catalog: Catalog, router: Router, chosen: Callable[[TableRecord], bool], clock: Clock
 ) -> list[TableRecord]:
-    """Return the chosen tables as soon as none has a prepared transaction."""
-    deadline = clock.monotonic() + _COPY_WAIT_MAX_S
+    """Return the chosen tables as soon as all are filled and none has a prepared transaction."""
     while True:
         await catalog.refresh()
-        while clock.monotonic() < deadline and any(
-            chosen(each) and (each.filling or (each.peers and each.status is TableStatus.CREATING))
-            for each in catalog.view.tables.values()
-        ):
-            await catalog.view.wait_change_until(clock, deadline)
-        tables = [
-            record
-            for record in catalog.view.tables.values()
-            if chosen(record)
-            and (record.is_visible or record.backup is not None)
-            and not record.is_restoring
-            and record.status is not TableStatus.DELETING
-            and record.filling is None
-            and not (record.peers and record.status is TableStatus.CREATING)
-        ]
+        await wait_until_filled(catalog, chosen, clock, _FILLING_MAX_S)
+        tables = _tables_to_copy(catalog, chosen)
         with suppress(WrongEpoch):
             for route in [route for record in tables for route in record.partitions]:
                 while (await router.call(route, ReadPrepared(route.epoch))).transactions:
                     await clock.sleep_until(clock.monotonic() + _PREPARED_CHECK_S)
-            for record in catalog.view.tables.values():
-                if chosen(record) and record.filling is not None:
-                    _log.warning(
-                        "a snapshot leaves out a table or backup that is being filled", table=record.spec.name
-                    )
             return tables
 
 
@@ -241,6 +254,7 @@ class _Restore:
             hidden = await self._catalog.add([self._hidden(copy.record) for copy in self._copies])
             await self._fill(hidden)
             await self._begin_consumers(hidden)
+            await self._wait_for_histories()
             await self._exchange({record.table_id for record in hidden})
         except BaseException:
             await self._remove_unfinished_tables()
@@ -249,9 +263,9 @@ class _Restore:
     def _hidden(self, record: TableRecord) -> TableRecord:
         """Return the record of an empty table like the copied one.
 
-        Its stream and its Kinesis destinations are added later, so that they do not get the restored items.
+        Its stream, its Kinesis destinations and PITR are added later, so that they do not get the restored items.
         """
-        spec = attrs.evolve(record.target_spec, destinations=())
+        spec = attrs.evolve(record.target_spec, destinations=(), recovery=None)
         if spec.stream_view is not None:
             spec = attrs.evolve(spec, stream_label=stream_label(self._now, spec.stream_label))
         member = record.member if record.peers else None
@@ -299,24 +313,9 @@ class _Restore:
             await trio.lowlevel.checkpoint()  # the slice may be empty
             for route, part in groupby(stamped, lambda row: routes.of(row[0])):
                 await self._write_stamped(record, route, tuple(part))
-        for route, inside in groupby(() if record.member else copy.rows(), lambda row: routes.of(row.key)):
-            for rows in _batches(inside):
-                await self._write(
-                    route, [ItemWrite(WriteKind.PUT, row.key, row.item, row.size) for row in rows]
-                )
-        for index in record.indexes:
-            for route in record.partitions:
-                await wait_for_index(self._router, route, index.index_id)
-
-    async def _write(self, route: PartitionRecord, writes: Iterable[ItemWrite]) -> None:
-        request = Write(route.epoch, tuple(writes))
-        while True:
-            answer = await self._router.call(route, request)
-            errors = [result.error for result in answer.results if result.error is not None]
-            lagging = [error.text for error in errors if error.code == INDEX_LAGS]
-            if not lagging:
-                return
-            await self._router.call(route, WaitForIndex(route.epoch, route.end, lagging[0]))
+        for rows in _batches(() if record.member else copy.rows()):
+            await fill(self._clock, self._router, record, rows)
+        await end_filling(self._router, record)
 
     async def _write_stamped(
         self, table: TableRecord, route: PartitionRecord, rows: tuple[StampedRow, ...]
@@ -330,11 +329,12 @@ class _Restore:
                 await wait_for_index(self._router, route, index.index_id)
 
     async def _begin_consumers(self, hidden: Sequence[TableRecord]) -> None:
-        """Give the filled tables their streams and Kinesis destinations."""
+        """Give the filled tables their streams, Kinesis destinations and PITR."""
         copied = {new.table_id: copy.record for new, copy in zip(hidden, self._copies, strict=True)}
 
         def begin(record: TableRecord) -> TableRecord:
-            spec = attrs.evolve(record.spec, destinations=copied[record.table_id].target_spec.destinations)
+            wanted = copied[record.table_id].target_spec
+            spec = attrs.evolve(record.spec, destinations=wanted.destinations, recovery=wanted.recovery)
             return update_streams(attrs.evolve(record, spec=spec), self._now)
 
         def decide(_: Counters, tables: Tables) -> Change | None:
@@ -344,6 +344,14 @@ class _Restore:
         change = await self._catalog.change(decide)
         if change is not None:
             await for_each(change.tables, lambda record: configure_all(self._router, record))
+
+    async def _wait_for_histories(self) -> None:
+        """Return when `TableLifecycle` has recorded the start of each history. Raises `DeadlineExceeded`."""
+        view, deadline = self._catalog.view, self._clock.monotonic() + _HISTORY_MAX_S
+        while any(record.history_is_pending for record in self._find_hidden(view.tables)):
+            if self._clock.monotonic() >= deadline:
+                raise DeadlineExceeded("point-in-time recovery of the restored tables did not begin in time")
+            await view.wait_change_until(self._clock, deadline)
 
     async def _exchange(self, ids: set[str]) -> None:
         def decide(_: Counters, tables: Tables) -> Change | None:
