@@ -20,7 +20,7 @@ from trinamo.cluster.topology import NodeRefused
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.connections import ServerStatistics
 from trinamo.gateway.control_routes import BadControlRequest, ControlPolicy
-from trinamo.gateway.http.protocol import FAST_OPERATIONS, ApiRequest, JudgedRequest
+from trinamo.gateway.http.protocol import FAST_OPERATIONS, ApiRequest, Done, JudgedRequest
 from trinamo.lsm import Kind
 from trinamo.model.requests.errors import ApiError, internal_server_error
 from trinamo.model.requests.operations import service_of
@@ -45,6 +45,7 @@ REFUSED: Final = "ControlRequestRefused"
 NODES_MAX: Final = 7
 ATTEMPT_MAX_S: Final = 3.0  # to add or remove a node; a request whose node has crashed is never answered
 REPEAT_S: Final = 0.2
+TOGETHER_S: Final = 1e-4  # requests that arrive within this time are read together
 
 
 @attrs.define(eq=False)
@@ -70,7 +71,8 @@ class SimulatedCluster:
         self._replicas_of_nodes: list[dict[PartitionId, Replica]] = []
         self._leaving: set[NodeId] = set()
         self._joining = False
-        self._requests = 0  # every second one is tried on the fast path
+        self._requests = 0
+        self._arriving: dict[Node | None, list[tuple[ApiRequest, Done]]] = {}  # by their gateway
         self._kinesis = SimulatedKinesis(random.Random(f"{machines[0].seed}/kinesis"))
         config = Config(
             nodes=len(machines),
@@ -277,7 +279,7 @@ class SimulatedCluster:
         self._requests += 1
         with _unknown_after_crash():
             answer: bytes | ApiError | None
-            is_fast = self._requests % 2 == 0 and operation in FAST_OPERATIONS
+            is_fast = self._is_turn_of_fast_path() and operation in FAST_OPERATIONS
             if ACCESS_KEY in parameters:
                 request = JudgedRequest(
                     operation, service, parameters, DEFAULT_ACCOUNT, region, key=parameters[ACCESS_KEY]
@@ -292,10 +294,31 @@ class SimulatedCluster:
             raise answer
         return answer
 
+    def _is_turn_of_fast_path(self) -> bool:
+        """Every second request tries it. In waves most do, because only there puts share messages."""
+        return self._requests % 5 != 0 if self.knobs.waves else self._requests % 2 == 0
+
     async def _try_fast_path(self, request: ApiRequest, gateway: Node | None) -> bytes | ApiError | None:
-        sender, receiver = trio.open_memory_channel[bytes | ApiError | None](1)
-        self._cluster.start_fast([(request, sender.send_nowait)], gateway)
+        sender, receiver = trio.open_memory_channel[bytes | ApiError | None](2)  # a crash may add an answer
+        if not self.knobs.waves:
+            self._cluster.start_fast([(request, sender.send_nowait)], gateway)
+        elif gateway in self._arriving:
+            self._arriving[gateway].append((request, sender.send_nowait))
+        else:
+            self._arriving[gateway] = [(request, sender.send_nowait)]
+            self.spawn(self._start_together, gateway)
         return await receiver.receive()
+
+    async def _start_together(self, gateway: Node | None) -> None:
+        """Begin the requests of one moment by one call, as the HTTP server does with those of ready connections."""
+        await trio.sleep(TOGETHER_S)
+        requests = self._arriving.pop(gateway)
+        try:
+            with _unknown_after_crash():
+                self._cluster.start_fast(requests, gateway if gateway is not None and gateway.alive else None)
+        except ApiError as unknown:
+            for _, done in requests:
+                done(unknown)
 
     async def control(self, name: str, body: dict[str, Any]) -> dict[str, Any]:
         """Perform `POST /_trinamo/<name>`. Raises `ApiError`: `REFUSED`, or an internal error if the outcome is unknown."""

@@ -3,7 +3,8 @@
 1. A quarter of the `buggify` branches are enabled in a seed, each with a rate of its own. Which ones follows from the
    seed and the branch's name alone. A fault may also force some nodes to take a branch.
 2. A crash point is armed by name. The next node that reaches it crashes there, before it does what follows.
-3. Once the cluster is repaired, no rare branch is taken: it is judged by how it usually behaves.
+3. In a third of the seeds reads have small pages. Each kind of read has a size of its own.
+4. Once the cluster is repaired, no rare branch is taken and pages have their usual size: it is judged by how it usually behaves.
 """
 
 import random
@@ -18,6 +19,8 @@ from trinamo.world import Crashed
 
 ENABLED_RATE: Final = 0.25
 RATES: Final = (0.003, 0.02, 0.2)
+SMALL_PAGES_RATE: Final = 1 / 3
+PAGE_SIZES: Final = (1, 2, 2, 3, 7, None)
 
 
 @attrs.define(eq=False)
@@ -28,6 +31,8 @@ class FailpointPlan:
     disabled: bool = True
     rates: dict[str, float] = attrs.Factory(dict)
     """How often each rare branch is taken; 0 for those that are not enabled."""
+    page_sizes: dict[str, int | None] = attrs.Factory(dict)
+    """The rows in a page of each kind of read; None for the usual number."""
     forced: dict[str, Collection[NodeId]] = attrs.Factory(dict)
     """The nodes that now take a rare branch every time."""
     buggified: dict[str, int] = attrs.Factory(dict)
@@ -53,6 +58,14 @@ class FailpointPlan:
             rate = self.rates[branch] = rng.choice(RATES) if rng.random() < ENABLED_RATE else 0.0
         return rate
 
+    def page_size(self, site: str) -> int | None:
+        """Return the rows in a page of one kind of read in this seed, None for the usual number."""
+        if site not in self.page_sizes:
+            are_small = random.Random(f"{self.seed}/pages").random() < SMALL_PAGES_RATE
+            size = random.Random(f"{self.seed}/pages/{site}").choice(PAGE_SIZES)
+            self.page_sizes[site] = size if are_small else None
+        return self.page_sizes[site]
+
 
 class SimulatedFailpoints:
     """The failpoints of one node, from its start to its crash."""
@@ -77,6 +90,9 @@ class SimulatedFailpoints:
             return False
         plan.buggified[branch] = plan.buggified.get(branch, 0) + 1
         return True
+
+    def page_size(self, site: str, usual: int) -> int:
+        return usual if self._plan.disabled else min(usual, self._plan.page_size(site) or usual)
 
     def crash_point(self, point: str) -> None:
         plan = self._plan

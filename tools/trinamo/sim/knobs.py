@@ -35,6 +35,8 @@ class Knobs:
     """If given, the cluster throttles."""
     settled: bool = True
     """False for a cluster in realistic mode."""
+    waves: bool = False
+    """True if clients send their requests at the same moments, so that these arrive together."""
 
     def with_bounds_of_regions(self, rng: random.Random) -> "Knobs":
         """Return knobs by which stamps are removed within a seed, and peers may be detached after three entries."""

@@ -59,6 +59,7 @@ WHOLE_S: Final = 60.0  # of chaos: a whole seed (docs/design/simulation.md, rule
 NODES: Final = (3, 3, 3, 4, 5, 5, 7)
 OPERATIONS_MAX: Final = 2_000
 REPLACE_AFTER_S: Final = 2.0  # in the seeds with nodes that stay dead
+WAVES_RATE: Final = 1 / 3
 REALISTIC_RATE: Final = 0.5  # of the seeds whose workload judges clusters in realistic mode
 DRIFT_MAX: Final = 0.05  # RaftConfig.drift_max, the bound that leases count on
 
@@ -207,6 +208,7 @@ class _Run:
         knobs = attrs.evolve(Knobs.draw(random.Random(f"{seed}/knobs")), settled=not realistic)
         knobs = attrs.evolve(knobs, partition_limit=kinds[0].partition_limit)
         knobs = knobs.with_bounds_of_regions(random.Random(f"{seed}/regions"))
+        knobs = attrs.evolve(knobs, waves=random.Random(f"{seed}/waves").random() < WAVES_RATE)
         mix = FaultMix(settings.faults or ())
         if settings.faults is None:
             mix = FaultMix.draw(random.Random(f"{seed}/faults"), nodes)
@@ -268,6 +270,7 @@ class _Run:
             delivered=self._cluster.delivered,
             muted=settings.muted,
             settled=knobs.settled,
+            waves=knobs.waves,
             wall_error_s=0.5 + (settings.chaos_s + 60) * DRIFT_MAX / 2,
             clock_may_jump=not any(each.needs_steady_clock for each in kinds),
             histories_overflow=knobs.history_bytes < Knobs().history_bytes,

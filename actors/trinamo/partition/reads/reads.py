@@ -136,7 +136,7 @@ class Reads:
             case SeekTimestamp():
                 return TimestampPosition(state.feed.first_since(request.clock), 0)
             case ReadPast():
-                return read_past(request, state, self.rows_max())
+                return read_past(request, state, self.rows_max("history"))
             case ReadChangeTimes():
                 return ChangeTimes(
                     tuple(state.history.first_times(request.start_us, request.step_us, request.count))
@@ -147,9 +147,11 @@ class Reads:
                 totals = state.history.totals
                 return HistoryState(state.applied.clock, totals.horizon_us, totals.size)
 
-    def rows_max(self) -> int:
-        """Return the maximum number of rows that one request may read."""
-        return 1 if self._failpoints.buggify("read: slices of one") else ROWS_PER_SLICE
+    def rows_max(self, site: str = "workers") -> int:
+        """Return the maximum number of rows that one request may read. `site` names the kind of read for the simulator."""
+        if self._failpoints.buggify("read: slices of one"):
+            return 1
+        return self._failpoints.page_size(site, ROWS_PER_SLICE)
 
     def get(self, request: Get) -> Found:
         """Return the values of keys, or of the first ones if they are large."""
@@ -187,7 +189,8 @@ class Reads:
     def feed(self, request: ReadFeed) -> FeedRows:
         """Return records of the change feed."""
         feed = self._state.feed
-        rows, rest = feed.read((request.index, request.number), request.count_max, request.size_max)
+        count_max = self._failpoints.page_size("feed", request.count_max)
+        rows, rest = feed.read((request.index, request.number), count_max, request.size_max)
         return FeedRows(rows, rest, feed.first_kept)
 
     def _rows(self, request: Read) -> Rows:
@@ -198,7 +201,7 @@ class Reads:
         rows: list[tuple[bytes, bytes]] = []
         sizes: list[int] = []
         size = answer_size = 0
-        limit = min(request.count_max, self.rows_max())
+        limit = min(request.count_max, self.rows_max("items"))
         for key, value in reader.scan(kind, request.start, request.end, reverse=not request.forward):
             size += size_of(value)
             if indexes is None:
@@ -236,7 +239,7 @@ class Reads:
         shard = next((each for each in shards if each.began_ms == request.began_ms), None)
         if shard is None:
             return ShardRows((), start, feed.trim_horizon, False, found=False)
-        rows, rest = feed.read(start, min(request.count_max, self.rows_max()), request.size_max)
+        rows, rest = feed.read(start, min(request.count_max, self.rows_max("shards")), request.size_max)
         end = shard.end
         if end is None or rest <= end:
             return ShardRows(rows, rest, feed.trim_horizon, False)

@@ -67,6 +67,8 @@ class WorkloadContext:
     """Numbers of the clients that do nothing."""
     settled: bool = True
     """False in realistic mode, where eventually consistent reads may be stale (docs/design/routing.md)."""
+    waves: bool = False
+    """True if all clients act at the same moments, and through the same node."""
     clock_may_jump: bool = True
     """False if a workload beside this one needs a steady wall clock."""
     histories_overflow: bool = False

@@ -80,12 +80,21 @@ class Workload(ABC):
         while context.now() < until and self.sender.sent < context.operations_max:
             nodes = context.live()
             if nodes:
-                await self.act(name, context.rng.choice(nodes))
+                node = nodes[self._wave() % len(nodes)] if context.waves else context.rng.choice(nodes)
+                await self.act(name, node)
             await self.think()
 
     async def think(self) -> None:
         """Wait as long as a client does between two requests."""
-        await self.context.sleep(self.context.rng.expovariate(1 / self.context.think_mean_s))
+        context = self.context
+        if context.waves:
+            await context.sleep((self._wave() + 1) * context.think_mean_s - context.now())
+        else:
+            await context.sleep(context.rng.expovariate(1 / context.think_mean_s))
+
+    def _wave(self) -> int:
+        """Return the number of the last wave of requests."""
+        return int(self.context.now() / self.context.think_mean_s + 1e-6)  # despite rounding
 
     @abstractmethod
     async def act(self, client: str, node: NodeId) -> None:
