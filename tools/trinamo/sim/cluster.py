@@ -321,10 +321,14 @@ class SimulatedCluster:
                 done(unknown)
 
     async def control(self, name: str, body: dict[str, Any]) -> dict[str, Any]:
-        """Perform `POST /_trinamo/<name>`. Raises `ApiError`: `REFUSED`, or an internal error if the outcome is unknown."""
+        """Perform `POST /_trinamo/<name>`, or a name such as `GET regions`.
+
+        Raises `ApiError`: `REFUSED`, or an internal error if the outcome is unknown.
+        """
+        method, _, name = name.rpartition(" ")
         try:
             with _unknown_after_crash():
-                return await self._control.perform("POST", name, body)
+                return await self._control.perform(method or "POST", name, body)
         except BadControlRequest as error:
             cause = error.__cause__
             if isinstance(cause, OperatingError) and not cause.outcome_known:

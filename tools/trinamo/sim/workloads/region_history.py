@@ -39,7 +39,7 @@ class RegionalWrite:
 
 
 def wrong_winner(writes: Sequence[RegionalWrite], final: str | None, members: Collection[str]) -> str | None:
-    """Say why an item cannot end with the value `final`. Acknowledged writes of Regions that have left may be lost."""
+    """Say why an item cannot end with the value `final`. Only acknowledged writes of `members` must not be lost."""
     kept = [write for write in writes if write.end < math.inf and write.region in members]
     candidates = [write for write in writes if write.value == final]
     if final is None and not kept:

@@ -6,6 +6,7 @@ Keys are in use for a second or two, so that most writes are among the last of t
 2. In each Region the index and the stream agree with the table.
 3. All Regions have had the values of an item in one order, and none has had a value twice: nothing echoes or returns.
 4. In settled mode without faults, a read in any Region sees the last write.
+5. A replica that is deleted loses no acknowledged write, unless the list of lost writes has its key.
 """
 
 import math
@@ -40,6 +41,8 @@ FIRST_KEYS: Final = 4  # are written before the table is global, and have no sta
 SLOW_CLIENTS: Final = 3
 FAULT_MEAN_S: Final = 1.5
 WITHIN_S: Final = 30.0
+LISTED_MAX: Final = 100
+DELETIONS: Final = ("Delete", "DeleteTable")
 KINDS: Final = (
     *("put", "put", "put", "update", "delete", "delete", "delete"),
     *("same", "expiring", "transact", "transact"),
@@ -79,6 +82,8 @@ class Regions(Workload):
         self._values = 0
         self._began = math.inf
         self._changes: list[str] = []  # the Regions that have yet to join or leave
+        self._way = ""  # in which a Region leaves
+        self._deleted: list[str] = []  # the Regions whose replicas were deleted
 
     def metrics(self) -> Metrics:
         return self.senders.metrics()
@@ -98,6 +103,7 @@ class Regions(Workload):
             await self.until(lambda: self._join(region))  # noqa: B023  # awaited at once
         self._changes = [each for each in (LEAVING, JOINING) if rng.random() < 0.6]
         rng.shuffle(self._changes)
+        self._way = rng.choice((*DELETIONS, *DELETIONS, "Disassociate", "reset"))
 
     async def _is_active(self, region: str) -> bool:
         outcome = await self.senders.send(region, "DescribeTable")
@@ -120,13 +126,14 @@ class Regions(Workload):
         return False
 
     async def _leave(self, region: str) -> bool:
-        """Try one of the ways in which a Region leaves. A request of unknown outcome can only do the same later."""
+        """Try to make a Region leave. A request of unknown outcome can only do the same later."""
         replicas = await self._replicas()
         if replicas is not None and region not in replicas:
             self.members.remove(region)
             self._used.remove(region)
+            self._deleted += [region] if self._way in DELETIONS else []
             return True
-        match self.context.rng.choice(("Delete", "DeleteTable", "Disassociate", "reset")):
+        match self._way:
             case "Delete":
                 await self.senders.send(
                     SECOND, "UpdateTable", ReplicaUpdates=[{"Delete": {"RegionName": region}}]
@@ -153,7 +160,7 @@ class Regions(Workload):
         with context.rng.for_task("operator"), trio.move_on_at(until):
             while self._changes:
                 await context.sleep(context.rng.random() * (until - context.now()) / len(self._changes))
-                if self._changes[0] in self.members and context.rng.random() < 0.7:
+                if self._changes[0] in self.members and context.rng.random() < 0.5:
                     await self._strand_writes(self._changes[0], until)
                 await self.until(self._change_next)
 
@@ -321,6 +328,8 @@ class Regions(Workload):
         final = tables[REGION]
         if final is None or any(items != final for items in tables.values()):
             return [f"the Regions hold {tables}"]
+        if (excused := await self._lost_with_replica()) is None:
+            return ["the lost writes cannot be listed"]
         wrong: list[str] = []
         histories: list[dict[str, list[str]]] = []
         for region in self.members:
@@ -336,7 +345,23 @@ class Regions(Workload):
             histories.append(_values_by_key(reader))
         for key in dict.fromkeys((*self.writes, *final)):
             wrong += [f"{key} {each}" for each in self._misordered(key, final.get(key), histories)]
+            writes, owing = self.writes.get(key, []), [*self.members, *self._deleted]
+            if not wrong and key not in excused and (reason := wrong_winner(writes, final.get(key), owing)):
+                wrong.append(f"a write was lost with its replica, and is not listed: {key} {reason}")
         return wrong
+
+    async def _lost_with_replica(self) -> set[str] | None:
+        """Return the keys whose writes may have been lost with a replica. If the list is cut short, that is any key."""
+        query = {"table": TABLE, "lost": LISTED_MAX}
+        outcome = await self.sender.control("operator", "GET regions", query, PATIENCES_S[-1])
+        if not isinstance(outcome, Done) or not all(each["complete"] for each in outcome.answer["tables"]):
+            return None
+        tables = outcome.answer["tables"]
+        if any(each["lost_writes"] > LISTED_MAX for each in tables):
+            return set(self.writes)
+        return {
+            lost["key"]["k"]["S"] for each in tables for lost in each["last_lost_writes"] if not lost["won"]
+        }
 
     def _misordered(
         self, key: str, final: str | None, histories: list[dict[str, list[str]]]
