@@ -150,7 +150,7 @@ async def test_a_catalog_of_several_pages_is_read_again_if_it_changes_between_th
     async with running() as cluster:
         for name in ("aaa", "bbb", "ccc"):
             await create(cluster, name)
-        monkeypatch.setattr(Reads, "rows_max", lambda _: 2)
+        monkeypatch.setattr(Reads, "rows_max", lambda *_: 2)
         writer, reader = node(cluster, "n1").catalog, with_empty_view(node(cluster, "n2"))
 
         def is_later_page(request):
@@ -170,7 +170,7 @@ async def test_a_catalog_of_several_pages_is_read_completely(autojump_clock, mon
     async with running(nodes=1) as cluster:
         for name in ("tab", "tab1", "tab2"):
             await create(cluster, name)
-        monkeypatch.setattr(Reads, "rows_max", lambda _: rows)
+        monkeypatch.setattr(Reads, "rows_max", lambda *_: rows)
         reader = with_empty_view(cluster.nodes[0])
         await reader.refresh()
         assert [address.name for address in reader.view.tables] == ["tab", "tab1", "tab2"]
@@ -229,7 +229,7 @@ async def test_the_job_lists_of_a_region_are_cleared_on_every_page(autojump_cloc
         ledger = JobLedger(cluster.nodes[0].router)
         for owner in owners:
             await ledger.change(*owner, adding("job"))
-        monkeypatch.setattr(Reads, "rows_max", lambda _: 2)
+        monkeypatch.setattr(Reads, "rows_max", lambda *_: 2)
         await ledger.clear(None, "us-west-2")
         left = [owner for owner in owners if await listed(ledger, owner)]
         assert left == [owner for owner in owners if owner[1] != "us-west-2"]

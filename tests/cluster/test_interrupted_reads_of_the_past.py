@@ -49,7 +49,7 @@ async def test_pages_of_a_partition_and_of_its_parent_add_up_to_the_past(autojum
         await split(cluster)
         await fill(cluster, PKS[7::2], g="newer")
         if limit == "rows":
-            monkeypatch.setattr(Reads, "rows_max", lambda _: 1)
+            monkeypatch.setattr(Reads, "rows_max", lambda *_: 1)
         else:
             monkeypatch.setattr(past, "SIZE_MAX", 1)
         assert await state_at(cluster, at) == items

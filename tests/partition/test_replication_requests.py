@@ -100,7 +100,7 @@ async def test_stable_stamps_are_dropped_on_every_page(autojump_clock, monkeypat
     async with global_table(EU) as table:
         table.shorten(stable_after_s=0.5)
         await unsent_rows(table, "abcde")
-        monkeypatch.setattr(Reads, "rows_max", lambda _: 2)
+        monkeypatch.setattr(Reads, "rows_max", lambda *_: 2)
         table.faults.clear()
         await trio.sleep(3)
         assert (stamps(table, US), stamps(table, EU), len(await table.scan(EU))) == (0, 0, 5)
