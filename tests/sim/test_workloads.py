@@ -232,6 +232,7 @@ LIES: dict[str, Sequence[Lie]] = {
     "bank": (money_missing, entry_missing),
     "batch": (batch_lacks_one, nothing_there),
     "copy": (no_records,),
+    "clock": (one_missing,),
     "counter": (one_less, nothing_there),
     "tenants": (invented,),
     "disturbed": (batch_lacks_one, one_twice),

@@ -1,7 +1,7 @@
 """The clocks of a simulated node: Trio's virtual time, at a rate that is slightly off.
 
 1. `monotonic` runs at a constant rate. The rates of two nodes differ by at most the drift that they were drawn for.
-2. `wall` runs at the same rate, with an offset that may be advanced.
+2. `wall` runs at the same rate, with an offset that may be advanced. Or all nodes have one `SharedWall`.
 3. Once severed, no sleep ends: a crashed node has no timers.
 """
 
@@ -16,11 +16,36 @@ EPOCH = 1_700_000_000.0  # the date at which virtual time begins
 
 
 @attrs.define
+class SharedWall:
+    """One wall clock for all nodes, as in a process whose test freezes and moves the time. Usable only inside `trio.run`."""
+
+    _offset: float = EPOCH
+    _frozen: float | None = None
+
+    def now(self) -> float:
+        """Seconds since 1970-01-01 UTC."""
+        return self._offset + (trio.current_time() if self._frozen is None else self._frozen)
+
+    def freeze(self) -> None:
+        if self._frozen is None:
+            self._frozen = trio.current_time()
+
+    def thaw(self) -> None:
+        """Let the clock run on from the time that it shows."""
+        self._offset, self._frozen = self.now() - trio.current_time(), None
+
+    def move(self, seconds: float) -> None:
+        """Move the clock forward, or back if `seconds` is negative."""
+        self._offset += seconds
+
+
+@attrs.define
 class SimulatedClock:
     """One node's clocks. `rate` is its seconds per virtual second. Usable only inside `trio.run`."""
 
     rate: float = 1.0
     wall_offset: float = 0.0
+    shared: SharedWall | None = None
     _severed: bool = False
 
     def monotonic(self) -> float:
@@ -29,7 +54,7 @@ class SimulatedClock:
 
     def wall(self) -> float:
         """Seconds since 1970-01-01 UTC by this node's clock."""
-        return EPOCH + self.wall_offset + self.monotonic()
+        return EPOCH + self.wall_offset + self.monotonic() if self.shared is None else self.shared.now()
 
     async def sleep_until(self, deadline: float) -> None:
         """Return when `monotonic() >= deadline`. Always a checkpoint."""

@@ -9,12 +9,12 @@ import trio
 
 from trinamo.base import NodeId, PartitionId
 from trinamo.lsm import Store
-from trinamo.sim.clock import SimulatedClock, drawn_rate
+from trinamo.sim.clock import SharedWall, SimulatedClock, drawn_rate
 from trinamo.sim.crashable import CrashableEngine
 from trinamo.sim.failpoints import FailpointPlan, SimulatedFailpoints
 from trinamo.sim.network import Hub, SimulatedNetwork
 from trinamo.sim.storage import SimulatedStorage
-from trinamo.world import Durability, World
+from trinamo.world import Durability, Timeline, World
 
 T = TypeVar("T")
 
@@ -64,6 +64,8 @@ class Machine:
     _wall_offset: float
     _failpoints: FailpointPlan
     _drift_max: float
+    _shared: tuple[SharedWall, Timeline] | None = None
+    """The wall clock and the timeline of all machines, if they stand for the nodes of one process."""
     starts: int = 0
     _has_damage: bool = False
     _disks: int = 1
@@ -83,6 +85,7 @@ class Machine:
         drift_max: float,
         wall_offset_max: float = 0.1,
         failpoints: FailpointPlan | None = None,
+        shared: tuple[SharedWall, Timeline] | None = None,
     ) -> "Machine":
         """Draw a machine's clock and disk from its seed."""
         rng = random.Random(f"{seed}/{node}")
@@ -95,6 +98,7 @@ class Machine:
             wall_offset=(2 * rng.random() - 1) * wall_offset_max,
             failpoints=failpoints or FailpointPlan(seed),
             drift_max=drift_max,
+            shared=shared,
         )
 
     def build_another(self, node: NodeId) -> "Machine":
@@ -106,6 +110,7 @@ class Machine:
             durability=self._storage.durability,
             drift_max=self._drift_max,
             failpoints=self._failpoints,
+            shared=self._shared,
         )
 
     @property
@@ -122,13 +127,22 @@ class Machine:
         assert self._network is None, f"{self.node} runs already"
         self.starts += 1
         self._network = self._hub.network(self.node)
-        self._clock = SimulatedClock(self._rate, self._wall_offset)
+        wall, timeline = self._shared or (None, None)
+        self._clock = SimulatedClock(self._rate, self._wall_offset, wall)
         start = f"{self.seed}/{self.node}/start {self.starts}"
         failpoints = SimulatedFailpoints(
             self._failpoints, self.node, random.Random(f"{start}/failpoints"), self._crash_at_failpoint
         )
         rng = random.Random(start)
-        return World(self.node, self._clock, self._network, self._storage, rng, failpoints=failpoints)
+        return World(
+            self.node,
+            self._clock,
+            self._network,
+            self._storage,
+            rng,
+            failpoints=failpoints,
+            timeline=timeline or Timeline(self._clock),
+        )
 
     def _crash_at_failpoint(self) -> None:
         self.crash(machine=self._failpoints.machine)

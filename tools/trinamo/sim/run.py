@@ -23,7 +23,7 @@ import trio
 from trinamo.base import NodeId
 from trinamo.base.collector import pause_collector, resume_collector
 from trinamo.sim.chaos import FAULTS, PAUSE_MEAN_S, Chaos, CrashableCluster
-from trinamo.sim.clock import EPOCH
+from trinamo.sim.clock import EPOCH, SharedWall, SimulatedClock
 from trinamo.sim.cluster import SimulatedCluster
 from trinamo.sim.cluster_chaos import STAY_DEAD, ClusterChaos, Lateness
 from trinamo.sim.deterministic import run_deterministically
@@ -44,7 +44,7 @@ from trinamo.sim.workloads.metrics import Metrics
 from trinamo.sim.workloads.registry import WORKLOADS
 from trinamo.sim.workloads.requests import REGION, WorkloadContext
 from trinamo.sim.workloads.workload import Workload
-from trinamo.world import Durability
+from trinamo.world import Durability, SharedTimeline
 
 RECOVERY_S: Final = 15.0
 """Virtual seconds for a repaired cluster to answer every request, and for its replicas to become equal."""
@@ -192,6 +192,8 @@ class _Run:
         self._names = [settings.workload] if settings.workload else draw_workloads(settings.seed)
         kinds = [WORKLOADS[name] for name in self._names]
         self._wall_offset_max_s = random.Random(f"{seed}/skew").choice(kinds[0].wall_offsets_s)
+        wall = self._shared_wall = SharedWall() if kinds[0].steers_clock else None
+        shared = None if wall is None else (wall, SharedTimeline(SimulatedClock(shared=wall)))
         machines = [
             Machine.built(
                 NodeId(f"n{number}"),
@@ -201,6 +203,7 @@ class _Run:
                 drift_max=DRIFT_MAX,
                 wall_offset_max=self._wall_offset_max_s,
                 failpoints=self._failpoints,
+                shared=shared,
             )
             for number in range(1, nodes + 1)
         ]
@@ -261,7 +264,8 @@ class _Run:
             rng=TaskRandom(f"trinamo/{settings.seed}/clients" + "+" * position),
             now=trio.current_time,
             sleep=trio.sleep,
-            wall=lambda: EPOCH + trio.current_time() + (self._whole.clock_offset_s if self._whole else 0.0),
+            wall=self._wall,
+            shared_wall=self._shared_wall,
             note=self._note,
             clients=settings.clients,
             keys=settings.keys,
@@ -278,6 +282,10 @@ class _Run:
             units_used=lambda: 0.0 if self._whole is None else self._whole.units_used(),
         )
         return kind(context)
+
+    def _wall(self) -> float:
+        machine = EPOCH + trio.current_time() if self._shared_wall is None else self._shared_wall.now()
+        return machine + (self._whole.clock_offset_s if self._whole else 0.0)
 
     def _leaders_and_partitions(self, table: str) -> tuple[int, int]:
         assert self._whole is not None, "only a whole cluster has tables"

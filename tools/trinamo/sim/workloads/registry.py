@@ -7,6 +7,7 @@ from trinamo.sim.workloads.append import Append
 from trinamo.sim.workloads.backup import Backup
 from trinamo.sim.workloads.bank import Bank
 from trinamo.sim.workloads.batch import Batch
+from trinamo.sim.workloads.clock import Clock
 from trinamo.sim.workloads.copy import Copy
 from trinamo.sim.workloads.counter import Counter
 from trinamo.sim.workloads.disturbed import Disturbed
@@ -60,4 +61,5 @@ WORKLOADS: Final[Mapping[str, type[Workload]]] = {
     "scaling": Scaling,
     "tenants": Tenants,
     "strong": Strong,
+    "clock": Clock,
 }

@@ -14,6 +14,7 @@ import trio
 
 from trinamo.base import NodeId
 from trinamo.model.requests.errors import ApiError
+from trinamo.sim.clock import SharedWall
 from trinamo.sim.rng import TaskRandom
 from trinamo.sim.workloads.metrics import Latencies, Metrics, latency_class
 
@@ -71,6 +72,8 @@ class WorkloadContext:
     """True if all clients act at the same moments, and through the same node."""
     clock_may_jump: bool = True
     """False if a workload beside this one needs a steady wall clock."""
+    shared_wall: SharedWall | None = None
+    """The wall clock of all nodes, for a workload that steers it."""
     histories_overflow: bool = False
     """True if the histories of a node are so small that copies in progress may lose their versions."""
     leaders_and_partitions: Callable[[str], tuple[int, int]] = lambda _: (0, 0)

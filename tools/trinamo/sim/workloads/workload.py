@@ -37,6 +37,8 @@ class Workload(ABC):
     """True if no other workload can run beside it."""
     needs_steady_clock: ClassVar[bool] = False
     """True if the wall clock must not jump while it runs."""
+    steers_clock: ClassVar[bool] = False
+    """True if all nodes share one wall clock, which the workload freezes and rewinds."""
     wall_offsets_s: ClassVar[tuple[float, ...]] = (0.1,)
     """The wall clocks of nodes are wrong by up to one of these, which the seed chooses."""
     partition_limit: ClassVar[int | None] = None
