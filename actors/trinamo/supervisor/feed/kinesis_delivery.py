@@ -120,12 +120,13 @@ class KinesisWorker(FeedWorker):
     async def _put(self, led: LedPartition, stream_arn: str, records: Sequence[KinesisRecord]) -> None:
         """Put records until all are accepted. Raises `NotLeader` if the lease is no longer valid."""
         clock, pause_s, failures = self.context.clock, RETRY_MIN_S, 0
+        core = led.replica.core
+        term = core.term  # after another term, its leader may have put later changes of these items
         while records:
-            core = led.replica.core
             if not core.lease_valid(clock.monotonic()):
                 # The partition may have hibernated. Any strong read renews the lease.
                 await self._read_cursor(led)
-            if not core.lease_valid(clock.monotonic()):
+            if core.term != term or not core.lease_valid(clock.monotonic()):
                 raise NotLeader(core.leader)
             try:
                 refused = set(await self.context.sink.put(stream_arn, records))
