@@ -10,8 +10,8 @@ from trinamo.cluster import JobLedger
 from trinamo.cluster.catalog import Catalog, Change
 from trinamo.cluster.records import COUNTERS_KEY, SYSTEM_PARTITION
 from trinamo.cluster.view import CatalogView
+from trinamo.model.backups.jobs import Job
 from trinamo.model.requests.errors import ApiError
-from trinamo.model.tables.jobs import Job
 from trinamo.partition.messages.requests import CompareAndSwap, Read
 from trinamo.partition.reads.reads import Reads
 

@@ -9,7 +9,7 @@ from structlog.testing import capture_logs
 
 from cluster.clusters import crash, node, running, spec, until
 from trinamo.base import StorageError
-from trinamo.model.tables.kinesis_records import KinesisRecord
+from trinamo.model.streams.kinesis_records import KinesisRecord
 from trinamo.model.tables.specs import TableAddress
 from trinamo.partition import Host
 from trinamo.server.service.cluster import Cluster

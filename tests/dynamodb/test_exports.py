@@ -15,8 +15,8 @@ from dynamodb.facts import fact
 from dynamodb.jobs import ARN, EVERY_TYPE, export_request, in_order, item, items, with_bucket
 from supervisor.splits import record
 from trinamo.cluster.view import Routes
+from trinamo.model.backups.jobs import NewJob, with_job
 from trinamo.model.requests.errors import ApiError
-from trinamo.model.tables.jobs import NewJob, with_job
 from trinamo.model.tables.keys import encode_put_key
 
 BAD_TIME = "InvalidExportTimeException"

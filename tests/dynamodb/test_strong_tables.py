@@ -11,8 +11,8 @@ from dynamodb.regions import BY_V, INDEXED, NAME, global_table, item, key
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.database import Action, Put
 from trinamo.gateway.usage_metrics import usage_metrics
+from trinamo.model.regions import strong_updates
 from trinamo.model.requests.errors import ApiError
-from trinamo.model.tables import strong_updates
 from trinamo.model.tables.keys import encode_key_parameter
 from trinamo.model.tables.specs import TableAddress
 from trinamo.model.values.items import encode_item

@@ -6,7 +6,7 @@ from contextlib import suppress
 
 from fuzzers.mutation import damaged, reshaped, text
 from trinamo.model.requests.errors import ApiError
-from trinamo.model.tables.policy_documents import canonical_document, is_same_document, shown_document
+from trinamo.model.settings.policy_documents import canonical_document, is_same_document, shown_document
 from trinamo.permissions.errors import BadPolicy, Undecided
 from trinamo.permissions.patterns import is_like
 from trinamo.permissions.policies import read_policy, stored_policy

@@ -17,7 +17,7 @@ from trinamo.gateway.http.protocol import DYNAMODB, STREAMS, TARGETS, ApiRequest
 from trinamo.lsm import RocksEngine
 from trinamo.lsm.formats import find_stores
 from trinamo.model.requests.errors import ApiError
-from trinamo.model.tables.encryption import key_arn
+from trinamo.model.settings.encryption import key_arn
 from trinamo.model.tables.specs import Encryption, table_address
 from trinamo.model.values.items import in_order
 from trinamo.server.service.cluster import Cluster

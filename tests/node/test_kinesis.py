@@ -5,7 +5,7 @@ import pytest
 from dynamodb.kinesis import serving_kinesis
 from node.web_server import answering, response
 from trinamo.model.requests.signing import stamp
-from trinamo.model.tables.kinesis_records import KinesisRecord
+from trinamo.model.streams.kinesis_records import KinesisRecord
 from trinamo.node.kinesis import KinesisSink, sink_of
 from trinamo.supervisor.loop.kinesis_sink import SinkFailed
 from trinamo.world import SystemClock

@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 from lsm.nodes import create, simulated
 from trinamo.base import Index, PartitionId, Term
 from trinamo.lsm import Store
-from trinamo.model.tables.time_to_live import AGE_MAX_US
+from trinamo.model.settings.time_to_live import AGE_MAX_US
 from trinamo.model.values.items import Item, encode_item
 from trinamo.partition.evaluation.evaluation import Evaluation
 from trinamo.partition.evaluation.expiry import SECOND_US, ExpiryQueue, delete_expired

@@ -12,10 +12,10 @@ from trio.testing import MockClock
 
 from cluster.clusters import HERE, crash, leads, node, replica, restart, running, until
 from trinamo.lsm.layout import Kind
+from trinamo.model.indexes.indexes import check_updated_keys, indexes_of
+from trinamo.model.indexes.local_index_keys import LocalIndexKeys
 from trinamo.model.requests.limits import ITEM_SIZE_MAX
-from trinamo.model.tables.indexes import check_updated_keys, indexes_of
 from trinamo.model.tables.keys import KeyAttribute, KeySchema, encode_put_key
-from trinamo.model.tables.local_index_keys import LocalIndexKeys
 from trinamo.model.tables.specs import BillingMode, IndexSpec, Projection, TableSpec
 from trinamo.model.values.binaries import decode_binary, encode_binary
 from trinamo.model.values.items import Item, decode_item, encode_item

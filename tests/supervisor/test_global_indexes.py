@@ -19,9 +19,9 @@ from trinamo.gateway.clustered import ClusterDatabase, ClusterItems, ClusterTabl
 from trinamo.gateway.clustered.records import TableRecords
 from trinamo.gateway.database import Delete, IndexState, KeyRange, Put, RangeRead, Slice, Table
 from trinamo.gateway.operations import perform
+from trinamo.model.indexes.global_index_keys import GlobalIndexKeys
+from trinamo.model.indexes.indexes import make_index
 from trinamo.model.requests.errors import ApiError
-from trinamo.model.tables.global_index_keys import GlobalIndexKeys
-from trinamo.model.tables.indexes import make_index
 from trinamo.model.tables.keys import KeyAttribute, encode_put_key
 from trinamo.model.tables.specs import IndexSpec, Projection, TableAddress, TableSpec, TableStatus
 from trinamo.model.tables.update_table import TableUpdate

@@ -15,7 +15,7 @@ from supervisor.splits import HeldRequests, record, splits_end
 from trinamo.cluster import JobLedger, Router, filling
 from trinamo.cluster.records import SYSTEM_PARTITION
 from trinamo.lsm import MemoryStorage
-from trinamo.model.tables.jobs import JOBS_MAX, Job, with_job
+from trinamo.model.backups.jobs import JOBS_MAX, Job, with_job
 from trinamo.partition.messages.history import Fill, ReadHistoryState
 from trinamo.partition.messages.requests import Write
 from trinamo.s3.memory import MemoryStore

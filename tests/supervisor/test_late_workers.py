@@ -26,8 +26,8 @@ from trinamo.cluster import CatalogView
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.http.protocol import STREAMS, ApiRequest
 from trinamo.model.requests.errors import ApiError
+from trinamo.model.streams.streams import read_shard_id
 from trinamo.model.tables.specs import TableStatus
-from trinamo.model.tables.streams import read_shard_id
 from trinamo.partition.evaluation import proposer
 from trinamo.partition.messages.requests import ApplyIndexChanges, Backfill, PartitionRequest, Read
 from trinamo.partition.messages.splits import EndRange, Purge, SubtractMoved

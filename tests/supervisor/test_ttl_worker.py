@@ -13,9 +13,9 @@ from trio.testing import MockClock, wait_all_tasks_blocked
 from cluster.clusters import HERE, KEYS, leads, node, replica, running, spec, until
 from trinamo.cluster import PartitionRecord, TableRecord
 from trinamo.lsm.layout import Kind
+from trinamo.model.settings.time_to_live import with_time_to_live
 from trinamo.model.tables.keys import KeyAttribute
 from trinamo.model.tables.specs import IndexSpec, Projection, TableSpec
-from trinamo.model.tables.time_to_live import with_time_to_live
 from trinamo.model.values.items import Item, decode_item, encode_item
 from trinamo.model.values.sizes import item_size
 from trinamo.partition.evaluation import expiry, registry

@@ -12,7 +12,7 @@ from trinamo.cluster.catalog import Change, Tables
 from trinamo.cluster.records import BACKUP, Counters, Filling, Hold, TableRecord
 from trinamo.cluster.table_placement import TablePlacement
 from trinamo.cluster.transitions import retire
-from trinamo.model.tables.backups import Backup, BackupType, backup_arn, system_backup_name
+from trinamo.model.backups.backups import Backup, BackupType, backup_arn, system_backup_name
 from trinamo.model.tables.specs import TableAddress, TableSpec, TableStatus, with_creation_time
 
 RETIRED_MAX: Final = 16

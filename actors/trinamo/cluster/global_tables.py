@@ -10,8 +10,8 @@ import attrs
 
 from trinamo.cluster.records import TableRecord
 from trinamo.cluster.transitions import update_streams
-from trinamo.model.tables.regions import voters_of
-from trinamo.model.tables.replica_settings import follow
+from trinamo.model.regions.regions import voters_of
+from trinamo.model.regions.replica_settings import follow
 from trinamo.model.tables.specs import TableAddress, TableStatus
 from trinamo.partition.state.settings import Peer, region_of
 

@@ -13,7 +13,7 @@ import attrs
 from trinamo.cluster.catalog import Catalog, Change, Tables
 from trinamo.cluster.records import SYSTEM_EPOCH, Counters, decode_record, encode_record
 from trinamo.cluster.router import Router
-from trinamo.model.tables.jobs import Job
+from trinamo.model.backups.jobs import Job
 from trinamo.partition.messages.requests import CompareAndSwap, Get, Read
 from trinamo.partition.reads.reads import ROWS_PER_SLICE
 from trinamo.partition.state.stored import item_of

@@ -11,7 +11,7 @@ import attrs
 from trinamo.cluster.backups import without_hold
 from trinamo.cluster.catalog import Tables
 from trinamo.cluster.records import TableRecord
-from trinamo.model.tables.jobs import TABLE_IS_GONE, Job
+from trinamo.model.backups.jobs import TABLE_IS_GONE, Job
 
 
 def with_running(table: TableRecord, job: Job) -> TableRecord:

@@ -11,7 +11,7 @@ from trinamo.cluster.records import PartitionRecord, TableRecord
 from trinamo.cluster.router import Router
 from trinamo.cluster.tasks import for_each
 from trinamo.cluster.view import CatalogView, Routes
-from trinamo.model.tables.backups import DELAY_S, Window, earliest_restorable
+from trinamo.model.backups.backups import DELAY_S, Window, earliest_restorable
 from trinamo.partition.messages.history import HistoryState, PastRow, RaiseClock, ReadHistoryState, ReadPast
 from trinamo.partition.messages.transactions import ReadPrepared
 from trinamo.world import Clock, Timeline

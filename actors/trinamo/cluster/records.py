@@ -20,12 +20,12 @@ import cbor2
 
 from trinamo.actor import Request
 from trinamo.base import NodeId, PartitionId, frozen
+from trinamo.model.backups.backups import Backup
+from trinamo.model.regions.regions import is_journal
 from trinamo.model.scaling.targets import ScalableTarget, TargetKey
-from trinamo.model.tables.backups import Backup
-from trinamo.model.tables.kinesis_destinations import is_in_transition
-from trinamo.model.tables.regions import is_journal
+from trinamo.model.streams.kinesis_destinations import is_in_transition
+from trinamo.model.streams.streams import RETENTION_S
 from trinamo.model.tables.specs import TableAddress, TableSpec, TableStatus
-from trinamo.model.tables.streams import RETENTION_S
 from trinamo.partition.state.settings import Peer, Replication
 from trinamo.ring import REPLICATION_FACTOR
 from trinamo.wire import Message, from_wire, to_wire

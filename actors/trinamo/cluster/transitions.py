@@ -29,7 +29,7 @@ from trinamo.cluster.records import (
     TableRecord,
     TableStream,
 )
-from trinamo.model.tables.kinesis_destinations import with_completed_transitions
+from trinamo.model.streams.kinesis_destinations import with_completed_transitions
 from trinamo.model.tables.specs import Destination, TableStatus
 
 Divided = TypeVar("Divided", TableRecord, IndexRecord)

@@ -8,8 +8,8 @@ effect              ms lag_ms seconds items bytes error reason
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final
 
+from trinamo.model.regions.regions import REGIONS
 from trinamo.model.requests.operations import SERVICES
-from trinamo.model.tables.regions import REGIONS
 
 SECONDS_MAX: Final = 86_400  # a fault that lasts longer needs no end
 COUNT_MAX: Final = 1_000_000_000

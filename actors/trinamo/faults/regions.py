@@ -5,7 +5,7 @@ from typing import Final
 
 from trinamo.faults.fault import Fault
 from trinamo.faults.verbs import Kind
-from trinamo.model.tables.regions import is_journal, voters_of
+from trinamo.model.regions.regions import is_journal, voters_of
 
 
 class RegionFaults:

@@ -8,8 +8,8 @@ from typing import Any, Final
 
 import attrs
 
+from trinamo.model.streams.streams import read_stream_arn
 from trinamo.model.tables.specs import table_address
-from trinamo.model.tables.streams import read_stream_arn
 
 READS: Final = frozenset({"GetItem", "BatchGetItem", "Query", "Scan", "TransactGetItems"})
 STREAM_READS: Final = frozenset({"DescribeStream", "GetShardIterator", "GetRecords"})

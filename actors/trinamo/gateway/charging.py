@@ -8,10 +8,10 @@ from contextvars import ContextVar
 
 from trinamo.expressions import compile_update
 from trinamo.gateway.database import Check, Delete, Put, Table, Update, Written
+from trinamo.model.indexes.global_index_keys import item_prefix
+from trinamo.model.indexes.indexes import Indexes
 from trinamo.model.requests.capacity import ConsumedCapacity, write_units
 from trinamo.model.requests.errors import ApiError
-from trinamo.model.tables.global_index_keys import item_prefix
-from trinamo.model.tables.indexes import Indexes
 from trinamo.model.values.items import Item, decode_item
 from trinamo.usage.charges import (
     CONFLICTS,

@@ -7,10 +7,10 @@ import orjson
 
 from trinamo.gateway.http.protocol import DYNAMODB, Handle, JudgedRequest
 from trinamo.model.requests.errors import ApiError
-from trinamo.model.tables.encryption import uses_managed_key
-from trinamo.model.tables.resource_policies import policy_of
+from trinamo.model.settings.encryption import uses_managed_key
+from trinamo.model.settings.resource_policies import policy_of
+from trinamo.model.settings.tags import tags_of
 from trinamo.model.tables.specs import TableSpec
-from trinamo.model.tables.tags import tags_of
 from trinamo.permissions.condition_keys import RESOURCE_TAG
 from trinamo.permissions.needs import Need
 from trinamo.permissions.policies import stored_policy

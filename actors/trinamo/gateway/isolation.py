@@ -10,8 +10,8 @@ from typing import Any, cast
 from trinamo.gateway.database import Database
 from trinamo.gateway.http.protocol import ApiRequest, JudgedRequest
 from trinamo.model.requests.errors import ApiError
+from trinamo.model.streams.streams import StreamName
 from trinamo.model.tables.specs import TableAddress
-from trinamo.model.tables.streams import StreamName
 
 
 def isolated(database: Database, request: ApiRequest) -> Database:

@@ -12,7 +12,7 @@ from typing import Any, Final
 import orjson
 
 from trinamo.model.requests.signing import Credentials, sign, stamp
-from trinamo.model.tables.kinesis_records import KinesisRecord
+from trinamo.model.streams.kinesis_records import KinesisRecord
 from trinamo.supervisor.loop.kinesis_sink import NoSink, Sink, SinkFailed
 from trinamo.world import Clock, SystemClock
 

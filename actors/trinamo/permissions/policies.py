@@ -10,7 +10,7 @@ import orjson
 
 from trinamo.base import frozen
 from trinamo.model.requests.errors import invalid_parameters
-from trinamo.model.tables.policy_documents import OF_DOCUMENT, VERSIONS, listed, repetition_in
+from trinamo.model.settings.policy_documents import OF_DOCUMENT, VERSIONS, listed, repetition_in
 from trinamo.permissions.conditions import Condition, Unevaluable, check_keys, read_conditions
 from trinamo.permissions.errors import BadPolicy
 from trinamo.permissions.patterns import Text, is_like, pattern_of, read_text

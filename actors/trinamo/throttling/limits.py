@@ -14,8 +14,8 @@ from typing import Final
 
 from trinamo.cluster import PartitionRecord, TableRecord
 from trinamo.model.requests.limits import TABLE_READ_UNITS, TABLE_WRITE_UNITS
+from trinamo.model.settings.throughput import warm_units
 from trinamo.model.tables.specs import BillingMode, IndexSpec, TableSpec, TableStatus, Throughput
-from trinamo.model.tables.throughput import warm_units
 from trinamo.throttling.buckets import Peaks, TokenBucket
 from trinamo.throttling.key_ranges import KeyRanges
 from trinamo.throttling.messages import Charge, Limit, Refusal

@@ -28,6 +28,9 @@ from trinamo.gateway.database import (
     VectorSearch,
     Written,
 )
+from trinamo.model.indexes.global_index_keys import GlobalIndexKeys
+from trinamo.model.indexes.indexes import check_updated_keys, size_with_entries
+from trinamo.model.indexes.local_index_keys import LocalIndexKeys, prefix_end_of
 from trinamo.model.requests.errors import (
     ApiError,
     deletion_protected,
@@ -39,9 +42,6 @@ from trinamo.model.requests.errors import (
     updated_item_too_large,
 )
 from trinamo.model.requests.limits import ITEM_SIZE_MAX, TRANSACTION_SIZE_MAX
-from trinamo.model.tables.global_index_keys import GlobalIndexKeys
-from trinamo.model.tables.indexes import check_updated_keys, size_with_entries
-from trinamo.model.tables.local_index_keys import LocalIndexKeys, prefix_end_of
 from trinamo.model.tables.specs import TableAddress, TableSpec, TableStatus, with_creation_time
 from trinamo.model.tables.update_table import UpdateSpec
 from trinamo.model.values.items import Item, decode_item, encode_item

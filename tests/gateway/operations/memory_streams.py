@@ -5,9 +5,9 @@ from collections.abc import Sequence
 import attrs
 
 from trinamo.gateway.database import ShardSlice, StoredItem, Table
+from trinamo.model.streams.stream_records import StreamChange
+from trinamo.model.streams.streams import Position, Shard, ShardId, Stream, StreamName, StreamStatus
 from trinamo.model.tables.keys import encode_put_key
-from trinamo.model.tables.stream_records import StreamChange
-from trinamo.model.tables.streams import Position, Shard, ShardId, Stream, StreamName, StreamStatus
 from trinamo.model.values.items import decode_item
 
 NOW = 1.5

@@ -4,9 +4,9 @@ from typing import Any
 
 import pytest
 
+from trinamo.model.indexes.indexes import Indexes, check_updated_keys, indexes_of
 from trinamo.model.requests.capacity import ConsumedCapacity, index_write_units
 from trinamo.model.requests.errors import ApiError
-from trinamo.model.tables.indexes import Indexes, check_updated_keys, indexes_of
 from trinamo.model.tables.keys import KeyAttribute, KeySchema
 from trinamo.model.tables.specs import IndexSpec, Projection, TableSpec
 from trinamo.model.values.items import Item

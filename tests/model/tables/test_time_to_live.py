@@ -3,9 +3,9 @@
 import pytest
 
 from trinamo.model.requests.errors import ApiError
+from trinamo.model.settings.time_to_live import with_time_to_live
 from trinamo.model.tables.keys import KeyAttribute, KeySchema
 from trinamo.model.tables.specs import BillingMode, TableSpec
-from trinamo.model.tables.time_to_live import with_time_to_live
 
 KEYS = KeySchema(KeyAttribute("pk", "S"))
 SPEC = TableSpec("tab", KEYS.attributes, KEYS, BillingMode.PAY_PER_REQUEST)

@@ -9,10 +9,10 @@ import pytest
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.requests.scalar_shapes import String
 from trinamo.model.requests.shapes import Member, read_request
+from trinamo.model.settings.tags import with_tags
+from trinamo.model.settings.throughput import DAY_S, HOUR_S
 from trinamo.model.tables.create_table import CREATE_TABLE, table_spec
 from trinamo.model.tables.specs import TableSpec, Tag, Throughput, stream_label, with_creation_time
-from trinamo.model.tables.tags import with_tags
-from trinamo.model.tables.throughput import DAY_S, HOUR_S
 from trinamo.model.tables.update_table import TableUpdate, check_update, update_table_shape, updated_table
 from trinamo.wire import from_wire, to_wire
 

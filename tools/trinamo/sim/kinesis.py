@@ -6,7 +6,7 @@ from typing import Final
 
 import trio
 
-from trinamo.model.tables.kinesis_records import KinesisRecord
+from trinamo.model.streams.kinesis_records import KinesisRecord
 from trinamo.supervisor.loop.kinesis_sink import SinkFailed
 
 DELAY_MEAN_S: Final = 0.02

@@ -23,6 +23,8 @@ from trinamo.gateway.clustered.replicas import Replicas
 from trinamo.gateway.clustered.table_states import table_of
 from trinamo.gateway.database import Table
 from trinamo.gateway.database.backups import ChangeRecovery, ContinuousBackups, KnownBackup, RestoredSpec
+from trinamo.model.backups import backup_errors as errors
+from trinamo.model.backups.backups import BACKUPS_MAX, RESTORES_MAX, BackupAddress, BackupStatus, BackupType
 from trinamo.model.requests.errors import (
     backed_up_table_not_found,
     internal_server_error,
@@ -31,8 +33,6 @@ from trinamo.model.requests.errors import (
     tables_exceeded,
 )
 from trinamo.model.requests.limits import TABLES_MAX
-from trinamo.model.tables import backup_errors as errors
-from trinamo.model.tables.backups import BACKUPS_MAX, RESTORES_MAX, BackupAddress, BackupStatus, BackupType
 from trinamo.model.tables.specs import TableAddress, TableSpec, TableStatus
 from trinamo.world import Clock
 

@@ -15,6 +15,8 @@ from trinamo.gateway.clustered.records import DESCRIBE_WAIT_MAX_S, Conflict, Tab
 from trinamo.gateway.clustered.replicas import Replicas
 from trinamo.gateway.clustered.table_states import table_of
 from trinamo.gateway.database.jobs import PlanExport
+from trinamo.model.backups.backup_errors import ambiguous_time
+from trinamo.model.backups.jobs import KEPT_S, Job, NewJob, find_repeated, with_job
 from trinamo.model.requests.errors import (
     ApiError,
     backed_up_table_not_found,
@@ -24,8 +26,6 @@ from trinamo.model.requests.errors import (
     tables_exceeded,
 )
 from trinamo.model.requests.limits import TABLES_MAX
-from trinamo.model.tables.backup_errors import ambiguous_time
-from trinamo.model.tables.jobs import KEPT_S, Job, NewJob, find_repeated, with_job
 from trinamo.model.tables.specs import TableAddress, TableSpec, TableStatus, with_creation_time
 from trinamo.world import Clock
 

@@ -8,8 +8,8 @@ from trinamo.faults.regions import RegionFaults
 from trinamo.gateway.clustered.records import TableRecords
 from trinamo.gateway.clustered.routing import routes_of
 from trinamo.gateway.database import Table
+from trinamo.model.regions.strong_updates import no_quorum
 from trinamo.model.requests.errors import service_unavailable
-from trinamo.model.tables.strong_updates import no_quorum
 from trinamo.partition.messages.replication import JournalWrite
 from trinamo.partition.messages.requests import ItemWrite, Write
 

@@ -8,12 +8,12 @@ from trinamo.faults.regions import RegionFaults
 from trinamo.gateway.clustered.journals import check_quorum
 from trinamo.gateway.clustered.records import Conflict, TableRecords
 from trinamo.gateway.database import Table
+from trinamo.model.regions.replica_description import GlobalTable, RegionalReplica, Witness
+from trinamo.model.regions.replica_errors import recent_source, replica_in_use, stream_is_needed
+from trinamo.model.regions.strong_updates import check_strong_spec, only_one_deleted
 from trinamo.model.requests.errors import validation
-from trinamo.model.tables.replica_description import GlobalTable, RegionalReplica, Witness
-from trinamo.model.tables.replica_errors import recent_source, replica_in_use, stream_is_needed
+from trinamo.model.settings.throughput import DAY_S
 from trinamo.model.tables.specs import TableAddress, TableStatus
-from trinamo.model.tables.strong_updates import check_strong_spec, only_one_deleted
-from trinamo.model.tables.throughput import DAY_S
 
 
 class Members:

@@ -19,6 +19,10 @@ from trinamo.gateway.clustered.records import Conflict, TableRecords, same_names
 from trinamo.gateway.clustered.replicas import Replicas
 from trinamo.gateway.clustered.table_states import table_of
 from trinamo.gateway.database import Table
+from trinamo.model.regions import replica_errors as errors
+from trinamo.model.regions import strong_updates as strong
+from trinamo.model.regions.replica_settings import new_replica, updated_replica, with_stream
+from trinamo.model.regions.replica_updates import check_key
 from trinamo.model.requests.errors import (
     deletion_protected,
     in_use,
@@ -29,10 +33,6 @@ from trinamo.model.requests.errors import (
 from trinamo.model.requests.limits import TABLES_MAX
 from trinamo.model.requests.shapes import Request
 from trinamo.model.scaling.targets import WRITE, ScalableTarget, is_auto_scaled
-from trinamo.model.tables import replica_errors as errors
-from trinamo.model.tables import strong_updates as strong
-from trinamo.model.tables.replica_settings import new_replica, updated_replica, with_stream
-from trinamo.model.tables.replica_updates import check_key
 from trinamo.model.tables.specs import BillingMode, TableAddress, TableSpec, TableStatus
 from trinamo.partition.state.settings import Replication
 

@@ -16,9 +16,8 @@ from trinamo.gateway.clustered.replicas import Replicas
 from trinamo.gateway.clustered.routing import retry_after_split
 from trinamo.gateway.database import ShardSlice
 from trinamo.model.requests.errors import shard_not_found, stream_limit_exceeded, trimmed_data_access
-from trinamo.model.tables.specs import TableAddress, TableStatus
-from trinamo.model.tables.stream_records import StreamChange
-from trinamo.model.tables.streams import (
+from trinamo.model.streams.stream_records import StreamChange
+from trinamo.model.streams.streams import (
     Position,
     Shard,
     ShardId,
@@ -27,6 +26,7 @@ from trinamo.model.tables.streams import (
     StreamStatus,
     read_shard_id,
 )
+from trinamo.model.tables.specs import TableAddress, TableStatus
 from trinamo.partition.messages.requests import ReadShard, ReadShards, SeekTimestamp, ShardList
 from trinamo.partition.messages.shards import ShardRecord
 from trinamo.partition.state.feed import EXPIRED, UNCHANGED, decode_change

@@ -13,14 +13,14 @@ from trinamo.gateway.clustered.regions import ClusterRegions, check_active
 from trinamo.gateway.clustered.replicas import Replicas
 from trinamo.gateway.clustered.table_states import table_of
 from trinamo.gateway.database import Table
+from trinamo.model.regions import strong_updates as strong
+from trinamo.model.regions.regions import journal_region
+from trinamo.model.regions.replica_description import Witness
+from trinamo.model.regions.replica_errors import one_at_a_time, replica_in_use
+from trinamo.model.regions.replica_settings import new_replica
+from trinamo.model.regions.strong_updates import MemberUpdates
 from trinamo.model.requests.errors import deletion_protected
-from trinamo.model.tables import strong_updates as strong
-from trinamo.model.tables.regions import journal_region
-from trinamo.model.tables.replica_description import Witness
-from trinamo.model.tables.replica_errors import one_at_a_time, replica_in_use
-from trinamo.model.tables.replica_settings import new_replica
 from trinamo.model.tables.specs import BillingMode, TableAddress, TableSpec, TableStatus
-from trinamo.model.tables.strong_updates import MemberUpdates
 
 
 class StrongRegions(ClusterRegions):

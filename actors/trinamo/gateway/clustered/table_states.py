@@ -2,7 +2,7 @@
 
 from trinamo.cluster import IndexRecord, TableRecord
 from trinamo.gateway.database import IndexState, Table
-from trinamo.model.tables.backups import RestoreSummary
+from trinamo.model.backups.backups import RestoreSummary
 from trinamo.model.tables.changes_in_progress import (
     Progress,
 )

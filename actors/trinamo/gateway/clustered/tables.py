@@ -45,13 +45,13 @@ from trinamo.model.requests.errors import (
 )
 from trinamo.model.requests.limits import CONTROL_OPERATIONS_MAX, TABLES_MAX
 from trinamo.model.requests.shapes import Request
+from trinamo.model.settings.quotas import check_quotas
 from trinamo.model.tables.changes_in_progress import (
     check_recent_changes,
     joined_targets,
     refusal_of_deletion,
     refusal_of_update,
 )
-from trinamo.model.tables.quotas import check_quotas
 from trinamo.model.tables.specs import TableAddress, TableSpec, TableStatus
 from trinamo.model.tables.update_table import UpdateSpec
 from trinamo.partition.reads.feed_progress import INDEX_WAIT_MAX_S

@@ -9,8 +9,8 @@ from trinamo.gateway.clustered.items import stored_item
 from trinamo.gateway.clustered.routing import retry_after_split, routes_of
 from trinamo.gateway.clustered.write_messages import to_message, to_written
 from trinamo.gateway.database import Action, StoredItem, Table, Token, Transacted, Written
+from trinamo.model.regions.strong_updates import no_transactions
 from trinamo.model.requests.errors import ApiError, transaction_conflict
-from trinamo.model.tables.strong_updates import no_transactions
 from trinamo.partition.messages.requests import WriteResult
 
 

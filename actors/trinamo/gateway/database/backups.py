@@ -4,7 +4,7 @@ from collections.abc import Callable, Sequence
 from typing import NamedTuple, Protocol
 
 from trinamo.gateway.database.tables import Table
-from trinamo.model.tables.backups import Backup, BackupAddress, BackupStatus, Window
+from trinamo.model.backups.backups import Backup, BackupAddress, BackupStatus, Window
 from trinamo.model.tables.specs import PointInTimeRecovery, TableAddress, TableSpec
 
 RestoredSpec = Callable[[TableSpec], TableSpec]

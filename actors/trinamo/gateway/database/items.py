@@ -7,7 +7,7 @@ from typing import Final, NamedTuple, Protocol
 from trinamo.base import immutable
 from trinamo.expressions import CheckedExpression
 from trinamo.gateway.database.tables import Table
-from trinamo.model.tables.indexes import IndexKey, VectorIndex
+from trinamo.model.indexes.indexes import IndexKey, VectorIndex
 from trinamo.model.tables.keys import successor
 from trinamo.model.values.items import Item
 
@@ -51,7 +51,7 @@ class RangeRead:
     """The keys to read, their order, and the limits of the result.
 
     `index` is the name of an index to read instead of the table; `keys` are then keys of its entries
-    (`trinamo.model.tables.local_index_keys`, `trinamo.model.tables.global_index_keys`). With `fetch_items` a local index returns
+    (`trinamo.model.indexes.local_index_keys`, `trinamo.model.indexes.global_index_keys`). With `fetch_items` a local index returns
     whole items instead of its entries.
 
     Reading stops after `count_max` rows, or after the row that brings the total size above `size_max`, fetched items included.

@@ -4,8 +4,8 @@ from collections.abc import Callable, Sequence
 from typing import Protocol
 
 from trinamo.gateway.database.tables import Table
-from trinamo.model.tables.backups import Window
-from trinamo.model.tables.jobs import Job, NewJob
+from trinamo.model.backups.backups import Window
+from trinamo.model.backups.jobs import Job, NewJob
 from trinamo.model.tables.specs import TableAddress, TableSpec
 
 PlanExport = Callable[[Table, Window | None], tuple[dict[str, object], float | None]]

@@ -4,9 +4,9 @@ from collections.abc import Sequence
 from typing import Protocol
 
 from trinamo.gateway.database.tables import Table
+from trinamo.model.regions.strong_updates import MemberUpdates
 from trinamo.model.requests.shapes import Request
 from trinamo.model.tables.specs import TableAddress
-from trinamo.model.tables.strong_updates import MemberUpdates
 
 
 class Regions(Protocol):

@@ -3,8 +3,8 @@
 from collections.abc import Sequence
 from typing import NamedTuple, Protocol
 
-from trinamo.model.tables.stream_records import StreamChange
-from trinamo.model.tables.streams import Position, Shard, ShardId, Stream, StreamName
+from trinamo.model.streams.stream_records import StreamChange
+from trinamo.model.streams.streams import Position, Shard, ShardId, Stream, StreamName
 
 
 class ShardSlice(NamedTuple):

@@ -5,10 +5,10 @@ from typing import NamedTuple, Protocol
 
 import attrs
 
+from trinamo.model.backups.backups import RestoreSummary
+from trinamo.model.indexes.indexes import Indexes, indexes_of
+from trinamo.model.regions.replica_description import GlobalTable
 from trinamo.model.requests.shapes import Request
-from trinamo.model.tables.backups import RestoreSummary
-from trinamo.model.tables.indexes import Indexes, indexes_of
-from trinamo.model.tables.replica_description import GlobalTable
 from trinamo.model.tables.specs import TableAddress, TableSpec, TableStatus
 from trinamo.model.tables.update_table import UpdateSpec
 

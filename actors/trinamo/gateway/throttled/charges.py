@@ -3,8 +3,8 @@
 from trinamo.gateway.charging import item_after, write_charges
 from trinamo.gateway.database import Check, Delete, Put, StoredItem, Table, Update, Written
 from trinamo.gateway.operations.common.pauses import before_decoding
+from trinamo.model.indexes.global_index_keys import GlobalIndexKeys
 from trinamo.model.requests.capacity import read_units, write_units
-from trinamo.model.tables.global_index_keys import GlobalIndexKeys
 from trinamo.model.values.items import Item, decode_item
 from trinamo.throttling.messages import Charge
 

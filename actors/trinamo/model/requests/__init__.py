@@ -1,4 +1,4 @@
 """The API's requests: operations, shapes, limits, errors, consumed capacity and signing.
 
-Of its sibling packages it may import `tables` and `values`.
+Of its sibling packages it may import `indexes` and `values`.
 """

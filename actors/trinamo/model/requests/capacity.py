@@ -13,8 +13,8 @@ from typing import Any, Final, Literal
 
 import attrs
 
+from trinamo.model.indexes.indexes import Index, Indexes, entry_size
 from trinamo.model.requests.limits import READ_UNIT_SIZE, WRITE_UNIT_SIZE
-from trinamo.model.tables.indexes import Index, Indexes, entry_size
 from trinamo.model.values.items import Item
 from trinamo.model.values.sizes import item_size
 

@@ -1,4 +1,4 @@
-"""Tables: their definitions and changes, keys, indexes, streams and settings.
+"""Tables: their specs, keys and descriptions, and the requests that create and update them.
 
-Of its sibling packages it may import `requests` and `values`.
+Of its sibling packages it may import `indexes`, `regions`, `requests`, `settings` and `values`.
 """

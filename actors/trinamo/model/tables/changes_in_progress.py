@@ -13,8 +13,8 @@ import attrs
 
 from trinamo.model.requests.errors import ApiError, in_use, indexes_exceeded
 from trinamo.model.requests.shapes import Request
-from trinamo.model.tables import resource_policies, tags
-from trinamo.model.tables.encryption import read_encryption
+from trinamo.model.settings import resource_policies, tags
+from trinamo.model.settings.encryption import read_encryption
 from trinamo.model.tables.settings import (
     CAPACITY,
     INDEXES,

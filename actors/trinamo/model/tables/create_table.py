@@ -6,6 +6,8 @@ table that the service accepts. The operation refuses features that this version
 
 from typing import Any, Final
 
+from trinamo.model.indexes.index_specs import check_projected_names, global_indexes, local_indexes
+from trinamo.model.indexes.vector_indexes import VECTOR_INDEXES, vector_indexes
 from trinamo.model.requests.errors import (
     VALIDATION_PREFIX,
     ApiError,
@@ -17,8 +19,16 @@ from trinamo.model.requests.limits import TABLE_ARN_LENGTH_MAX, TABLE_NAME_LENGT
 from trinamo.model.requests.scalar_shapes import String, TableName, is_table_arn
 from trinamo.model.requests.shapes import List, Member, Request, Structure
 from trinamo.model.requests.violations import violations_error
-from trinamo.model.tables.encryption import read_encryption
-from trinamo.model.tables.index_specs import check_projected_names, global_indexes, local_indexes
+from trinamo.model.settings.encryption import read_encryption
+from trinamo.model.settings.policy_documents import canonical_document
+from trinamo.model.settings.tags import TAGS, tags
+from trinamo.model.settings.throughput import (
+    check_bounds,
+    initial_warm,
+    on_demand_limits,
+    provisioned,
+    refuse_on_demand,
+)
 from trinamo.model.tables.key_schemas import (
     check_all_used,
     definitions_of,
@@ -26,7 +36,6 @@ from trinamo.model.tables.key_schemas import (
     read_table_key,
 )
 from trinamo.model.tables.keys import KeyAttribute
-from trinamo.model.tables.policy_documents import canonical_document
 from trinamo.model.tables.request_shapes import (
     BILLING_MODE,
     DEFINITIONS,
@@ -50,15 +59,6 @@ from trinamo.model.tables.specs import (
     Throughput,
     table_address,
 )
-from trinamo.model.tables.tags import TAGS, tags
-from trinamo.model.tables.throughput import (
-    check_bounds,
-    initial_warm,
-    on_demand_limits,
-    provisioned,
-    refuse_on_demand,
-)
-from trinamo.model.tables.vector_indexes import VECTOR_INDEXES, vector_indexes
 
 TABLE_NAME_MISSING: Final = "The parameter 'TableName' is required but was not present in the request"
 

@@ -5,8 +5,8 @@ from collections.abc import Iterator
 from typing import Final
 
 from trinamo.model.requests.shapes import Request
+from trinamo.model.settings.throughput import warm_units
 from trinamo.model.tables.specs import IndexSpec, TableSpec, Throughput
-from trinamo.model.tables.throughput import warm_units
 
 
 class Setting(enum.Enum):

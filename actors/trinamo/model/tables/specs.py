@@ -154,7 +154,7 @@ class DestinationStatus(enum.StrEnum):
 
 @frozen
 class Destination(Message):
-    """A Kinesis data stream that receives a table's changes (`trinamo.model.tables.kinesis_destinations`).
+    """A Kinesis data stream that receives a table's changes (`trinamo.model.streams.kinesis_destinations`).
 
     `number` is unique within the table, also among earlier destinations. `precision` is that of timestamps, MILLISECOND
     if None. `description` says why enabling failed.

@@ -6,7 +6,8 @@ stream has no stream label.
 
 from typing import Any
 
-from trinamo.model.tables.encryption import key_arn
+from trinamo.model.settings.encryption import key_arn
+from trinamo.model.settings.throughput import decreases_on_day, warm_units
 from trinamo.model.tables.keys import KeyAttribute
 from trinamo.model.tables.settings import Setting, changing_settings, is_warming
 from trinamo.model.tables.specs import (
@@ -19,7 +20,6 @@ from trinamo.model.tables.specs import (
     Throughput,
     VectorIndexSpec,
 )
-from trinamo.model.tables.throughput import decreases_on_day, warm_units
 
 
 def table_description(

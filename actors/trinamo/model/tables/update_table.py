@@ -13,6 +13,16 @@ from typing import Final, NamedTuple, TypeVar
 
 import attrs
 
+from trinamo.model.indexes.global_index_updates import (
+    INDEX_UPDATES,
+    VECTOR_INDEX_UPDATES,
+    check_index_updates,
+    check_index_updates_of_table,
+    global_index_actions,
+    updated_indexes,
+)
+from trinamo.model.indexes.vector_indexes import check_billing_mode
+from trinamo.model.regions.replica_updates import REPLICA_UPDATES, WITNESS_UPDATES
 from trinamo.model.requests.errors import (
     changed_too_soon,
     internal_failure,
@@ -23,16 +33,22 @@ from trinamo.model.requests.errors import (
 from trinamo.model.requests.limits import TABLE_CLASS_CHANGES_MAX
 from trinamo.model.requests.scalar_shapes import Boolean, String
 from trinamo.model.requests.shapes import Member, Request, Structure
-from trinamo.model.tables.encryption import with_encryption
-from trinamo.model.tables.global_index_updates import (
-    INDEX_UPDATES,
-    VECTOR_INDEX_UPDATES,
-    check_index_updates,
-    check_index_updates_of_table,
-    global_index_actions,
-    updated_indexes,
+from trinamo.model.settings.encryption import with_encryption
+from trinamo.model.settings.throughput import (
+    DAY_S,
+    check_bounds,
+    check_may_have_limits,
+    check_throughput_change,
+    provisioned,
+    refuse_on_demand,
+    stored_warm,
+    updated_limits,
+    updated_warm,
+    warm_units,
+    with_switch_to_on_demand,
+    with_throughput_change,
+    with_uncounted_decrease,
 )
-from trinamo.model.tables.replica_updates import REPLICA_UPDATES, WITNESS_UPDATES
 from trinamo.model.tables.request_shapes import (
     BILLING_MODE,
     DEFINITIONS,
@@ -56,22 +72,6 @@ from trinamo.model.tables.specs import (
     Throughput,
     stream_label,
 )
-from trinamo.model.tables.throughput import (
-    DAY_S,
-    check_bounds,
-    check_may_have_limits,
-    check_throughput_change,
-    provisioned,
-    refuse_on_demand,
-    stored_warm,
-    updated_limits,
-    updated_warm,
-    warm_units,
-    with_switch_to_on_demand,
-    with_throughput_change,
-    with_uncounted_decrease,
-)
-from trinamo.model.tables.vector_indexes import check_billing_mode
 
 TABLE_CLASS_INTERVAL_S: Final = 30 * DAY_S  # DynamoDB: at most two changes of the class in 30 days
 

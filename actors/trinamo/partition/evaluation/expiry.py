@@ -22,7 +22,7 @@ from collections.abc import Callable, Iterable
 from typing import Final
 
 from trinamo.lsm.layout import Kind
-from trinamo.model.tables.time_to_live import AGE_MAX_US, expires_at, has_expired
+from trinamo.model.settings.time_to_live import AGE_MAX_US, expires_at, has_expired
 from trinamo.model.values.items import decode_item
 from trinamo.partition.evaluation.evaluation import Evaluation
 from trinamo.partition.evaluation.writes import change_index_entries, stamp_write

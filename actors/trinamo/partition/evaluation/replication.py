@@ -9,8 +9,8 @@ from itertools import islice
 from typing import Final
 
 from trinamo.lsm.layout import ITEM, STAMP, Kind
+from trinamo.model.regions.regions import is_journal
 from trinamo.model.requests.capacity import write_units
-from trinamo.model.tables.regions import is_journal
 from trinamo.partition.evaluation.evaluation import Evaluation
 from trinamo.partition.evaluation.feed_commands import advance_cursors
 from trinamo.partition.evaluation.writes import change_item, change_stamped_item

@@ -11,9 +11,9 @@ import attrs
 
 from trinamo.expressions import compile_condition, compile_update
 from trinamo.lsm.layout import ITEM, STAMP, Kind
+from trinamo.model.indexes.indexes import check_updated_keys
 from trinamo.model.requests.errors import ApiError, transaction_conflict, updated_item_too_large
 from trinamo.model.requests.limits import ITEM_SIZE_MAX
-from trinamo.model.tables.indexes import check_updated_keys
 from trinamo.model.values.items import Item, decode_item, encode_item
 from trinamo.model.values.sizes import item_size, size_after
 from trinamo.partition.evaluation.evaluation import Evaluation

@@ -10,7 +10,7 @@ from typing import ClassVar, Final, TypeVar
 
 from trinamo.actor import Request
 from trinamo.base import immutable
-from trinamo.model.tables.indexes import IndexKey
+from trinamo.model.indexes.indexes import IndexKey
 from trinamo.partition.messages.shards import ShardRecord
 from trinamo.wire import Message
 

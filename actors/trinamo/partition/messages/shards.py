@@ -2,7 +2,7 @@
 
 import attrs
 
-from trinamo.model.tables.streams import NUMBER_MAX, Position, ShardId
+from trinamo.model.streams.streams import NUMBER_MAX, Position, ShardId
 from trinamo.wire import Message
 
 

@@ -11,8 +11,8 @@ from typing import Final
 
 import attrs
 
-from trinamo.model.tables.global_index_keys import GlobalIndexKeys
-from trinamo.model.tables.indexes import Index, make_partitioned_index
+from trinamo.model.indexes.global_index_keys import GlobalIndexKeys
+from trinamo.model.indexes.indexes import Index, make_partitioned_index
 from trinamo.model.tables.keys import KeySchema
 from trinamo.model.tables.specs import IndexSpec, VectorIndexSpec
 from trinamo.model.values.items import Item, decode_item, encode_item, has_many_values

@@ -15,11 +15,11 @@ import attrs
 import cbor2
 
 from trinamo.lsm.layout import Kind
+from trinamo.model.indexes.indexes import Index, entry_size, make_index
+from trinamo.model.indexes.local_index_keys import LocalIndexKeys, prefix_end_of
 from trinamo.model.requests.errors import collection_too_large, updated_item_too_large
 from trinamo.model.requests.limits import ITEM_COLLECTION_SIZE_MAX, ITEM_SIZE_MAX
-from trinamo.model.tables.indexes import Index, entry_size, make_index
 from trinamo.model.tables.keys import KeySchema
-from trinamo.model.tables.local_index_keys import LocalIndexKeys, prefix_end_of
 from trinamo.model.tables.specs import IndexSpec, TableSpec
 from trinamo.model.values.items import Item, decode_item, encode_item
 from trinamo.partition.messages.requests import ItemWrite, WriteKind

@@ -13,7 +13,7 @@ from typing import Final
 import attrs
 import cbor2
 
-from trinamo.model.tables.regions import is_journal
+from trinamo.model.regions.regions import is_journal
 from trinamo.wire import Message, from_wire, to_wire
 
 NOT_NEEDED: Final = 1 << 63  # greater than every log index and every time

@@ -16,9 +16,9 @@ from trinamo.cluster.past import HistoryBounds, Past, PastItem, moment_of, read_
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.gateway.database import StoredItem, Table, Unread
+from trinamo.model.backups.backup_errors import ambiguous_time
+from trinamo.model.backups.backups import Window
 from trinamo.model.requests.errors import ApiError
-from trinamo.model.tables.backup_errors import ambiguous_time
-from trinamo.model.tables.backups import Window
 from trinamo.model.tables.keys import encode_key_parameter
 from trinamo.model.tables.specs import table_address
 from trinamo.model.values.items import decode_item

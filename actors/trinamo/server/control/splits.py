@@ -6,9 +6,9 @@ from typing import Any, Final
 from trinamo.base import OperatingError
 from trinamo.cluster import PartitionRecord
 from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.model.indexes.global_index_keys import partition_prefix_of
+from trinamo.model.indexes.indexes import IndexKey, make_partitioned_index
 from trinamo.model.requests.errors import ApiError
-from trinamo.model.tables.global_index_keys import partition_prefix_of
-from trinamo.model.tables.indexes import IndexKey, make_partitioned_index
 from trinamo.model.tables.keys import KeySchema, encode_key_parameter, encode_typed, partition_prefix
 from trinamo.model.values.validation import read_attributes
 from trinamo.node.node import Node

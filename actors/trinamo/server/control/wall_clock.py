@@ -7,7 +7,7 @@ from typing import Any, Final
 from trinamo.base import OperatingError, PartitionId
 from trinamo.base.log import Logger
 from trinamo.gateway.control_routes import BadControlRequest
-from trinamo.model.tables.streams import RETENTION_S
+from trinamo.model.streams.streams import RETENTION_S
 from trinamo.server.control.live_cluster import LiveCluster, everywhere, live_node
 from trinamo.world import move_on_at
 

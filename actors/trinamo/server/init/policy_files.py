@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 import orjson
 
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
-from trinamo.model.tables.policy_documents import repetition_in
+from trinamo.model.settings.policy_documents import repetition_in
 from trinamo.permissions.principals import read_principal
 from trinamo.server.init.declarations import Declared, Given, guarded, read_declaration
 from trinamo.server.init.declarations.cloudformation import Template

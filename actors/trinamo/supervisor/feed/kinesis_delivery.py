@@ -19,8 +19,13 @@ from typing import Final
 from trinamo.base import NotLeader
 from trinamo.base.log import Logger
 from trinamo.cluster.records import TableRecord
-from trinamo.model.tables.kinesis_destinations import receiving_destinations
-from trinamo.model.tables.kinesis_records import RECORD_SIZE_MAX, KinesisChange, KinesisRecord, kinesis_record
+from trinamo.model.streams.kinesis_destinations import receiving_destinations
+from trinamo.model.streams.kinesis_records import (
+    RECORD_SIZE_MAX,
+    KinesisChange,
+    KinesisRecord,
+    kinesis_record,
+)
 from trinamo.model.tables.specs import Destination, TableStatus
 from trinamo.partition.messages.requests import AdvanceCursors, ReadCursors
 from trinamo.partition.reads.feed_progress import FeedProgress

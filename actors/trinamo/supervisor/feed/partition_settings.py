@@ -11,7 +11,7 @@ import attrs
 
 from trinamo.cluster.records import PartitionRecord, TableRecord
 from trinamo.cluster.router import Router
-from trinamo.model.tables.backups import DAY_S
+from trinamo.model.backups.backups import DAY_S
 from trinamo.model.tables.specs import TableStatus
 from trinamo.partition.messages.requests import Configure, Get
 from trinamo.partition.state.settings import FeedConsumer, Replication, Settings, encode_settings

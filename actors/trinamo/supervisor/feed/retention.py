@@ -13,8 +13,8 @@ from typing import Final
 from trinamo.base import OperatingError
 from trinamo.base.log import Logger
 from trinamo.cluster.records import TableRecord
+from trinamo.model.streams.streams import RETENTION_S
 from trinamo.model.tables.specs import TableStatus
-from trinamo.model.tables.streams import RETENTION_S
 from trinamo.partition.messages.requests import AdvanceCursors, Roll
 from trinamo.supervisor.feed.partition_settings import configure, is_outdated
 from trinamo.supervisor.loop.control_context import ControlContext, LedPartition

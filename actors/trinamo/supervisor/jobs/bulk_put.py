@@ -24,9 +24,9 @@ from trinamo.cluster.view import Routes
 from trinamo.expressions import CONDITION, Expressions, check_placeholders
 from trinamo.formats.export_layout import GzipLines, root_below
 from trinamo.formats.records import InputFormat
+from trinamo.model.backups.jobs import TABLE_IS_GONE
+from trinamo.model.indexes.indexes import entry_size, indexes_of
 from trinamo.model.requests.errors import REPLICATED_WRITE_CONFLICT, transaction_conflict, validation
-from trinamo.model.tables.indexes import entry_size, indexes_of
-from trinamo.model.tables.jobs import TABLE_IS_GONE
 from trinamo.model.tables.specs import TableStatus
 from trinamo.model.values.items import encode_item
 from trinamo.model.values.validation import read_attributes

@@ -12,10 +12,10 @@ import attrs
 
 from trinamo.formats.errors import MissingExtra
 from trinamo.formats.records import BadRecord, InputFormat, Record, Records
+from trinamo.model.backups.jobs import OBJECTS_MAX
+from trinamo.model.indexes.indexes import Indexes
 from trinamo.model.requests.errors import ApiError, item_too_large, validation
 from trinamo.model.requests.limits import ITEM_SIZE_MAX
-from trinamo.model.tables.indexes import Indexes
-from trinamo.model.tables.jobs import OBJECTS_MAX
 from trinamo.model.tables.keys import KeySchema, encode_put_key
 from trinamo.model.values.items import Item, encode_item
 from trinamo.model.values.validation import read_attributes

@@ -19,7 +19,7 @@ from trinamo.cluster.catalog import Change, Tables
 from trinamo.cluster.job_ledger import JobLedger
 from trinamo.cluster.jobs import without_running
 from trinamo.cluster.records import Counters, TableRecord
-from trinamo.model.tables.jobs import TABLE_IS_GONE, Job, replace_job
+from trinamo.model.backups.jobs import TABLE_IS_GONE, Job, replace_job
 from trinamo.s3.store import Bucket
 from trinamo.supervisor.loop.control_context import ControlContext
 

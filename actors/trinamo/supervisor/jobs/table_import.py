@@ -12,7 +12,7 @@ import attrs
 from trinamo.base.log import Logger
 from trinamo.cluster.filling import Row, end_filling, fill
 from trinamo.formats.records import InputFormat
-from trinamo.model.tables.indexes import indexes_of
+from trinamo.model.indexes.indexes import indexes_of
 from trinamo.model.tables.specs import TableStatus
 from trinamo.supervisor.feed.partition_settings import configure_all
 from trinamo.supervisor.jobs.load import Load, check_item

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from typing import Protocol
 
-from trinamo.model.tables.kinesis_records import KinesisRecord
+from trinamo.model.streams.kinesis_records import KinesisRecord
 
 
 class SinkFailed(Exception):

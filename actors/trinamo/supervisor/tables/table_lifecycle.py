@@ -22,7 +22,7 @@ from trinamo.cluster.transitions import (
     complete_index,
     complete_time_to_live,
 )
-from trinamo.model.tables.kinesis_destinations import receiving_destinations
+from trinamo.model.streams.kinesis_destinations import receiving_destinations
 from trinamo.model.tables.specs import TableStatus
 from trinamo.supervisor.feed.index_backfill import backfill_index
 from trinamo.supervisor.feed.partition_settings import configure_all

@@ -10,8 +10,8 @@ import attrs
 
 from trinamo.cluster.catalog import Change, Tables
 from trinamo.cluster.records import Counters, TableRecord
+from trinamo.model.settings.throughput import warm_units
 from trinamo.model.tables.specs import BillingMode, IndexSpec, TableSpec, TableStatus, Throughput
-from trinamo.model.tables.throughput import warm_units
 from trinamo.supervisor.loop.control_loop import ControlLoop
 from trinamo.throttling.limits import TableLimits
 

@@ -8,10 +8,10 @@ from trinamo.gateway.caller import Caller
 from trinamo.gateway.database import Database
 from trinamo.gateway.operations.backups import jobs
 from trinamo.gateway.operations.common.operation import Operation
+from trinamo.model.backups.jobs import Job, NewJob
 from trinamo.model.requests.errors import ApiError, table_not_found, validation
 from trinamo.model.requests.scalar_shapes import Integer, String
 from trinamo.model.requests.shapes import List, Member, Request, Structure
-from trinamo.model.tables.jobs import Job, NewJob
 from trinamo.model.tables.specs import table_address
 
 PAGE_DEFAULT: Final = 10  # API model

@@ -9,10 +9,10 @@ from trinamo.gateway.database import Database
 from trinamo.gateway.database.backups import ContinuousBackups
 from trinamo.gateway.operations.common.operation import Operation
 from trinamo.gateway.operations.common.table_names import EXISTING_TABLE_NAME
+from trinamo.model.backups.backups import PERIOD_DAYS_MAX, with_period
 from trinamo.model.requests.errors import validation
 from trinamo.model.requests.scalar_shapes import Boolean, Integer
 from trinamo.model.requests.shapes import Member, Request, Structure
-from trinamo.model.tables.backups import PERIOD_DAYS_MAX, with_period
 from trinamo.model.tables.specs import PointInTimeRecovery, table_address
 
 DESCRIBE_SHAPE: Final = Structure("DescribeContinuousBackupsInput", EXISTING_TABLE_NAME)

@@ -22,11 +22,11 @@ from trinamo.gateway.operations.backups.jobs import (
 from trinamo.gateway.operations.common.checks import check_names_and_values
 from trinamo.gateway.operations.common.members import EXPRESSION_NAMES, EXPRESSION_VALUES
 from trinamo.gateway.operations.common.operation import Operation
+from trinamo.model.backups.backups import Window
+from trinamo.model.backups.jobs import NewJob
 from trinamo.model.requests.errors import ApiError, backed_up_table_not_found, invalid_parameters
 from trinamo.model.requests.scalar_shapes import Integer, String, Timestamp
 from trinamo.model.requests.shapes import Member, Request, Structure
-from trinamo.model.tables.backups import Window
-from trinamo.model.tables.jobs import NewJob
 from trinamo.model.tables.specs import TableAddress
 
 INCREMENT_MIN_S: Final = 15 * 60  # DynamoDB: the period of an incremental export

@@ -9,11 +9,11 @@ from trinamo.gateway.database import Database
 from trinamo.gateway.operations.backups import jobs
 from trinamo.gateway.operations.backups.jobs import BUCKET, BUCKET_OWNER, CLIENT_TOKEN, PAGE_MAX
 from trinamo.gateway.operations.common.operation import Operation
+from trinamo.model.backups.jobs import NewJob
 from trinamo.model.requests.arns import make_arn
 from trinamo.model.requests.scalar_shapes import Integer, String
 from trinamo.model.requests.shapes import List, Member, Request, Structure
 from trinamo.model.tables.create_table import CREATE_TABLE, table_spec
-from trinamo.model.tables.jobs import NewJob
 from trinamo.model.tables.specs import TableAddress
 
 # A new table gets no local indexes and no stream from an import.

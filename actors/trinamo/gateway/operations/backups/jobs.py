@@ -7,10 +7,10 @@ from typing import Any, Final
 from trinamo.gateway.caller import Caller
 from trinamo.gateway.database import Database
 from trinamo.gateway.operations.common.page_tokens import page_token
+from trinamo.model.backups.jobs import NAMES, Job, Kind
 from trinamo.model.requests.errors import ApiError, validation
 from trinamo.model.requests.scalar_shapes import String
 from trinamo.model.requests.shapes import Member, Request
-from trinamo.model.tables.jobs import NAMES, Job, Kind
 from trinamo.model.tables.specs import TableAddress
 
 PAGE_MAX: Final = 25  # API model: of all three lists

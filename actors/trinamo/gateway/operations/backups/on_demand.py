@@ -11,13 +11,13 @@ from trinamo.gateway.database import Database
 from trinamo.gateway.database.backups import KnownBackup
 from trinamo.gateway.operations.common.operation import Operation
 from trinamo.gateway.operations.common.table_names import EXISTING_TABLE_NAME
+from trinamo.model.backups.backup_description import backup_description, backup_details, backup_summary
+from trinamo.model.backups.backup_errors import foreign_backup
+from trinamo.model.backups.backups import BackupAddress
 from trinamo.model.requests.arns import aws_partition
 from trinamo.model.requests.errors import validation
 from trinamo.model.requests.scalar_shapes import NAME_PATTERN, Integer, String, TableName, Timestamp
 from trinamo.model.requests.shapes import Member, Request, Structure
-from trinamo.model.tables.backup_description import backup_description, backup_details, backup_summary
-from trinamo.model.tables.backup_errors import foreign_backup
-from trinamo.model.tables.backups import BackupAddress
 from trinamo.model.tables.specs import TableAddress, table_address
 
 PAGE_MAX: Final = 100  # API model

@@ -10,12 +10,12 @@ from trinamo.gateway.database import Database, Table
 from trinamo.gateway.operations.backups.on_demand import BACKUP_ARN, backup_address, is_local, is_own
 from trinamo.gateway.operations.common.operation import Operation
 from trinamo.gateway.operations.tables.describe_table import describe
+from trinamo.model.backups.restores import OVERRIDES, TARGET_NAME, check_encryption_override, restored_spec
 from trinamo.model.requests.errors import validation
 from trinamo.model.requests.limits import TABLE_ARN_LENGTH_MAX
 from trinamo.model.requests.scalar_shapes import Boolean, String, Timestamp, is_table_arn
 from trinamo.model.requests.shapes import Member, Request, Structure
 from trinamo.model.tables.create_table import TABLE_NAME_MISSING
-from trinamo.model.tables.restores import OVERRIDES, TARGET_NAME, check_encryption_override, restored_spec
 from trinamo.model.tables.specs import TableAddress, table_address
 
 FROM_BACKUP_SHAPE: Final = Structure("RestoreTableFromBackupInput", TARGET_NAME, BACKUP_ARN, *OVERRIDES)

@@ -12,13 +12,13 @@ from trinamo.gateway.database import Database, Table
 from trinamo.gateway.database.scaling import Edit
 from trinamo.gateway.operations.common.operation import Operation
 from trinamo.gateway.operations.common.table_names import EXISTING_TABLE_NAME
+from trinamo.model.regions.replica_description import RegionalReplica
 from trinamo.model.requests.errors import ApiError, index_not_found, invalid_parameters
 from trinamo.model.requests.scalar_shapes import Boolean, Double, Integer, String, long
 from trinamo.model.requests.shapes import List, Member, Request, Structure
 from trinamo.model.scaling.changes import TARGET_TRACKING, Found, registered, with_policy
 from trinamo.model.scaling.descriptions import describe_tracking, role_arn
 from trinamo.model.scaling.targets import READ, WRITE, ScalableTarget
-from trinamo.model.tables.replica_description import RegionalReplica
 from trinamo.model.tables.request_shapes import INDEX_NAME
 from trinamo.model.tables.specs import TableStatus, table_address
 

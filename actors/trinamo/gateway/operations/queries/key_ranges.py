@@ -10,9 +10,9 @@ from typing import Final
 
 from trinamo.expressions import KeyCondition
 from trinamo.gateway.database import KeyRange
+from trinamo.model.indexes.global_index_keys import partition_prefix_of
 from trinamo.model.requests.errors import ApiError, request_error, validation
 from trinamo.model.requests.shapes import Request
-from trinamo.model.tables.global_index_keys import partition_prefix_of
 from trinamo.model.tables.keys import (
     HASH_SIZE,
     KeyAttribute,

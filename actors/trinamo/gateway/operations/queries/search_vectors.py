@@ -26,11 +26,11 @@ from trinamo.gateway.operations.common.checks import check_paths, checked_expres
 from trinamo.gateway.operations.common.operation import Operation
 from trinamo.gateway.operations.common.pauses import EXPRESSION_WORK, Pauses, before_decoding
 from trinamo.gateway.operations.queries.sources import is_readable, readable_table
+from trinamo.model.indexes.global_index_keys import partition_prefix_of
+from trinamo.model.indexes.indexes import VectorIndex
 from trinamo.model.requests.errors import index_missing, serialization, validation
 from trinamo.model.requests.scalar_shapes import Accept, Integer, String
 from trinamo.model.requests.shapes import AttributeList, Member, Request, Structure
-from trinamo.model.tables.global_index_keys import partition_prefix_of
-from trinamo.model.tables.indexes import VectorIndex
 from trinamo.model.tables.keys import prefix_end
 from trinamo.model.tables.specs import table_address
 from trinamo.model.values.items import AttributeValue, decode_item, encode_item

@@ -11,6 +11,9 @@ import attrs
 from trinamo.expressions import Expressions
 from trinamo.gateway.database import Database, Items, Table
 from trinamo.gateway.operations.queries.key_ranges import INVALID_START, start_key
+from trinamo.model.indexes.global_index_keys import GlobalIndexKeys
+from trinamo.model.indexes.indexes import Index
+from trinamo.model.indexes.local_index_keys import LocalIndexKeys
 from trinamo.model.requests.errors import (
     ApiError,
     index_missing,
@@ -21,10 +24,7 @@ from trinamo.model.requests.errors import (
     validation,
 )
 from trinamo.model.requests.shapes import Request
-from trinamo.model.tables.global_index_keys import GlobalIndexKeys
-from trinamo.model.tables.indexes import Index
 from trinamo.model.tables.keys import KeyAttribute, check_key_value, decode_key, encode_batch_put_key
-from trinamo.model.tables.local_index_keys import LocalIndexKeys
 from trinamo.model.tables.specs import TableAddress, TableStatus
 from trinamo.model.values.items import Item
 

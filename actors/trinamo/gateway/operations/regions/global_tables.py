@@ -10,11 +10,11 @@ import orjson
 from trinamo.gateway.caller import Caller
 from trinamo.gateway.database import Database
 from trinamo.gateway.operations.common.operation import Operation
+from trinamo.model.regions.regions import REGIONS
 from trinamo.model.requests.errors import ApiError, internal_server_error, invalid_parameters
 from trinamo.model.requests.limits import TABLE_NAME_LENGTH_MAX, TABLE_NAME_LENGTH_MIN
 from trinamo.model.requests.scalar_shapes import NAME_PATTERN, Integer, String
 from trinamo.model.requests.shapes import List, Member, Request, Structure
-from trinamo.model.tables.regions import REGIONS
 
 _NAME_SHAPE: Final = String(TABLE_NAME_LENGTH_MIN, TABLE_NAME_LENGTH_MAX, NAME_PATTERN)
 _NAME: Final = Member("GlobalTableName", _NAME_SHAPE, required=True)

@@ -11,8 +11,7 @@ from trinamo.gateway.operations.common.operation import Operation
 from trinamo.gateway.operations.common.table_names import control_address
 from trinamo.gateway.operations.tables import update_table
 from trinamo.gateway.operations.tables.describe_table import describe
-from trinamo.model.requests.shapes import Request
-from trinamo.model.tables.replica_updates import (
+from trinamo.model.regions.replica_updates import (
     MODE,
     PROTECTION,
     check_alone,
@@ -20,8 +19,9 @@ from trinamo.model.tables.replica_updates import (
     concerns_replicas,
     replica_actions,
 )
+from trinamo.model.regions.strong_updates import CONSISTENCY, WITNESSES, consistency_is_fixed, member_updates
+from trinamo.model.requests.shapes import Request
 from trinamo.model.tables.specs import TableAddress
-from trinamo.model.tables.strong_updates import CONSISTENCY, WITNESSES, consistency_is_fixed, member_updates
 from trinamo.model.tables.update_table import check_update
 
 

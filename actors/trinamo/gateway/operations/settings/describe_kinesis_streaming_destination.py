@@ -13,7 +13,7 @@ from trinamo.gateway.operations.common.table_names import (
 )
 from trinamo.model.requests.errors import table_not_found
 from trinamo.model.requests.shapes import Request, Structure
-from trinamo.model.tables.kinesis_destinations import description
+from trinamo.model.streams.kinesis_destinations import description
 
 SHAPE: Final = Structure("DescribeKinesisStreamingDestinationInput", EXISTING_TABLE_NAME)
 

@@ -13,8 +13,8 @@ from trinamo.gateway.operations.common.table_names import (
 )
 from trinamo.model.requests.errors import table_not_found, validation
 from trinamo.model.requests.shapes import Request, Structure
+from trinamo.model.settings.time_to_live import description
 from trinamo.model.tables.specs import TableStatus
-from trinamo.model.tables.time_to_live import description
 
 SHAPE: Final = Structure("DescribeTimeToLiveInput", EXISTING_TABLE_NAME)
 

@@ -12,7 +12,7 @@ from trinamo.gateway.operations.common.table_names import (
     control_address,
 )
 from trinamo.model.requests.shapes import Request, Structure
-from trinamo.model.tables.kinesis_destinations import ENABLE_CONFIGURATION, STREAM_ARN, with_disabled
+from trinamo.model.streams.kinesis_destinations import ENABLE_CONFIGURATION, STREAM_ARN, with_disabled
 from trinamo.model.tables.specs import TableSpec
 
 SHAPE: Final = Structure(

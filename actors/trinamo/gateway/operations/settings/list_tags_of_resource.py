@@ -15,8 +15,8 @@ from trinamo.gateway.operations.settings.tags import (
 from trinamo.model.requests.errors import tagged_resource_not_found
 from trinamo.model.requests.scalar_shapes import String
 from trinamo.model.requests.shapes import Member, Request, Structure
+from trinamo.model.settings.tags import listed_tags
 from trinamo.model.tables.specs import TableStatus
-from trinamo.model.tables.tags import listed_tags
 
 SHAPE: Final = Structure("ListTagsOfResourceInput", RESOURCE_ARN, Member("NextToken", String()))
 

@@ -12,10 +12,10 @@ from trinamo.model.requests.arns import aws_partition
 from trinamo.model.requests.errors import stream_not_found, table_not_found, validation
 from trinamo.model.requests.scalar_shapes import Boolean, String, is_table_arn
 from trinamo.model.requests.shapes import Member, Request, Structure
-from trinamo.model.tables.policy_documents import canonical_document, shown_document
-from trinamo.model.tables.resource_policies import policy_not_found, policy_of, with_policy
+from trinamo.model.settings.policy_documents import canonical_document, shown_document
+from trinamo.model.settings.resource_policies import policy_not_found, policy_of, with_policy
+from trinamo.model.streams.streams import read_stream_arn
 from trinamo.model.tables.specs import ResourcePolicy, TableAddress, TableSpec, table_address
-from trinamo.model.tables.streams import read_stream_arn
 from trinamo.permissions.policies import check_resource_policy
 
 _ARN: Final = Member("ResourceArn", String(1, 1283), required=True)  # API model

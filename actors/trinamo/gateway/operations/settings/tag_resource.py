@@ -14,7 +14,7 @@ from trinamo.gateway.operations.settings.tags import (
 )
 from trinamo.model.requests.errors import validation
 from trinamo.model.requests.shapes import Request, Structure
-from trinamo.model.tables.tags import TAGS, tags, with_tags
+from trinamo.model.settings.tags import TAGS, tags, with_tags
 
 SHAPE: Final = Structure("TagResourceInput", RESOURCE_ARN, TAGS)
 

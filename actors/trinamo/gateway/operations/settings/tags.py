@@ -9,8 +9,8 @@ from trinamo.gateway.operations.common.table_names import check_not_hidden, fore
 from trinamo.model.requests.errors import ApiError, invalid_parameters, tagged_resource_not_found, validation
 from trinamo.model.requests.scalar_shapes import String, is_table_arn
 from trinamo.model.requests.shapes import Member, Request
+from trinamo.model.streams.streams import read_stream_arn
 from trinamo.model.tables.specs import TableAddress, TableSpec, TableStatus, table_address
-from trinamo.model.tables.streams import read_stream_arn
 
 # It is checked by the operations and not with the shape, since its errors have texts of their own.
 RESOURCE_ARN: Final = Member("ResourceArn", String())

@@ -15,7 +15,7 @@ from trinamo.gateway.operations.settings.tags import (
 from trinamo.model.requests.errors import validation
 from trinamo.model.requests.scalar_shapes import String
 from trinamo.model.requests.shapes import List, Member, Request, Structure
-from trinamo.model.tables.tags import check_keys, tags_of, without_tags
+from trinamo.model.settings.tags import check_keys, tags_of, without_tags
 
 SHAPE: Final = Structure("UntagResourceInput", RESOURCE_ARN, Member("TagKeys", List(String())))
 

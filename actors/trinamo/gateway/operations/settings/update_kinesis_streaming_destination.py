@@ -12,7 +12,7 @@ from trinamo.gateway.operations.common.table_names import (
     control_address,
 )
 from trinamo.model.requests.shapes import Request, Structure
-from trinamo.model.tables.kinesis_destinations import STREAM_ARN, UPDATE_CONFIGURATION, with_precision
+from trinamo.model.streams.kinesis_destinations import STREAM_ARN, UPDATE_CONFIGURATION, with_precision
 from trinamo.model.tables.specs import TableSpec
 
 SHAPE: Final = Structure(

@@ -13,8 +13,8 @@ from trinamo.gateway.operations.common.table_names import (
 )
 from trinamo.model.requests.errors import ApiError, in_use, table_in_use
 from trinamo.model.requests.shapes import Request, Structure
+from trinamo.model.settings.time_to_live import CHANGE_INTERVAL_S, SPECIFICATION, with_time_to_live
 from trinamo.model.tables.specs import TableSpec
-from trinamo.model.tables.time_to_live import CHANGE_INTERVAL_S, SPECIFICATION, with_time_to_live
 
 SHAPE: Final = Structure("UpdateTimeToLiveInput", EXISTING_TABLE_NAME, SPECIFICATION)
 

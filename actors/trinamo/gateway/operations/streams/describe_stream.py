@@ -14,7 +14,7 @@ from trinamo.gateway.operations.streams.lookup import SHARD_ID, find_stream, str
 from trinamo.model.requests.errors import validation
 from trinamo.model.requests.scalar_shapes import Integer, String
 from trinamo.model.requests.shapes import Member, Request, Structure
-from trinamo.model.tables.streams import SHARDS_MAX, Shard
+from trinamo.model.streams.streams import SHARDS_MAX, Shard
 from trinamo.model.tables.table_description import key_schema
 
 _FILTER: Final = Structure(

@@ -16,8 +16,8 @@ from trinamo.gateway.operations.streams.lookup import find_stream
 from trinamo.model.requests.errors import expired_iterator, validation
 from trinamo.model.requests.scalar_shapes import Integer, String
 from trinamo.model.requests.shapes import Member, Request, Structure
-from trinamo.model.tables.stream_records import stream_record
-from trinamo.model.tables.streams import (
+from trinamo.model.streams.stream_records import stream_record
+from trinamo.model.streams.streams import (
     ITERATOR_LIFE_MS,
     RECORDS_MAX,
     RECORDS_SIZE_MAX,

@@ -11,7 +11,7 @@ from trinamo.gateway.operations.streams.lookup import SHARD_ID, find_stream, str
 from trinamo.model.requests.errors import shard_not_found, trimmed_data_access, validation
 from trinamo.model.requests.scalar_shapes import String, Timestamp
 from trinamo.model.requests.shapes import Member, Request, Structure
-from trinamo.model.tables.streams import (
+from trinamo.model.streams.streams import (
     Position,
     Shard,
     ShardIterator,

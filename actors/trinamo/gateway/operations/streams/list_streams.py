@@ -11,8 +11,8 @@ from trinamo.gateway.operations.streams.lookup import check_stream_arn, stream_a
 from trinamo.model.requests.limits import TABLE_NAME_LENGTH_MIN
 from trinamo.model.requests.scalar_shapes import Integer, TableName
 from trinamo.model.requests.shapes import Member, Request, Structure
+from trinamo.model.streams.streams import SHARDS_MAX
 from trinamo.model.tables.specs import table_address
-from trinamo.model.tables.streams import SHARDS_MAX
 
 SHAPE: Final = Structure(
     "ListStreamsInput",

@@ -6,7 +6,7 @@ from trinamo.gateway.database import Database
 from trinamo.model.requests.errors import stream_not_found, validation
 from trinamo.model.requests.scalar_shapes import String
 from trinamo.model.requests.shapes import Member
-from trinamo.model.tables.streams import Stream, read_stream_arn
+from trinamo.model.streams.streams import Stream, read_stream_arn
 
 SHARD_ID: Final = String(28, 65)  # API model: ShardId
 STREAM_ARN: Final = String(37, 1024)  # API model: StreamArn

@@ -10,11 +10,11 @@ from trinamo.gateway.database import Database
 from trinamo.gateway.operations.common.operation import Operation
 from trinamo.gateway.operations.common.table_names import control_address
 from trinamo.gateway.operations.tables.describe_table import describe
+from trinamo.model.regions.replica_updates import MODE, check_settings_mode
 from trinamo.model.requests.arns import aws_partition
 from trinamo.model.requests.shapes import Request
 from trinamo.model.tables.create_table import CREATE_TABLE as SHAPE
 from trinamo.model.tables.create_table import table_spec
-from trinamo.model.tables.replica_updates import MODE, check_settings_mode
 
 
 async def _perform(database: Database, caller: Caller, request: Request) -> bytes:

@@ -8,8 +8,8 @@ from trinamo.gateway.caller import Caller
 from trinamo.gateway.database import Database, Table
 from trinamo.gateway.operations.common.operation import Operation
 from trinamo.gateway.operations.common.table_names import DEFINED_TABLE_NAME, control_address
+from trinamo.model.regions.replica_description import global_description
 from trinamo.model.requests.shapes import Request, Structure
-from trinamo.model.tables.replica_description import global_description
 from trinamo.model.tables.specs import TableStatus
 from trinamo.model.tables.table_description import table_description
 

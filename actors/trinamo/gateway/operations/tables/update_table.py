@@ -12,10 +12,10 @@ from trinamo.gateway.database import Database
 from trinamo.gateway.operations.common.operation import Operation
 from trinamo.gateway.operations.common.table_names import DEFINED_TABLE_NAME, control_address
 from trinamo.gateway.operations.tables.describe_table import describe
+from trinamo.model.indexes.global_index_updates import global_index_actions
 from trinamo.model.requests.shapes import Request
-from trinamo.model.tables.global_index_updates import global_index_actions
+from trinamo.model.settings.throughput import NO_LIMIT
 from trinamo.model.tables.specs import TableSpec
-from trinamo.model.tables.throughput import NO_LIMIT
 from trinamo.model.tables.update_table import (
     TableUpdate,
     TimeLimits,

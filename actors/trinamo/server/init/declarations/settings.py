@@ -7,8 +7,8 @@ from typing import Any, Final
 
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.requests.shapes import read_request
+from trinamo.model.settings.tags import tags
 from trinamo.model.tables.create_table import CREATE_TABLE, table_spec
-from trinamo.model.tables.tags import tags
 from trinamo.server.init.declarations.reading import DeclaredTrigger, Reading, Request, text_of
 from trinamo.server.init.declarations.source import Source
 

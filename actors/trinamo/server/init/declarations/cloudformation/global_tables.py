@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from typing import Any, Final, NamedTuple
 
 from trinamo.gateway.http.protocol import DEFAULT_REGION
-from trinamo.model.tables.throughput import NO_LIMIT
+from trinamo.model.settings.throughput import NO_LIMIT
 from trinamo.server.init.declarations.cloudformation.tables import (
     add_optional,
     add_stream_settings,

@@ -9,7 +9,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Final
 
-from trinamo.model.tables.policy_documents import listed
+from trinamo.model.settings.policy_documents import listed
 from trinamo.permissions.policies import VERSION, is_served
 from trinamo.server.init.declarations.cloudformation import aws_policies
 from trinamo.server.init.declarations.cloudformation.template import TABLES, Node, Template

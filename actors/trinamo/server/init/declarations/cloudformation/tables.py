@@ -5,7 +5,7 @@ from typing import Any, Final
 import orjson
 
 from trinamo.model.requests.errors import ApiError
-from trinamo.model.tables.policy_documents import canonical_document
+from trinamo.model.settings.policy_documents import canonical_document
 from trinamo.server.init.declarations.cloudformation.template import SIMPLE_TABLE, Node
 from trinamo.server.init.declarations.reading import Request
 from trinamo.server.init.declarations.settings import (

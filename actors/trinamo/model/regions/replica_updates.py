@@ -2,17 +2,17 @@
 
 from typing import Final
 
-from trinamo.model.requests.errors import invalid_parameters, validation
-from trinamo.model.requests.scalar_shapes import String, long
-from trinamo.model.requests.shapes import List, Member, Request, Structure
-from trinamo.model.tables.regions import REGIONS
-from trinamo.model.tables.replica_errors import (
+from trinamo.model.regions.regions import REGIONS
+from trinamo.model.regions.replica_errors import (
     local_region,
     no_replica_action,
     not_disassociated,
     one_at_a_time,
     unsupported_region,
 )
+from trinamo.model.requests.errors import invalid_parameters, validation
+from trinamo.model.requests.scalar_shapes import String, long
+from trinamo.model.requests.shapes import List, Member, Request, Structure
 from trinamo.model.tables.request_shapes import INDEX_NAME, TABLE_CLASS
 from trinamo.model.tables.specs import TableSpec
 

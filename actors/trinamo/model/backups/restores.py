@@ -7,16 +7,16 @@ from typing import Any, Final
 
 import attrs
 
+from trinamo.model.backups.backup_description import recorded_settings
+from trinamo.model.indexes.vector_indexes import VECTOR_INDEXES
 from trinamo.model.requests.errors import invalid_parameters, validation
 from trinamo.model.requests.limits import TABLE_NAME_LENGTH_MAX, TABLE_NAME_LENGTH_MIN
 from trinamo.model.requests.scalar_shapes import NAME_PATTERN, String
 from trinamo.model.requests.shapes import Member, Request
-from trinamo.model.tables.backup_description import recorded_settings
+from trinamo.model.settings.encryption import read_encryption
 from trinamo.model.tables.create_table import GLOBAL_INDEXES, LOCAL_INDEXES, table_spec
-from trinamo.model.tables.encryption import read_encryption
 from trinamo.model.tables.request_shapes import BILLING_MODE, ENCRYPTION, ON_DEMAND, PROVISIONED
 from trinamo.model.tables.specs import BillingMode, TableAddress, TableSpec
-from trinamo.model.tables.vector_indexes import VECTOR_INDEXES
 
 _INDEX_OVERRIDES: Final = {
     "GlobalSecondaryIndexOverride": GLOBAL_INDEXES,

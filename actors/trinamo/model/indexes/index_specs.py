@@ -7,6 +7,12 @@ import attrs
 from trinamo.model.requests.errors import invalid_parameters
 from trinamo.model.requests.limits import GLOBAL_INDEXES_MAX, LOCAL_INDEXES_MAX, PROJECTED_NAMES_TABLE_MAX
 from trinamo.model.requests.shapes import Request
+from trinamo.model.settings.throughput import (
+    check_index_throughput,
+    initial_warm,
+    on_demand_limits,
+    provisioned,
+)
 from trinamo.model.tables.key_schemas import (
     Definitions,
     first_duplicate,
@@ -15,12 +21,6 @@ from trinamo.model.tables.key_schemas import (
 )
 from trinamo.model.tables.keys import KeySchema
 from trinamo.model.tables.specs import BillingMode, IndexSpec, Projection, Throughput
-from trinamo.model.tables.throughput import (
-    check_index_throughput,
-    initial_warm,
-    on_demand_limits,
-    provisioned,
-)
 
 
 def local_indexes(given: list[Request], keys: KeySchema, definitions: Definitions) -> tuple[IndexSpec, ...]:

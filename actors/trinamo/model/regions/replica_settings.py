@@ -13,6 +13,7 @@ import attrs
 
 from trinamo.model.requests.errors import index_not_found, validation
 from trinamo.model.requests.shapes import Request
+from trinamo.model.settings.throughput import updated_limits
 from trinamo.model.tables.specs import (
     BillingMode,
     ChangeHistory,
@@ -22,7 +23,6 @@ from trinamo.model.tables.specs import (
     Throughput,
     stream_label,
 )
-from trinamo.model.tables.throughput import updated_limits
 
 DEFAULT_CLASS: Final = "STANDARD"
 _COPIED: Final = (

@@ -2,8 +2,9 @@
 
 from typing import Any, Final, NamedTuple
 
-from trinamo.model.tables.encryption import key_arn
-from trinamo.model.tables.replica_settings import class_of
+from trinamo.model.regions.replica_settings import class_of
+from trinamo.model.settings.encryption import key_arn
+from trinamo.model.settings.throughput import warm_units
 from trinamo.model.tables.specs import (
     BillingMode,
     IndexSpec,
@@ -12,7 +13,6 @@ from trinamo.model.tables.specs import (
     TableStatus,
     Throughput,
 )
-from trinamo.model.tables.throughput import warm_units
 
 VERSION: Final = "2019.11.21"
 WITH_OVERRIDES: Final = "ENABLED_WITH_OVERRIDES"

@@ -14,6 +14,17 @@ from typing import Final, NamedTuple
 
 import attrs
 
+from trinamo.model.indexes.index_specs import (
+    check_projected_names,
+    global_index,
+    with_capacity,
+)
+from trinamo.model.indexes.vector_indexes import (
+    VECTOR_INDEX,
+    check_not_defined,
+    searched_names,
+    vector_indexes,
+)
 from trinamo.model.requests.errors import (
     indexes_exceeded,
     internal_failure,
@@ -24,16 +35,7 @@ from trinamo.model.requests.errors import (
 )
 from trinamo.model.requests.limits import GLOBAL_INDEXES_MAX
 from trinamo.model.requests.shapes import List, Member, Request, Structure
-from trinamo.model.tables.index_specs import (
-    check_projected_names,
-    global_index,
-    with_capacity,
-)
-from trinamo.model.tables.key_schemas import definitions_of, first_duplicate
-from trinamo.model.tables.keys import KeyAttribute
-from trinamo.model.tables.request_shapes import GLOBAL_INDEX, INDEX_NAME, ON_DEMAND, PROVISIONED, WARM
-from trinamo.model.tables.specs import BillingMode, IndexSpec, TableSpec, Throughput, VectorIndexSpec
-from trinamo.model.tables.throughput import (
+from trinamo.model.settings.throughput import (
     check_bounds,
     provisioned,
     stored_warm,
@@ -43,12 +45,10 @@ from trinamo.model.tables.throughput import (
     with_throughput_change,
     with_uncounted_decrease,
 )
-from trinamo.model.tables.vector_indexes import (
-    VECTOR_INDEX,
-    check_not_defined,
-    searched_names,
-    vector_indexes,
-)
+from trinamo.model.tables.key_schemas import definitions_of, first_duplicate
+from trinamo.model.tables.keys import KeyAttribute
+from trinamo.model.tables.request_shapes import GLOBAL_INDEX, INDEX_NAME, ON_DEMAND, PROVISIONED, WARM
+from trinamo.model.tables.specs import BillingMode, IndexSpec, TableSpec, Throughput, VectorIndexSpec
 
 INDEX_UPDATES: Final = Member(
     "GlobalSecondaryIndexUpdates",

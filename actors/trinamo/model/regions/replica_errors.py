@@ -1,7 +1,7 @@
 """The errors of changes to the replicas of a global table. Terraform looks for some of these words."""
 
+from trinamo.model.regions.regions import REGIONS
 from trinamo.model.requests.errors import ApiError, validation
-from trinamo.model.tables.regions import REGIONS
 
 
 def no_replica_action() -> ApiError:

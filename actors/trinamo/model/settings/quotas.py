@@ -14,8 +14,8 @@ from trinamo.model.requests.limits import (
     TABLE_READ_UNITS,
     TABLE_WRITE_UNITS,
 )
+from trinamo.model.settings.throughput import REFER_TO_GUIDE
 from trinamo.model.tables.specs import IndexSpec, TableSpec, Throughput
-from trinamo.model.tables.throughput import REFER_TO_GUIDE
 
 
 class _Quota(NamedTuple):

@@ -8,7 +8,7 @@ from typing import Final
 import attrs
 
 from trinamo.model.requests.errors import ApiError, changed_too_soon, in_use
-from trinamo.model.tables.policy_documents import is_same_document
+from trinamo.model.settings.policy_documents import is_same_document
 from trinamo.model.tables.specs import ResourcePolicy, TableSpec
 
 NO_POLICY: Final = "NO_POLICY"

@@ -11,8 +11,8 @@ import attrs
 from trinamo.model.requests.arns import make_arn
 from trinamo.model.requests.errors import invalid_parameters, iso_time, limit_exceeded
 from trinamo.model.requests.shapes import Request
+from trinamo.model.settings.throughput import DAY_S, HOUR_S
 from trinamo.model.tables.specs import Encryption, TableAddress, TableSpec
-from trinamo.model.tables.throughput import DAY_S, HOUR_S
 
 CHANGES_ANY_TIME_MAX: Final = 4  # observed: in the 24 hours from the first
 CHANGE_INTERVAL_S: Final = 6 * HOUR_S  # observed: between further ones

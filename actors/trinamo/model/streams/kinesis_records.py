@@ -13,9 +13,9 @@ from typing import Any, Final, NamedTuple
 
 import orjson
 
+from trinamo.model.streams.stream_records import SERVICE, SOURCE
 from trinamo.model.tables.keys import KeySchema, decode_key
 from trinamo.model.tables.specs import Destination, TableAddress
-from trinamo.model.tables.stream_records import SERVICE, SOURCE
 from trinamo.model.values.sizes import item_size
 
 FORMAT: Final = "application/json"

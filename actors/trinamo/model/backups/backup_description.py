@@ -2,10 +2,10 @@
 
 from typing import Any
 
-from trinamo.model.tables.backups import Backup, BackupStatus
+from trinamo.model.backups.backups import Backup, BackupStatus
+from trinamo.model.settings.throughput import NO_LIMIT
 from trinamo.model.tables.specs import TableAddress, TableSpec, TableStatus, table_address
 from trinamo.model.tables.table_description import table_description
-from trinamo.model.tables.throughput import NO_LIMIT
 
 Tree = dict[str, Any]
 

@@ -10,8 +10,8 @@ from typing import Any, Final, NamedTuple
 import attrs
 import orjson
 
+from trinamo.model.streams.streams import Position, ShardId, Stream
 from trinamo.model.tables.keys import decode_key
-from trinamo.model.tables.streams import Position, ShardId, Stream
 from trinamo.model.values.items import Item
 from trinamo.model.values.sizes import item_size
 

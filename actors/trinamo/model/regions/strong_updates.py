@@ -3,11 +3,11 @@
 from collections.abc import Collection
 from typing import Final, NamedTuple
 
+from trinamo.model.regions.regions import STRONG_REGIONS
+from trinamo.model.regions.replica_errors import no_replica_action, not_a_replica
+from trinamo.model.regions.replica_updates import replica_actions
 from trinamo.model.requests.errors import ApiError, limit_exceeded, validation
 from trinamo.model.requests.shapes import Request
-from trinamo.model.tables.regions import STRONG_REGIONS
-from trinamo.model.tables.replica_errors import no_replica_action, not_a_replica
-from trinamo.model.tables.replica_updates import replica_actions
 from trinamo.model.tables.specs import TableSpec
 
 CONSISTENCY: Final = "MultiRegionConsistency"

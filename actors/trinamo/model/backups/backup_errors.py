@@ -2,8 +2,8 @@
 
 from datetime import UTC, datetime
 
+from trinamo.model.backups.backups import BACKUPS_MAX, RESTORES_MAX, Backup, Window
 from trinamo.model.requests.errors import ApiError, limit_exceeded, validation
-from trinamo.model.tables.backups import BACKUPS_MAX, RESTORES_MAX, Backup, Window
 
 
 def backup_not_found(arn: str) -> ApiError:

@@ -3,11 +3,11 @@
 from collections.abc import Iterable, Sequence
 from typing import Final
 
+from trinamo.model.indexes.index_specs import projection
 from trinamo.model.requests.errors import ApiError, invalid_parameters
 from trinamo.model.requests.limits import ATTRIBUTE_NAME_SIZE_MAX
 from trinamo.model.requests.scalar_shapes import String, long
 from trinamo.model.requests.shapes import List, Member, Request, Structure
-from trinamo.model.tables.index_specs import projection
 from trinamo.model.tables.key_schemas import Definitions, first_duplicate
 from trinamo.model.tables.keys import KeyAttribute
 from trinamo.model.tables.request_shapes import INDEX_NAME, KEY_NAME, PROJECTION
