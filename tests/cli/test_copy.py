@@ -15,7 +15,7 @@ from cli.calls import error_of, output_of, run_in_process
 from dynamodb.server import command, wait_until
 from s3.moto_server import serving_s3
 from trinamo.cli.data import copier
-from trinamo.client.caller import Caller
+from trinamo.client.calls.caller import Caller
 from trinamo.client.environment import SystemEnvironment
 from trinamo.client.retries import Policy
 from trinamo.copying.definitions import find_table

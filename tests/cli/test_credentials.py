@@ -9,7 +9,7 @@ import pytest
 from cli.calls import error_of, output_of
 from dynamodb.server import serving
 from trinamo.cli.common.service import Service
-from trinamo.client.credentials import LOCAL_CREDENTIALS
+from trinamo.client.aws.credentials import LOCAL_CREDENTIALS
 from trinamo.model.requests.signing import Credentials
 
 CREDENTIALS = """

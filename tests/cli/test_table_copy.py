@@ -6,10 +6,10 @@ import pytest
 
 import trinamo.testing
 from trinamo.client import connect
-from trinamo.client.caller import Caller
+from trinamo.client.calls.caller import Caller
 from trinamo.client.errors import OutcomeUnknown
+from trinamo.client.network.transport import BODY_SIZE_MAX, Lost, dump
 from trinamo.client.retries import Policy
-from trinamo.client.transport import BODY_SIZE_MAX, Lost, dump
 from trinamo.copying.definitions import find_table
 from trinamo.copying.items import Pace
 from trinamo.copying.progress import CopyFailed

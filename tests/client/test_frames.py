@@ -15,9 +15,9 @@ from dynamodb.server import serving
 from trinamo.client import Client, Credentials, Unreachable, connect
 from trinamo.client.environment import ByteStream, SystemEnvironment
 from trinamo.client.errors import ServerError
-from trinamo.client.frames import ANSWER_S_MAX, CONNECT_S_MAX, CallerIdentity, FrameTransport
+from trinamo.client.network.frames import ANSWER_S_MAX, CONNECT_S_MAX, CallerIdentity, FrameTransport
+from trinamo.client.network.transport import Lost, Unsent
 from trinamo.client.retries import Policy
-from trinamo.client.transport import Lost, Unsent
 from trinamo.wire.calls import (
     CALLS_VERSION,
     FROM_CALLERS,

@@ -16,7 +16,7 @@ import trio.testing
 from client.memory import MemoryStream
 from trinamo.client import Credentials, Policy, Unreachable, connect
 from trinamo.client.environment import ByteStream, SystemEnvironment
-from trinamo.client.http_client import (
+from trinamo.client.network.http_client import (
     ANSWER_S_MAX,
     CONNECT_S_MAX,
     IDLE_S_MAX,
@@ -25,7 +25,7 @@ from trinamo.client.http_client import (
     Response,
     is_stale,
 )
-from trinamo.client.transport import Lost, Unsent
+from trinamo.client.network.transport import Lost, Unsent
 
 HERE = Origin("here", 80, False)
 OK = b"HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\n{}"

@@ -10,8 +10,8 @@ from cli.calls import error_of, output_of
 from client.aws import serving_aws
 from client.proxy import proxy_to
 from trinamo.client import Policy, Unreachable, connect
-from trinamo.client.origin import Origin
-from trinamo.client.proxies import proxy_of
+from trinamo.client.network.origin import Origin
+from trinamo.client.network.proxies import proxy_of
 
 HOST = "dynamodb.ap-south-1.amazonaws.com"
 

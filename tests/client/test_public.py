@@ -9,7 +9,7 @@ import pytest
 import trinamo.client
 from client import program
 from client.stage import Stage, everywhere
-from trinamo.client.operations import OPERATIONS, Operations, snake_case
+from trinamo.client.calls.operations import OPERATIONS, Operations, snake_case
 from trinamo.model.requests.operations import SERVICES
 
 ROOT = Path(__file__).resolve().parents[2]

@@ -16,8 +16,8 @@ from trinamo.client.errors import (
     Unreachable,
     error_of,
 )
+from trinamo.client.network.transport import Lost, NotListening, Unsent
 from trinamo.client.retries import IN_PROGRESS_MAX_S, Policy, is_read, is_repeatable
-from trinamo.client.transport import Lost, NotListening, Unsent
 from trinamo.model.requests.operations import SERVICES
 
 RNG = random.Random(7)

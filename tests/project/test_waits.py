@@ -17,8 +17,8 @@ PAUSE = "a pause that an event may end early"
 STATE = "the code after the wait examines the state that it waited for"
 STATUS = "the response shows the status"
 EXCUSED = {
-    "client/frames.py call": STATE,
-    "client/scheduler.py close": "the connection is closed either way",
+    "client/network/frames.py call": STATE,
+    "client/network/scheduler.py close": "the connection is closed either way",
     "cluster/catalog_follower.py _refresh": PAUSE,
     "cluster/view.py wait_change_until": PAUSE,
     "gateway/clustered/backups.py _settle": STATUS,

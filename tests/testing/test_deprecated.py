@@ -12,7 +12,7 @@ import trinamo.testing
 from trinamo.client import OutcomeUnknown, Policy, SystemEnvironment, connect
 from trinamo.client.environment import Dice, Rng
 from trinamo.client.inprocess import InProcess
-from trinamo.client.transport import Lost
+from trinamo.client.network.transport import Lost
 from trinamo.faults import BadFault
 from trinamo.model.errors import ApiError
 from trinamo.testing.declared import requests

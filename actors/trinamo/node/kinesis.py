@@ -46,7 +46,7 @@ class KinesisSink:
     def __init__(self, url: str, clock: Clock) -> None:
         # Imported here because it takes 60 ms of a start, and only some clusters need it.
         from trinamo.client.environment import SystemEnvironment
-        from trinamo.client.http_client import HttpClient
+        from trinamo.client.network.http_client import HttpClient
 
         self._url = url.rstrip("/") + "/"
         self._clock = clock
@@ -94,7 +94,7 @@ class KinesisSink:
 
     async def _call(self, operation: str, stream_arn: str, parameters: dict[str, Any]) -> dict[str, Any]:
         """Perform an operation and return its result. Raises `SinkFailed` for every error."""
-        from trinamo.client.http_client import EXCHANGE_ERRORS, Origin
+        from trinamo.client.network.http_client import EXCHANGE_ERRORS, Origin
 
         body = orjson.dumps(parameters)
         try:

@@ -3,7 +3,7 @@
 from collections.abc import AsyncIterator, Mapping
 from typing import Any, TypeVar, overload
 
-from trinamo.client.caller import Caller
+from trinamo.client.calls.caller import Caller
 from trinamo.client.table import Item, Table
 from trinamo.client.transaction import Transaction, read_together
 

@@ -15,17 +15,17 @@ from urllib.parse import SplitResult, urlsplit
 
 import anyio
 
-from trinamo.client.caller import end
+from trinamo.client.calls.caller import end
 from trinamo.client.client import Client
 from trinamo.client.environment import Environment, SystemEnvironment
 from trinamo.client.in_process import InProcess, InProcessTransport
+from trinamo.client.network.transport import Transport
 from trinamo.client.retries import Policy
-from trinamo.client.transport import Transport
 from trinamo.model.requests.signing import Credentials
 
 if TYPE_CHECKING:
-    from trinamo.client.http import CredentialSource, HttpTransport
-    from trinamo.client.scheduler import Scheduler
+    from trinamo.client.aws.http import CredentialSource, HttpTransport
+    from trinamo.client.network.scheduler import Scheduler
 
 _TARGETS: Final = "tcp://HOST:PORT, http(s)://HOST[:PORT], aws://REGION or an in-process cluster"
 
@@ -84,7 +84,7 @@ def _opened(
 async def _over_tcp(
     parts: SplitResult, environment: Environment, credentials: Credentials | None, region: str | None
 ) -> AsyncIterator[Transport]:
-    from trinamo.client.frames import CallerIdentity, FrameTransport
+    from trinamo.client.network.frames import CallerIdentity, FrameTransport
 
     if parts.hostname is None or parts.port is None:
         raise ValueError(f"{parts.geturl()!r} has no host or port")
@@ -113,15 +113,15 @@ async def over_http(
     scheduler: "Scheduler | None" = None,
 ) -> AsyncIterator["HttpTransport"]:
     """Without `configured`, `aws://` ignores the URLs in the environment and the profile. Raises `ValueError`."""
-    from trinamo.client.credentials import (
+    from trinamo.client.aws.credentials import (
         LOCAL_CREDENTIALS,
         DiscoveredCredentials,
         FixedCredentials,
         of_environment,
     )
-    from trinamo.client.destination import at_aws, at_url
-    from trinamo.client.http import HttpTransport
-    from trinamo.client.http_client import HttpClient
+    from trinamo.client.aws.destination import at_aws, at_url
+    from trinamo.client.aws.http import HttpTransport
+    from trinamo.client.network.http_client import HttpClient
 
     parts, client = _split(target), HttpClient(environment, scheduler=scheduler)
     if parts.scheme == "aws":
@@ -154,10 +154,10 @@ def detached(
 
     Each request opens a connection, so the client may be used in any event loop, and in several.
     """
-    from trinamo.client.credentials import LOCAL_CREDENTIALS, FixedCredentials
-    from trinamo.client.destination import DEFAULT_REGION, at_url
-    from trinamo.client.http import HttpTransport
-    from trinamo.client.http_client import HttpClient
+    from trinamo.client.aws.credentials import LOCAL_CREDENTIALS, FixedCredentials
+    from trinamo.client.aws.destination import DEFAULT_REGION, at_url
+    from trinamo.client.aws.http import HttpTransport
+    from trinamo.client.network.http_client import HttpClient
 
     environment = SystemEnvironment()
     client = HttpClient(environment, keep=False)
@@ -182,6 +182,6 @@ def _split(target: str) -> SplitResult:
 
 def endpoints(region: str) -> tuple[str, str, str]:
     """Return the URLs that `aws://` uses for DynamoDB, its streams and its searches in a region. Raises `ValueError`."""
-    from trinamo.client.endpoints import endpoints
+    from trinamo.client.aws.endpoints import endpoints
 
     return endpoints(region)

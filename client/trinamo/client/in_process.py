@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from typing import Any, Protocol, runtime_checkable
 
 from trinamo.client.errors import error_of
-from trinamo.client.transport import Lost, dump, load
+from trinamo.client.network.transport import Lost, dump, load
 
 
 @runtime_checkable

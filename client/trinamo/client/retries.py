@@ -32,7 +32,7 @@ from trinamo.client.errors import (
     TransactionInProgress,
     Unreachable,
 )
-from trinamo.client.transport import Lost, NotDynamoDB, NotListening, Unsent
+from trinamo.client.network.transport import Lost, NotDynamoDB, NotListening, Unsent
 
 IN_PROGRESS_MAX_S: Final = 30.0
 _IN_PROGRESS_PAUSE_S: Final = 1.0

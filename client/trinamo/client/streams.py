@@ -29,7 +29,7 @@ from typing import Any, Final, Literal
 import attrs
 import orjson
 
-from trinamo.client.caller import Caller
+from trinamo.client.calls.caller import Caller
 from trinamo.client.errors import ExpiredIterator, TrimmedData
 from trinamo.client.values import from_item
 

@@ -10,13 +10,13 @@ placeholders.
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, Final, Literal, TypeVar, overload
 
-from trinamo.client.batches import get_all, write_all
-from trinamo.client.caller import Caller
+from trinamo.client.calls.batches import get_all, write_all
+from trinamo.client.calls.caller import Caller
+from trinamo.client.calls.item_reads import ItemReads
+from trinamo.client.calls.item_requests import ItemRequests, Returning
 from trinamo.client.environment import rng_of
 from trinamo.client.errors import ResourceNotFound
 from trinamo.client.expressions import Change, Condition
-from trinamo.client.item_reads import ItemReads
-from trinamo.client.item_requests import ItemRequests, Returning
 from trinamo.client.mapping import load
 from trinamo.client.results import SEGMENTS_MAX, Reading, Results
 from trinamo.client.streams import POLL_S, Stream

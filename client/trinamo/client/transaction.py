@@ -12,11 +12,11 @@ from collections.abc import Mapping, Sequence
 from types import TracebackType
 from typing import Any, Final
 
-from trinamo.client.caller import Caller
+from trinamo.client.calls.caller import Caller
+from trinamo.client.calls.item_requests import ItemRequests
 from trinamo.client.environment import rng_of
 from trinamo.client.errors import TransactionCanceled
 from trinamo.client.expressions import Change, Condition
-from trinamo.client.item_requests import ItemRequests
 from trinamo.client.mapping import load
 from trinamo.client.table import Table
 from trinamo.client.values import from_item

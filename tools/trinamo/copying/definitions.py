@@ -6,7 +6,7 @@ from typing import Any, Final
 import attrs
 import orjson
 
-from trinamo.client.caller import Caller, with_retries
+from trinamo.client.calls.caller import Caller, with_retries
 from trinamo.client.errors import DynamoError, OutcomeUnknown, ResourceInUse, ResourceNotFound
 from trinamo.client.retries import Policy
 from trinamo.copying.progress import CopyFailed

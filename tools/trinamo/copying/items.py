@@ -11,7 +11,7 @@ from typing import Any, Final
 import attrs
 import orjson
 
-from trinamo.client.batches import WRITES_MAX, get_all, write_all
+from trinamo.client.calls.batches import WRITES_MAX, get_all, write_all
 from trinamo.client.environment import Environment
 from trinamo.copying.definitions import Table
 from trinamo.model.values.numbers import canonical

@@ -15,8 +15,8 @@ from typing import Final
 import attrs
 import trio
 
-from trinamo.client.batches import WRITES_MAX
-from trinamo.client.caller import Caller
+from trinamo.client.calls.batches import WRITES_MAX
+from trinamo.client.calls.caller import Caller
 from trinamo.client.errors import ResourceNotFound, TrimmedData
 from trinamo.client.streams import Stream
 from trinamo.client.values import to_item

@@ -12,7 +12,7 @@ from typing import Final
 import attrs
 import trio
 
-from trinamo.client.batches import WRITES_MAX
+from trinamo.client.calls.batches import WRITES_MAX
 from trinamo.copying.definitions import Table
 from trinamo.copying.items import Item, Pace, fingerprint, key_of, read_keys, scan, synchronize
 

@@ -64,7 +64,7 @@ def is_at_aws(url: str) -> bool:
     """Whether a URL is one of DynamoDB's own endpoints."""
     if "dynamodb" not in url and "ddb" not in url:  # saves the import
         return False
-    from trinamo.client.endpoints import region_of_host
+    from trinamo.client.aws.endpoints import region_of_host
 
     return region_of_host(urlsplit(url).hostname or "") is not None
 

@@ -82,7 +82,7 @@ class Calls:
 def _patch_clients() -> None:
     when_imported("botocore.client", _patch_botocore)
     when_imported("aiobotocore.client", _patch_aiobotocore)
-    when_imported("trinamo.client.caller", _patch_own_client)
+    when_imported("trinamo.client.calls.caller", _patch_own_client)
 
 
 @contextmanager
@@ -130,7 +130,7 @@ def _patch_own_client(module: Any) -> None:
 
     @_replace(module.Caller, "call")
     async def call(client: Any, operation: str, parameters: Mapping[str, Any]) -> Any:
-        from trinamo.client.transport import dump
+        from trinamo.client.network.transport import dump
 
         __tracebackhide__ = True
         if _calls is None:

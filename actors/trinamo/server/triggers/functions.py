@@ -105,8 +105,8 @@ def url_function(url: str) -> Function:
     # Imported here because it takes 60 ms of a start, and only some clusters need it.
     from trinamo.client.environment import SystemEnvironment
     from trinamo.client.errors import Unreachable
-    from trinamo.client.http_client import EXCHANGE_ERRORS, HttpClient
-    from trinamo.client.transport import Unsent
+    from trinamo.client.network.http_client import EXCHANGE_ERRORS, HttpClient
+    from trinamo.client.network.transport import Unsent
 
     client = HttpClient(SystemEnvironment(), keep=False)
     # Shards are read at the same time, and the emulator refuses a call while another is in progress.

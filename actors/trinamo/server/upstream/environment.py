@@ -10,7 +10,7 @@ import anyio
 import trio
 
 from trinamo.client.environment import ByteStream, SystemEnvironment
-from trinamo.client.scheduler import Scheduler
+from trinamo.client.network.scheduler import Scheduler
 from trinamo.server.service.remote import Remote
 from trinamo.world.stream import TcpStream
 from trinamo.world.tcp import connect_to

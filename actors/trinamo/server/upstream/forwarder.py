@@ -13,10 +13,10 @@ from typing import Any, Final
 
 import orjson
 
+from trinamo.client.aws.http import HttpTransport, redacted
 from trinamo.client.connection import over_http
 from trinamo.client.errors import NoCredentials, Unreachable, error_of
-from trinamo.client.http import HttpTransport, redacted
-from trinamo.client.transport import Lost, Unsent
+from trinamo.client.network.transport import Lost, Unsent
 from trinamo.model.requests.errors import ApiError, serialization
 from trinamo.model.requests.signing import Credentials
 from trinamo.server.service.remote import Remote

@@ -9,9 +9,9 @@ from typing import Any, Final
 import orjson
 
 from trinamo.bench.harness.systems import BenchmarkFailed, System
-from trinamo.client.blocking import Blocking, run
-from trinamo.client.http_client import EXCHANGE_ERRORS, HttpClient
-from trinamo.client.origin import Origin
+from trinamo.client.network.blocking import Blocking, run
+from trinamo.client.network.http_client import EXCHANGE_ERRORS, HttpClient
+from trinamo.client.network.origin import Origin
 
 DYNAMODB: Final = "DynamoDB_20120810"
 STREAMS: Final = "DynamoDBStreams_20120810"

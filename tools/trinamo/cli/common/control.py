@@ -11,7 +11,7 @@ import click
 from trinamo.cli.common.target import endpoint_option
 
 if TYPE_CHECKING:
-    from trinamo.client.http_client import Response
+    from trinamo.client.network.http_client import Response
 
 SECONDS_MAX: Final = 30.0
 
@@ -44,10 +44,10 @@ def control_request(
     `late` is the error if the request was sent, and its answer takes too long.
     If the cluster asks for a signature, the request is sent again with the user's credentials.
     """
-    from trinamo.client.blocking import run
     from trinamo.client.errors import NoCredentials
-    from trinamo.client.http_client import EXCHANGE_ERRORS
-    from trinamo.client.transport import TimedOut
+    from trinamo.client.network.blocking import run
+    from trinamo.client.network.http_client import EXCHANGE_ERRORS
+    from trinamo.client.network.transport import TimedOut
 
     encoded = b"" if body is None else json.dumps(body).encode()
     url = url.rstrip("/")
@@ -72,10 +72,10 @@ def control_request(
 async def _send(
     url: str, token: str | None, method: str, name: str, body: bytes, seconds_max: float
 ) -> "Response":
-    from trinamo.client.blocking import Blocking
-    from trinamo.client.credentials import DiscoveredCredentials, plain_keys
-    from trinamo.client.destination import DEFAULT_REGION, at_url
-    from trinamo.client.http_client import HttpClient
+    from trinamo.client.aws.credentials import DiscoveredCredentials, plain_keys
+    from trinamo.client.aws.destination import DEFAULT_REGION, at_url
+    from trinamo.client.network.blocking import Blocking
+    from trinamo.client.network.http_client import HttpClient
     from trinamo.model.requests.signing import sign, stamp
 
     machine = Blocking()

@@ -2,7 +2,12 @@
 
 import os
 
-from trinamo.client.credentials import LOCAL_CREDENTIALS, DiscoveredCredentials, of_environment, plain_keys
+from trinamo.client.aws.credentials import (
+    LOCAL_CREDENTIALS,
+    DiscoveredCredentials,
+    of_environment,
+    plain_keys,
+)
 from trinamo.client.errors import NoCredentials
 from trinamo.model.requests.signing import Credentials
 

@@ -11,14 +11,14 @@ import attrs
 import click
 
 from trinamo.cli.common.credentials import ClusterCredentials
-from trinamo.client.blocking import Blocking, run
-from trinamo.client.caller import Caller
-from trinamo.client.credentials import DiscoveredCredentials
-from trinamo.client.destination import at_aws, at_url
-from trinamo.client.endpoints import region_of_host
+from trinamo.client.aws.credentials import DiscoveredCredentials
+from trinamo.client.aws.destination import at_aws, at_url
+from trinamo.client.aws.endpoints import region_of_host
+from trinamo.client.aws.http import HttpTransport
+from trinamo.client.calls.caller import Caller
 from trinamo.client.errors import DynamoError, NoCredentials, NotAuthorized, OutcomeUnknown, Unreachable
-from trinamo.client.http import HttpTransport
-from trinamo.client.http_client import HttpClient
+from trinamo.client.network.blocking import Blocking, run
+from trinamo.client.network.http_client import HttpClient
 from trinamo.client.retries import Policy
 from trinamo.model.requests.signing import Credentials
 

@@ -40,7 +40,7 @@ class Target:
     @property
     def is_aws(self) -> bool:
         """Whether the tables are on AWS. The endpoint may be one of AWS's, too."""
-        from trinamo.client.endpoints import is_aws_host
+        from trinamo.client.aws.endpoints import is_aws_host
 
         return self.aws is not None or is_aws_host(urlsplit(self.endpoint).hostname or "")
 

@@ -13,11 +13,11 @@ import attrs
 import trio
 
 from trinamo.base import NodeId
-from trinamo.client.caller import Caller
+from trinamo.client.calls.caller import Caller
 from trinamo.client.environment import ByteStream, Rng
 from trinamo.client.errors import ClientError, error_of
+from trinamo.client.network.transport import Lost, Unsent
 from trinamo.client.retries import Policy
-from trinamo.client.transport import Lost, Unsent
 from trinamo.copying.definitions import find_table
 from trinamo.copying.items import Pace
 from trinamo.copying.progress import CopyFailed, Progress

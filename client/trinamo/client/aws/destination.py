@@ -6,12 +6,18 @@ from typing import Final
 
 import attrs
 
-from trinamo.client.endpoints import Urls, endpoints, plain_endpoints, region_of_environment, region_of_host
+from trinamo.client.aws.endpoints import (
+    Urls,
+    endpoints,
+    plain_endpoints,
+    region_of_environment,
+    region_of_host,
+)
+from trinamo.client.aws.profiles import profile_for_settings
 from trinamo.client.environment import Environment, SystemEnvironment
-from trinamo.client.origin import Origin
-from trinamo.client.profiles import profile_for_settings
-from trinamo.client.proxies import proxy_of
-from trinamo.client.scheduler import Scheduler
+from trinamo.client.network.origin import Origin
+from trinamo.client.network.proxies import proxy_of
+from trinamo.client.network.scheduler import Scheduler
 
 DEFAULT_REGION: Final = "us-east-1"
 

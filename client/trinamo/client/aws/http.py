@@ -4,11 +4,11 @@ import zlib
 from collections.abc import Mapping
 from typing import Any, Final, Protocol
 
-from trinamo.client.destination import Destination
+from trinamo.client.aws.destination import Destination
 from trinamo.client.environment import Environment
 from trinamo.client.errors import error_of
-from trinamo.client.http_client import ANSWER_S_MAX, HttpClient, Response
-from trinamo.client.transport import Lost, dump, load
+from trinamo.client.network.http_client import ANSWER_S_MAX, HttpClient, Response
+from trinamo.client.network.transport import Lost, dump, load
 from trinamo.model.requests.operations import SERVICES, STREAMS
 from trinamo.model.requests.signing import Credentials, sign, stamp
 

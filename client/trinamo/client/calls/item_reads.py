@@ -5,7 +5,7 @@ from typing import Any, Literal
 
 import attrs
 
-from trinamo.client.caller import Caller
+from trinamo.client.calls.caller import Caller
 from trinamo.client.results import Portion, Position
 
 

@@ -18,8 +18,8 @@ import attrs
 from trinamo.base import WireError
 from trinamo.client.environment import ByteStream, Environment
 from trinamo.client.errors import Unreachable, error_of
-from trinamo.client.scheduler import Scheduler
-from trinamo.client.transport import BODY_SIZE_MAX, Lost, Unsent, connection_failure, dump, load
+from trinamo.client.network.scheduler import Scheduler
+from trinamo.client.network.transport import BODY_SIZE_MAX, Lost, Unsent, connection_failure, dump, load
 from trinamo.wire.calls import (
     CALLS_VERSION,
     FROM_SERVICES,

@@ -20,7 +20,7 @@ import anyio
 
 from trinamo.client.environment import ByteStream, SystemEnvironment
 from trinamo.client.errors import Unreachable
-from trinamo.client.scheduler import Scheduler
+from trinamo.client.network.scheduler import Scheduler
 
 T = TypeVar("T")
 

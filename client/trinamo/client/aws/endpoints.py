@@ -4,8 +4,8 @@ import os
 import re
 from typing import Final
 
-from trinamo.client.profiles import Profile, profile_for_settings
-from trinamo.client.with_botocore import botocore_endpoints
+from trinamo.client.aws.profiles import Profile, profile_for_settings
+from trinamo.client.aws.with_botocore import botocore_endpoints
 
 Urls = tuple[str, str, str]
 """Of DynamoDB, its streams and its searches."""

@@ -9,7 +9,7 @@
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import Any, Final
 
-from trinamo.client.caller import Caller
+from trinamo.client.calls.caller import Caller
 from trinamo.client.environment import rng_of
 from trinamo.client.errors import Throttled, Unprocessed
 

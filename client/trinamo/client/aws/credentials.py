@@ -4,7 +4,7 @@
    `AWS_PROFILE`, but not over a profile that is given as an argument.
 2. The profile: a role, a web identity, SSO, keys in the credentials file, a login, a process, keys in the config file.
 3. The files of boto 2.
-4. The endpoint of the container, or the metadata of the instance (`trinamo.client.metadata`).
+4. The endpoint of the container, or the metadata of the instance (`trinamo.client.aws.metadata`).
 
 Keys and the machine's role are *plain*, and are read here. If anything else comes first, botocore is asked, and without botocore
 that is an error. A later place is never tried instead, because its keys may be those of another account.
@@ -18,12 +18,12 @@ from collections.abc import Awaitable, Callable, Mapping
 from pathlib import Path
 from typing import Final
 
+from trinamo.client.aws.metadata import MachineRole
+from trinamo.client.aws.profiles import Profile, selected_profile
+from trinamo.client.aws.with_botocore import BotocoreCredentials
 from trinamo.client.environment import Environment
 from trinamo.client.errors import NoCredentials
-from trinamo.client.http_client import HttpClient
-from trinamo.client.metadata import MachineRole
-from trinamo.client.profiles import Profile, selected_profile
-from trinamo.client.with_botocore import BotocoreCredentials
+from trinamo.client.network.http_client import HttpClient
 from trinamo.model.requests.signing import Credentials
 
 LOCAL_CREDENTIALS: Final = Credentials("any", "any")

@@ -9,10 +9,10 @@ result is `OutcomeUnknown`: the failure of the later one says nothing about the 
 from collections.abc import Mapping
 from typing import Any
 
+from trinamo.client.calls.operations import Operations
 from trinamo.client.environment import Environment, rng_of
-from trinamo.client.operations import Operations
+from trinamo.client.network.transport import Transport
 from trinamo.client.retries import Attempts, Policy
-from trinamo.client.transport import Transport
 
 
 class Caller(Operations):

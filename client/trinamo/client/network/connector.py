@@ -11,9 +11,9 @@ import httptools
 
 from trinamo.client.environment import ByteStream, Environment
 from trinamo.client.errors import Unreachable
-from trinamo.client.origin import Origin, Proxy
-from trinamo.client.scheduler import Scheduler
-from trinamo.client.transport import NotListening, Unsent, connection_failure
+from trinamo.client.network.origin import Origin, Proxy
+from trinamo.client.network.scheduler import Scheduler
+from trinamo.client.network.transport import NotListening, Unsent, connection_failure
 
 _HEAD_SIZE_MAX: Final = 65_536  # of a proxy's answer to CONNECT
 

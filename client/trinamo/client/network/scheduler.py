@@ -1,4 +1,4 @@
-"""What the client needs of an event loop. `trinamo.client.blocking` provides the same without one."""
+"""What the client needs of an event loop. `trinamo.client.network.blocking` provides the same without one."""
 
 import ssl
 from collections.abc import Callable

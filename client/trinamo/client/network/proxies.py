@@ -10,7 +10,7 @@ import ipaddress
 import os
 from urllib.parse import unquote, urlsplit
 
-from trinamo.client.origin import Origin, Proxy
+from trinamo.client.network.origin import Origin, Proxy
 
 
 def proxy_of(origin: Origin, *, aws: bool) -> Proxy | None:

@@ -18,12 +18,12 @@ import anyio
 import attrs
 import httptools
 
-from trinamo.client.connector import Connector, broken_errors, request_head
 from trinamo.client.environment import ByteStream, Environment
 from trinamo.client.errors import Unreachable
-from trinamo.client.origin import Origin as Origin
-from trinamo.client.scheduler import Scheduler
-from trinamo.client.transport import Lost, TimedOut, Unsent
+from trinamo.client.network.connector import Connector, broken_errors, request_head
+from trinamo.client.network.origin import Origin as Origin
+from trinamo.client.network.scheduler import Scheduler
+from trinamo.client.network.transport import Lost, TimedOut, Unsent
 
 CONNECTIONS_MAX: Final = 128  # beyond it exchanges wait for a free connection
 IDLE_S_MAX: Final = 50.0  # servers close idle connections after a minute or more
@@ -205,7 +205,7 @@ async def _read_response(reader: _ResponseReader, stream: ByteStream) -> tuple[R
 
 def is_stale(stream: ByteStream) -> bool:
     """Return whether the peer has closed an idle connection, or sent something without being asked."""
-    raw = getattr(stream, "socket", None)  # of `trinamo.client.blocking`
+    raw = getattr(stream, "socket", None)  # of `trinamo.client.network.blocking`
     if raw is None and hasattr(stream, "extra"):
         from anyio.abc import SocketAttribute
 

@@ -10,7 +10,7 @@ from urllib.parse import urlsplit
 import orjson
 
 from trinamo.client.errors import NoCredentials
-from trinamo.client.http_client import EXCHANGE_ERRORS, HttpClient
+from trinamo.client.network.http_client import EXCHANGE_ERRORS, HttpClient
 from trinamo.model.requests.signing import Credentials
 
 SOURCE_S_MAX: Final = 2.0  # these endpoints are on the same machine, or do not exist
