@@ -21,12 +21,12 @@ from trinamo.gateway.dispatcher import Dispatcher
 from trinamo.gateway.http.protocol import ApiRequest
 from trinamo.gateway.tcp_port import CallServer
 from trinamo.model.requests.errors import ApiError
-from trinamo.sim.clock import SimulatedClock
 from trinamo.sim.cluster import SimulatedCluster
-from trinamo.sim.deterministic import run_deterministically
-from trinamo.sim.machine import Machine
-from trinamo.sim.network import Hub
-from trinamo.sim.trace import Trace
+from trinamo.sim.world.clock import SimulatedClock
+from trinamo.sim.world.deterministic import run_deterministically
+from trinamo.sim.world.machine import Machine
+from trinamo.sim.world.network import Hub
+from trinamo.sim.world.trace import Trace
 from trinamo.world import Durability
 
 START = 1_800_000_000.0

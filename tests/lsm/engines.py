@@ -5,7 +5,7 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from trinamo.lsm import MemoryEngine, RocksEngine
-from trinamo.sim.crashable import CrashableEngine
+from trinamo.sim.world.crashable import CrashableEngine
 from trinamo.world import Engine, Family
 
 KINDS = ("memory", "rocks in a directory", "crashable")

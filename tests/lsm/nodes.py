@@ -9,7 +9,7 @@ import attrs
 from trinamo.base import Index, KeyspaceId, NodeId, PartitionId, Term
 from trinamo.lsm import AppliedState, Kind, MemoryStorage, ReplicaRecord, Store
 from trinamo.raft.entry import Entry, EntryKind
-from trinamo.sim.storage import SimulatedStorage
+from trinamo.sim.world.storage import SimulatedStorage
 from trinamo.world import Batch, Durability, Family, Storage
 
 T = TypeVar("T")

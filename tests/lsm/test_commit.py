@@ -14,7 +14,7 @@ import trio.testing
 from trinamo.base import PartitionId, StorageError
 from trinamo.lsm import DirectoryStorage, GroupCommit, Store
 from trinamo.lsm.commit import DISMISSED_MAX
-from trinamo.sim.storage import SimulatedStorage
+from trinamo.sim.world.storage import SimulatedStorage
 from trinamo.world import Batch, Durability, Family, Storage
 
 T = TypeVar("T")

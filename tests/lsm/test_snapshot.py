@@ -13,7 +13,7 @@ from trinamo.base import Index, PartitionId, StorageError, Term
 from trinamo.lsm import GroupCommit, Kind, ReplicaSnapshot, SnapshotInstall, Store
 from trinamo.lsm.snapshot import Fill, WriteLog
 from trinamo.raft.storage import load
-from trinamo.sim.storage import SimulatedStorage
+from trinamo.sim.world.storage import SimulatedStorage
 from trinamo.world import Durability, Family
 
 T = TypeVar("T")

@@ -33,9 +33,9 @@ from trinamo.partition.messages.requests import (
     WriteResults,
 )
 from trinamo.partition.state.stored import item_of
-from trinamo.sim.invariants import Member
+from trinamo.sim.checks.invariants import Member
 from trinamo.sim.knobs import Knobs
-from trinamo.sim.machine import Machine
+from trinamo.sim.world.machine import Machine
 from trinamo.world import Crashed, World
 
 PARTITION = PartitionId(2)

@@ -2,7 +2,7 @@
 
 import random
 
-from trinamo.sim.anomalies import Append, Read, Step, Transaction, TransactionOutcome, anomalies
+from trinamo.sim.checks.anomalies import Append, Read, Step, Transaction, TransactionOutcome, anomalies
 
 
 class Script:

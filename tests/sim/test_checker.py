@@ -4,8 +4,8 @@ import random
 
 import pytest
 
-from trinamo.sim.checker import check_key, violations
-from trinamo.sim.history import History, Kind, Operation
+from trinamo.sim.checks.checker import check_key, violations
+from trinamo.sim.checks.history import History, Kind, Operation
 
 
 class Script:

@@ -5,8 +5,8 @@ import random
 import pytest
 import trio
 
-from trinamo.sim.clock import SimulatedClock, drawn_rate
-from trinamo.sim.deterministic import run_deterministically
+from trinamo.sim.world.clock import SimulatedClock, drawn_rate
+from trinamo.sim.world.deterministic import run_deterministically
 
 
 @pytest.mark.parametrize("rate", [0.97, 1.0, 1.03])

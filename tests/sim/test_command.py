@@ -11,8 +11,8 @@ from click.testing import CliRunner, Result
 from sim.planted import PLANTED
 from trinamo.sim.batch import differing_event, run_many, run_one
 from trinamo.sim.command import sim
-from trinamo.sim.network import Hub
 from trinamo.sim.run import Settings
+from trinamo.sim.world.network import Hub
 
 BUG = "a GSI never deletes entries"  # found in nearly every seed of the index workload
 SHORT = ("--minutes", "0.02")

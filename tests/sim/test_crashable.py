@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 
 from lsm.engines import everything, put
 from trinamo.base import StorageError
-from trinamo.sim.crashable import CrashableEngine, Faults
+from trinamo.sim.world.crashable import CrashableEngine, Faults
 from trinamo.world import Crashed, Family
 
 LOG, DATA = Family.LOG, Family.DATA

@@ -11,8 +11,8 @@ from trio.testing import MockClock
 
 from sim.group import SimulatedGroup
 from trinamo.sim.cluster import SimulatedCluster
-from trinamo.sim.deterministic import run_deterministically
 from trinamo.sim.run import Settings, run_seed
+from trinamo.sim.world.deterministic import run_deterministically
 
 
 async def _race() -> str:

@@ -16,8 +16,8 @@ from typing import Any
 import pytest
 import trio
 
-from trinamo.sim.deterministic import run_deterministically
-from trinamo.sim.guards import NotSimulated
+from trinamo.sim.world.deterministic import run_deterministically
+from trinamo.sim.world.guards import NotSimulated
 
 REAL: dict[str, Callable[[], Any]] = {
     "the wall clock": lambda: time.time(),

@@ -13,13 +13,13 @@ from trinamo.lsm import Kind
 from trinamo.partition import Replica
 from trinamo.raft import HardState, RaftCore
 from trinamo.raft.messages import AppendAck, VoteReply
+from trinamo.sim.checks.invariants import Committed, InvariantChecker, Member
 from trinamo.sim.cluster import SimulatedCluster
-from trinamo.sim.deterministic import run_deterministically
-from trinamo.sim.invariants import Committed, InvariantChecker, Member
-from trinamo.sim.machine import Machine
-from trinamo.sim.network import Hub
 from trinamo.sim.run import Settings, run_seed
-from trinamo.sim.trace import Trace
+from trinamo.sim.world.deterministic import run_deterministically
+from trinamo.sim.world.machine import Machine
+from trinamo.sim.world.network import Hub
+from trinamo.sim.world.trace import Trace
 from trinamo.world import Durability, Family
 
 N1, N2, N3 = NodeId("n1"), NodeId("n2"), NodeId("n3")

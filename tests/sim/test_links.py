@@ -8,11 +8,11 @@ import trio
 from trinamo.actor import Actor, ActorSystem, Envelope, Request
 from trinamo.actor.replay_window import WINDOW, ReplayWindow
 from trinamo.base import NodeId, OperatingError
-from trinamo.sim.clock import SimulatedClock
-from trinamo.sim.deterministic import run_deterministically
-from trinamo.sim.machine import Machine
-from trinamo.sim.network import Hub, NetworkFaults
-from trinamo.sim.trace import Trace
+from trinamo.sim.world.clock import SimulatedClock
+from trinamo.sim.world.deterministic import run_deterministically
+from trinamo.sim.world.machine import Machine
+from trinamo.sim.world.network import Hub, NetworkFaults
+from trinamo.sim.world.trace import Trace
 from trinamo.wire import Message
 from trinamo.world import Durability
 

@@ -8,11 +8,11 @@ from cluster.clusters import HERE, spec
 from sim.test_stale_assignments import N1, N2, N3, until
 from trinamo.cluster import SYSTEM_PARTITION
 from trinamo.sim.cluster import SimulatedCluster
-from trinamo.sim.deterministic import run_deterministically
-from trinamo.sim.failpoints import FailpointPlan
-from trinamo.sim.machine import Machine
-from trinamo.sim.network import Hub
-from trinamo.sim.trace import Trace
+from trinamo.sim.world.deterministic import run_deterministically
+from trinamo.sim.world.failpoints import FailpointPlan
+from trinamo.sim.world.machine import Machine
+from trinamo.sim.world.network import Hub
+from trinamo.sim.world.trace import Trace
 from trinamo.supervisor.placement.replica_assignment import LATE_ASSIGNMENTS
 from trinamo.world import Durability
 

@@ -5,10 +5,10 @@ import random
 import pytest
 
 from trinamo.base import NodeId
-from trinamo.sim.deterministic import run_deterministically
-from trinamo.sim.machine import Machine
-from trinamo.sim.network import Hub
-from trinamo.sim.trace import Trace
+from trinamo.sim.world.deterministic import run_deterministically
+from trinamo.sim.world.machine import Machine
+from trinamo.sim.world.network import Hub
+from trinamo.sim.world.trace import Trace
 from trinamo.world import Crashed, Durability, Engine, Family, World
 
 

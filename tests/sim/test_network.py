@@ -8,9 +8,15 @@ import pytest
 import trio
 
 from trinamo.base import LinkDown, NodeId
-from trinamo.sim.deterministic import run_deterministically
-from trinamo.sim.network import CHANNEL_FRAMES_MAX, Hub, NetworkFaults, SimulatedChannel, SimulatedNetwork
-from trinamo.sim.trace import Trace
+from trinamo.sim.world.deterministic import run_deterministically
+from trinamo.sim.world.network import (
+    CHANNEL_FRAMES_MAX,
+    Hub,
+    NetworkFaults,
+    SimulatedChannel,
+    SimulatedNetwork,
+)
+from trinamo.sim.world.trace import Trace
 from trinamo.world import Channel
 
 A, B, C = NodeId("a"), NodeId("b"), NodeId("c")

@@ -2,9 +2,9 @@
 
 import pytest
 
+from trinamo.sim.checks.rare_states import RARE_STATES
 from trinamo.sim.cluster import SimulatedCluster
 from trinamo.sim.mix import draw_workloads
-from trinamo.sim.rare_states import RARE_STATES
 from trinamo.sim.run import WHOLE_S, Settings, run_seed
 from trinamo.sim.workloads.registry import WORKLOADS
 

@@ -12,8 +12,8 @@ from pathlib import Path
 import pytest
 
 from sim.group import SimulatedGroup
-from trinamo.sim.chaos import JOINS_AND_LEAVES
 from trinamo.sim.cluster import SimulatedCluster
+from trinamo.sim.faults.chaos import JOINS_AND_LEAVES
 from trinamo.sim.run import Build, Settings, run_seed
 from trinamo.sim.workloads.registry import WORKLOADS
 

@@ -10,11 +10,11 @@ from trinamo.base import NodeId
 from trinamo.cluster import SYSTEM_PARTITION, PartitionRecord
 from trinamo.cluster.transitions import begin_move, cancel_move
 from trinamo.sim.cluster import SimulatedCluster
-from trinamo.sim.deterministic import run_deterministically
-from trinamo.sim.failpoints import FailpointPlan
-from trinamo.sim.machine import Machine
-from trinamo.sim.network import Hub
-from trinamo.sim.trace import Trace
+from trinamo.sim.world.deterministic import run_deterministically
+from trinamo.sim.world.failpoints import FailpointPlan
+from trinamo.sim.world.machine import Machine
+from trinamo.sim.world.network import Hub
+from trinamo.sim.world.trace import Trace
 from trinamo.supervisor.placement.replica_assignment import LATE_ASSIGNMENTS
 from trinamo.world import Durability
 

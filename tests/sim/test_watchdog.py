@@ -9,9 +9,9 @@ import trio
 
 from sim.group import SimulatedGroup
 from trinamo.sim.cluster import SimulatedCluster
-from trinamo.sim.deterministic import run_deterministically
 from trinamo.sim.run import Settings, run_seed
 from trinamo.sim.watchdog import Watchdog
+from trinamo.sim.world.deterministic import run_deterministically
 from trinamo.supervisor.splits.split_by_size import SplitBySize
 
 

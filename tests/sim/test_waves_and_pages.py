@@ -6,8 +6,8 @@ from trinamo.partition.evaluation.registry import EVALUATORS
 from trinamo.partition.messages.requests import Write
 from trinamo.partition.reads.reads import Reads
 from trinamo.sim.cluster import SimulatedCluster
-from trinamo.sim.failpoints import FailpointPlan
 from trinamo.sim.run import Settings, run_seed
+from trinamo.sim.world.failpoints import FailpointPlan
 
 
 def test_a_third_of_the_seeds_have_small_pages():
@@ -18,8 +18,8 @@ def test_a_third_of_the_seeds_have_small_pages():
 @pytest.mark.slow
 def test_puts_share_messages_and_the_feed_is_read_in_pages(monkeypatch):
     monkeypatch.setattr("trinamo.sim.run.WAVES_RATE", 1)
-    monkeypatch.setattr("trinamo.sim.failpoints.SMALL_PAGES_RATE", 1)
-    monkeypatch.setattr("trinamo.sim.failpoints.PAGE_SIZES", (1,))
+    monkeypatch.setattr("trinamo.sim.world.failpoints.SMALL_PAGES_RATE", 1)
+    monkeypatch.setattr("trinamo.sim.world.failpoints.PAGE_SIZES", (1,))
     evaluate, read, writes, ends = EVALUATORS[Write], Reads.feed, [], []
 
     def count_writes(request, evaluation):

@@ -13,10 +13,10 @@ import pytest
 from trinamo.base import NodeId
 from trinamo.sim.cluster import SimulatedCluster
 from trinamo.sim.knobs import Knobs
-from trinamo.sim.machine import Machine
 from trinamo.sim.run import Report, Settings, run_seed
 from trinamo.sim.workloads.registry import WORKLOADS
 from trinamo.sim.workloads.requests import REGION
+from trinamo.sim.world.machine import Machine
 
 Answer = dict[str, Any]
 Lie = Callable[[str, Answer], int]

@@ -6,8 +6,8 @@ import pytest
 import trio
 from trio.testing import MockClock
 
-from trinamo.sim.clock import SimulatedClock
-from trinamo.sim.deterministic import run_deterministically
+from trinamo.sim.world.clock import SimulatedClock
+from trinamo.sim.world.deterministic import run_deterministically
 from trinamo.world import Clock, SystemClock, move_on_at
 
 CLOCKS = [SystemClock, lambda: SimulatedClock(0.97), lambda: SimulatedClock(1.03)]

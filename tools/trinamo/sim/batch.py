@@ -18,8 +18,8 @@ from typing import Final
 
 import attrs
 
+from trinamo.sim.checks.rare_states import RARE_STATES
 from trinamo.sim.cluster import SimulatedCluster
-from trinamo.sim.rare_states import RARE_STATES
 from trinamo.sim.run import Report, Settings, run_seed
 from trinamo.sim.workloads.metrics import Metrics
 

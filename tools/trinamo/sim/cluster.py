@@ -30,13 +30,13 @@ from trinamo.s3.memory import MemoryStore
 from trinamo.server.service.cluster import Cluster
 from trinamo.server.service.config import WRITES_PER_S, Config
 from trinamo.server.service.control_api import make_router
-from trinamo.sim.clock import SimulatedClock
-from trinamo.sim.delays import MessageDelays
-from trinamo.sim.invariants import Member
-from trinamo.sim.kinesis import SimulatedKinesis
+from trinamo.sim.checks.invariants import Member
 from trinamo.sim.knobs import Knobs
-from trinamo.sim.machine import Machine, SimulatedDisk
 from trinamo.sim.workloads.requests import ACCESS_KEY, BUCKET, REGION
+from trinamo.sim.world.clock import SimulatedClock
+from trinamo.sim.world.delays import MessageDelays
+from trinamo.sim.world.kinesis import SimulatedKinesis
+from trinamo.sim.world.machine import Machine, SimulatedDisk
 from trinamo.usage.charges import FAILED_READ_UNITS, FAILED_WRITE_UNITS, READ_UNITS, WRITE_UNITS
 from trinamo.world import Crashed, World
 

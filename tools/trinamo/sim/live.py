@@ -11,10 +11,10 @@ from trinamo.base import NodeId
 from trinamo.client import Client, ClientError, Credentials, OutcomeUnknown, Policy, connect
 from trinamo.client.errors import DynamoError
 from trinamo.model.requests.errors import ApiError, internal_server_error, service_unavailable
-from trinamo.sim.rng import TaskRandom
 from trinamo.sim.workloads.metrics import Metrics
 from trinamo.sim.workloads.registry import WORKLOADS
 from trinamo.sim.workloads.requests import WorkloadContext
+from trinamo.sim.world.rng import TaskRandom
 
 ENDPOINT: Final = NodeId("endpoint")  # one URL, whichever node answers
 JUDGED_WITHIN_S: Final = 120.0

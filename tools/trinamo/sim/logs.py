@@ -8,7 +8,7 @@ from typing import Any
 import structlog
 from structlog.typing import EventDict, WrappedLogger
 
-from trinamo.sim.trace import Trace
+from trinamo.sim.world.trace import Trace
 
 _ERRORS = frozenset({"error", "critical", "exception"})
 

@@ -10,8 +10,8 @@ from typing import Final
 
 import attrs
 
-from trinamo.sim.chaos import FAULTS, JOINS_AND_LEAVES
-from trinamo.sim.cluster_chaos import CLUSTER_FAULTS, STAY_DEAD, Lateness
+from trinamo.sim.faults.chaos import FAULTS, JOINS_AND_LEAVES
+from trinamo.sim.faults.cluster_chaos import CLUSTER_FAULTS, STAY_DEAD, Lateness
 from trinamo.sim.workloads.registry import WORKLOADS
 
 COMPANIONS: Final = ("funds", "stock")

@@ -22,28 +22,28 @@ import trio
 
 from trinamo.base import NodeId
 from trinamo.base.collector import pause_collector, resume_collector
-from trinamo.sim.chaos import FAULTS, PAUSE_MEAN_S, Chaos, CrashableCluster
-from trinamo.sim.clock import EPOCH, SharedWall, SimulatedClock
+from trinamo.sim.checks.invariants import InvariantChecker, Member, ObservedCluster, Observer
+from trinamo.sim.checks.partition_invariants import PartitionInvariants
+from trinamo.sim.checks.quiescence import frames_when_idle, locked, undecided, unfinished, violations
+from trinamo.sim.checks.rare_states import RareStates
 from trinamo.sim.cluster import SimulatedCluster
-from trinamo.sim.cluster_chaos import STAY_DEAD, ClusterChaos, Lateness
-from trinamo.sim.deterministic import run_deterministically
-from trinamo.sim.failpoints import FailpointPlan
-from trinamo.sim.invariants import InvariantChecker, Member, ObservedCluster, Observer
+from trinamo.sim.faults.chaos import FAULTS, PAUSE_MEAN_S, Chaos, CrashableCluster
+from trinamo.sim.faults.cluster_chaos import STAY_DEAD, ClusterChaos, Lateness
 from trinamo.sim.knobs import Knobs
 from trinamo.sim.logs import logs_to
-from trinamo.sim.machine import Machine
 from trinamo.sim.mix import FaultMix, draw_workloads, lateness_of
-from trinamo.sim.network import Hub
-from trinamo.sim.partition_invariants import PartitionInvariants
-from trinamo.sim.quiescence import frames_when_idle, locked, undecided, unfinished, violations
-from trinamo.sim.rare_states import RareStates
-from trinamo.sim.rng import TaskRandom
-from trinamo.sim.trace import Trace
 from trinamo.sim.watchdog import Watchdog
 from trinamo.sim.workloads.metrics import Metrics
 from trinamo.sim.workloads.registry import WORKLOADS
 from trinamo.sim.workloads.requests import REGION, WorkloadContext
 from trinamo.sim.workloads.workload import Workload
+from trinamo.sim.world.clock import EPOCH, SharedWall, SimulatedClock
+from trinamo.sim.world.deterministic import run_deterministically
+from trinamo.sim.world.failpoints import FailpointPlan
+from trinamo.sim.world.machine import Machine
+from trinamo.sim.world.network import Hub
+from trinamo.sim.world.rng import TaskRandom
+from trinamo.sim.world.trace import Trace
 from trinamo.world import Durability, SharedTimeline
 
 RECOVERY_S: Final = 15.0

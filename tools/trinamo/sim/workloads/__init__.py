@@ -8,5 +8,5 @@ simulator, in tests with a real cluster, and in benchmarks. They do not depend o
     metrics    how many requests, and how long they took
     registry   all of them by name; the other modules are one workload each
 
-Of its sibling packages it may import none.
+Of its sibling packages it may import `checks` and `world`.
 """

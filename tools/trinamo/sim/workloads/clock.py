@@ -24,7 +24,7 @@ from trinamo.sim.workloads.requests import (
     RegionSenders,
     WorkloadContext,
 )
-from trinamo.sim.workloads.stream_reader import StreamReader
+from trinamo.sim.workloads.streams.stream_reader import StreamReader
 from trinamo.sim.workloads.workload import Workload, declare
 
 TABLE: Final = "timed"

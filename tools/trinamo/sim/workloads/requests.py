@@ -14,9 +14,9 @@ import trio
 
 from trinamo.base import NodeId
 from trinamo.model.requests.errors import ApiError
-from trinamo.sim.clock import SharedWall
-from trinamo.sim.rng import TaskRandom
 from trinamo.sim.workloads.metrics import Latencies, Metrics, latency_class
+from trinamo.sim.world.clock import SharedWall
+from trinamo.sim.world.rng import TaskRandom
 
 Perform = Callable[[NodeId, str, dict[str, Any]], Awaitable[dict[str, Any]]]
 """Performs an operation of the API by the gateway of a node, with JSON trees. Raises `ApiError`."""

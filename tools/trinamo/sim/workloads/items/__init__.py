@@ -1,0 +1,4 @@
+"""Workloads of single items and batches.
+
+Of its sibling packages it may import `streams`.
+"""

@@ -1,0 +1,4 @@
+"""Workloads behind a layer, such as chaos or policies.
+
+Of its sibling packages it may import none.
+"""

@@ -1,0 +1,4 @@
+"""Workloads of streams and their consumers.
+
+Of its sibling packages it may import none.
+"""

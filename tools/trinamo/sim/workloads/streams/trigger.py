@@ -1,0 +1,109 @@
+"""The trigger workload: a function is called with the changes of a table (`DeliveryChecker`), while the function fails
+and the trigger crashes.
+
+A crash of the trigger is that of its process: the next one continues from the table of checkpoints. A checkpoint that
+was written before the crash may become visible only after the restart, so records may be delivered again.
+"""
+
+from collections.abc import Mapping
+from functools import partial
+from typing import Any, ClassVar, Final
+
+import trio
+
+from trinamo.base import NodeId
+from trinamo.model.requests.errors import internal_server_error, service_unavailable
+from trinamo.server.triggers.checkpoints import Checkpoints
+from trinamo.server.triggers.functions import FunctionFailed
+from trinamo.server.triggers.shard_reader import TriggerContext
+from trinamo.server.triggers.trigger import Trigger as Running
+from trinamo.sim.workloads.requests import PATIENCES_S, POLL_S, WorkloadContext
+from trinamo.sim.workloads.streams.delivery_checker import DeliveryChecker, Record
+from trinamo.sim.workloads.workload import Workload, declare
+from trinamo.sim.world.clock import SimulatedClock
+from trinamo.triggers import EventSourceMapping, StartingPosition
+
+TABLE: Final = "triggering"
+LIFE_MEAN_S: Final = 1.5
+CALL_MEAN_S: Final = 0.01
+FAILURE_RATE: Final = 0.1
+WITHIN_S: Final = 25.0
+
+MAPPING: Final = EventSourceMapping(batch_size=5, starting_position=StartingPosition.TRIM_HORIZON)
+
+
+class Trigger(Workload):
+    """Items with unique values, and a function that is called with their changes."""
+
+    tables: ClassVar = (
+        {
+            **declare(TABLE, "k"),
+            "StreamSpecification": {"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"},
+        },
+    )
+
+    def __init__(self, context: WorkloadContext) -> None:
+        super().__init__(context)
+        self.deliveries = DeliveryChecker(self, TABLE)
+        self.records: list[Record] = []
+        self._clock = SimulatedClock()
+
+    async def act(self, client: str, node: NodeId) -> None:
+        await self.deliveries.write_any(client, node)
+
+    async def responds(self) -> None:
+        await self.deliveries.respond()
+
+    def start(self, nursery: trio.Nursery, until: float) -> None:
+        super().start(nursery, until)
+        nursery.start_soon(self._live_again_and_again, until)
+
+    async def _live_again_and_again(self, until: float) -> None:
+        context = self.context
+        with context.rng.for_task("trigger"):
+            while context.now() < until:
+                life_s = min(context.rng.expovariate(1 / LIFE_MEAN_S), until - context.now())
+                with trio.move_on_after(life_s):
+                    await self._running().run()
+                await context.sleep(context.rng.expovariate(1 / CALL_MEAN_S))
+
+    async def check(self) -> list[str]:
+        wrong: list[str] = ["the deliveries were not checked"]
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(self._running().run)
+            begin = self.context.now()
+            while self.context.now() - begin < WITHIN_S:
+                await self.context.sleep(5 * POLL_S)
+                wrong = await self.deliveries.violations(self.records)
+                if not wrong:
+                    break
+            nursery.cancel_scope.cancel()
+        return wrong
+
+    def _running(self) -> Running:
+        """Return a trigger that knows only the stored checkpoints."""
+        means = TriggerContext(
+            self._ask, self._clock, self.context.wall, self.context.rng, Checkpoints(self._ask)
+        )
+        return Running("trigger", TABLE, MAPPING, self._call, None, means)
+
+    async def _ask(
+        self, operation: str, parameters: Mapping[str, Any], region: str | None = None
+    ) -> dict[str, Any]:
+        live = self.context.live()
+        if not live:
+            raise service_unavailable()
+        perform = partial(self.context.perform, self.context.rng.choice(live), operation, dict(parameters))
+        with trio.move_on_after(PATIENCES_S[-1]):
+            return await perform()
+        raise internal_server_error()
+
+    async def _call(self, event: dict[str, Any], request_id: str) -> None:
+        """Act as the function, which fails at its beginning or at its end."""
+        rng = self.context.rng
+        await self.context.sleep(rng.expovariate(1 / CALL_MEAN_S))
+        fate = rng.random()
+        if fate > FAILURE_RATE / 2:
+            self.records += event["Records"]
+        if fate < FAILURE_RATE:
+            raise FunctionFailed("it was its fate")

@@ -1,0 +1,4 @@
+"""Workloads of transactions.
+
+Of its sibling packages it may import `items` and `streams`.
+"""

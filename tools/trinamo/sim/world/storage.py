@@ -1,0 +1,51 @@
+"""The storage of a simulated node. It satisfies `trinamo.world.Storage`, as those of `trinamo.lsm.storage` do."""
+
+from collections.abc import Callable
+from typing import TypeVar
+
+from trinamo.sim.world.crashable import CrashableEngine, Faults
+from trinamo.world import Durability, Random
+
+T = TypeVar("T")
+
+
+class SimulatedStorage:
+    """The crashable engine of one simulated node. `faults` also apply after restarts."""
+
+    def __init__(self, random: Random, durability: Durability, faults: Faults | None = None) -> None:
+        self.durability = durability
+        self.faults = faults or Faults()
+        self.replacements = 0
+        """How often the node has replaced a damaged engine."""
+        self._random = random
+        self._engine = CrashableEngine(random, self.faults)
+
+    def open(self) -> CrashableEngine:
+        return self._engine
+
+    def reopen(self) -> CrashableEngine:
+        self._engine = self._engine.reopen()
+        return self._engine
+
+    def replace(self) -> CrashableEngine:
+        self._engine.close()
+        errors = self._engine.errors
+        self._engine = CrashableEngine(self._random, self.faults)
+        self._engine.errors = errors
+        self.replacements += 1
+        return self._engine
+
+    def almost_full(self) -> bool:
+        return self._engine.almost_full()
+
+    async def run(self, work: Callable[[], T]) -> T:
+        return work()  # a simulator that wants latency sleeps before it calls this
+
+    def crash(self, machine: bool) -> None:
+        """Simulate a crash. The next `open` returns only the data that survives it. The old engine refuses writes."""
+        self._engine = self._engine.crash(machine)
+
+    def lose(self) -> None:
+        """Simulate the loss of the disk: replace the engine by an empty one."""
+        self._engine.crash(machine=True)
+        self._engine = CrashableEngine(self._random, self.faults)
