@@ -18,7 +18,7 @@ import attrs
 import trinamo.testing
 from trinamo.client import Client, Table, connect
 from trinamo.faults import Fault
-from trinamo.server.service.cluster_faults import ClusterFaults
+from trinamo.server.nodes.cluster_faults import ClusterFaults
 from trinamo.testing import ThreadCluster
 from trinamo.testing.threaded import ThreadFaults
 

@@ -12,8 +12,8 @@ from trinamo.model.tables.specs import BillingMode, TableAddress, TableSpec
 from trinamo.node.node import Node
 from trinamo.partition import Replica
 from trinamo.partition.replica.bounds import Bounds
+from trinamo.server.config import Config, Mode
 from trinamo.server.service.cluster import Cluster
-from trinamo.server.service.config import Config, Mode
 
 LIMIT_S = 60.0  # of virtual time
 LOOK_S = 0.01

@@ -12,8 +12,8 @@ from trinamo.base import StorageError
 from trinamo.model.streams.kinesis_records import KinesisRecord
 from trinamo.model.tables.specs import TableAddress
 from trinamo.partition import Host
+from trinamo.server.config import Config
 from trinamo.server.service.cluster import Cluster
-from trinamo.server.service.config import Config
 from trinamo.world import Clock
 
 STREAM = "arn:aws:kinesis:us-east-1:000000000000:stream/orders"

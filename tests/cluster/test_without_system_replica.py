@@ -6,8 +6,8 @@ from trio.testing import MockClock
 
 from cluster.clusters import HERE, crash, leads, node, running, spec, until
 from trinamo.cluster import SYSTEM_PARTITION
+from trinamo.server.config import Config
 from trinamo.server.service.cluster import Cluster
-from trinamo.server.service.config import Config
 
 
 async def test_an_isolated_node_without_the_catalog_has_no_contact_to_a_quorum(

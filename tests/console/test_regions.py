@@ -3,7 +3,7 @@
 import boto3
 import pytest
 
-from server.init.declaring import KEYED
+from templates.declaring import KEYED
 
 pytestmark = pytest.mark.slow
 US, EU = "us-east-1", "eu-west-1"

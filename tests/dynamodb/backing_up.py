@@ -9,8 +9,8 @@ import trio
 from supervisor.splits import contents, fill
 from trinamo.gateway.http.protocol import DYNAMODB, ApiRequest
 from trinamo.model.requests.errors import ApiError
+from trinamo.server.config import Config
 from trinamo.server.service.cluster import Cluster
-from trinamo.server.service.config import Config
 
 ARN = "arn:aws:dynamodb:us-east-1:000000000000:table/"
 TNF, VE = "TableNotFoundException", "ValidationException"

@@ -17,8 +17,8 @@ import trio
 
 from dynamodb.fuzz_costs import LARGE_ITEMS, TABLE, Costly
 from trinamo.gateway.dispatcher import Dispatcher
+from trinamo.server.config import Config
 from trinamo.server.service.cluster import Cluster
-from trinamo.server.service.config import Config
 
 SEED = 12
 HELD_MAX = 12

@@ -9,7 +9,7 @@ from dynamodb.audit import Audit
 from dynamodb.facts import fact
 from dynamodb.scaling import creation, named, policy
 from dynamodb.server import serving
-from trinamo.server.service.config import Config
+from trinamo.server.config import Config
 from trinamo.testing.in_process import serving as serving_in_process
 
 VE, NOT_FOUND = "ValidationException", "ObjectNotFoundException"

@@ -4,7 +4,7 @@ import math
 
 from fuzzers.mutation import damaged
 from fuzzers.templates import check_any, check_name
-from trinamo.server.init.declarations.terraform.functions import FUNCTIONS
+from trinamo.templates.terraform.functions import FUNCTIONS
 
 NAMES = sorted({*FUNCTIONS, "try", "can", "join", "file", "fileexists", "templatefile", "yamldecode"})
 LEAVES = (

@@ -1,7 +1,7 @@
 """What must hold for every template: it gives tables, or one line that names the file."""
 
-from trinamo.server.init.declarations import Given
-from trinamo.server.init.initial_data import read_initial
+from trinamo.templates import Given
+from trinamo.templates.initial_data import read_initial
 
 
 def tables_of(path, content):

@@ -9,12 +9,12 @@ import orjson
 import pytest
 
 import trinamo.testing
-from trinamo.gateway.chaos.at_random import RandomChaos
-from trinamo.gateway.chaos.behaviours import Behaviour, fitting
-from trinamo.gateway.chaos.chaos import Chaos
 from trinamo.gateway.http.protocol import DYNAMODB, ApiRequest
 from trinamo.model.requests.errors import ApiError
-from trinamo.server.control.advice_layer import Watcher
+from trinamo.server.layers.advice.watcher import Watcher
+from trinamo.server.layers.chaos.at_random import RandomChaos
+from trinamo.server.layers.chaos.behaviours import Behaviour, fitting
+from trinamo.server.layers.chaos.chaos import Chaos
 from trinamo.usage.prices import PRICES
 from trinamo.world import seeded_random
 

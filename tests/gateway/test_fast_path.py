@@ -22,8 +22,8 @@ from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.specs import TableStatus
 from trinamo.partition.evaluation.registry import EVALUATORS
 from trinamo.partition.messages.requests import Write
+from trinamo.server.config import Config
 from trinamo.server.service.cluster import Cluster
-from trinamo.server.service.config import Config
 from trinamo.world.stream import READY_MAX
 
 Json = dict[str, Any]

@@ -2,7 +2,7 @@
 
 from cluster.clusters import HERE, running
 from trinamo.gateway.http.protocol import DYNAMODB, ApiRequest
-from trinamo.gateway.layers import Place
+from trinamo.server.layers.chain import Place
 
 
 def noting(note):

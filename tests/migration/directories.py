@@ -20,8 +20,8 @@ from trinamo.model.requests.errors import ApiError
 from trinamo.model.settings.encryption import key_arn
 from trinamo.model.tables.specs import Encryption, table_address
 from trinamo.model.values.items import in_order
+from trinamo.server.config import Config
 from trinamo.server.service.cluster import Cluster
-from trinamo.server.service.config import Config
 from trinamo.world import Family, SystemClock
 
 FIXTURES: Final = Path(__file__).with_name("fixtures")

@@ -158,7 +158,7 @@ async def test_a_migrated_cluster_loses_a_node_and_gains_one(
 @pytest.mark.parametrize(("name", "loaded"), [("format1-one-node", True), ("format4-stopped", False)])
 def test_the_migration_is_imported_only_if_it_is_needed(name: str, loaded: bool, tmp_path: Path) -> None:
     program = (
-        "import pathlib, sys; from trinamo.server.service.directory import upgrade;"
+        "import pathlib, sys; from trinamo.server.nodes.directory import upgrade;"
         "upgrade(pathlib.Path(sys.argv[1]), len); print('trinamo.migration' in sys.modules)"
     )
     command = [sys.executable, "-c", program, str(unpack(name, tmp_path).path)]

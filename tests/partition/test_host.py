@@ -14,8 +14,8 @@ from trinamo.base import NodeId, PartitionId, StorageError
 from trinamo.cluster import SYSTEM_PARTITION
 from trinamo.lsm import MemoryStorage
 from trinamo.lsm.layout import entry_key, hard_state_key
+from trinamo.server.nodes.directory import record_new_stores
 from trinamo.server.service.cluster import Cluster
-from trinamo.server.service.directory import record_new_stores
 from trinamo.server.service.status import cluster_status
 from trinamo.world import Family
 

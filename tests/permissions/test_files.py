@@ -6,8 +6,8 @@ import pytest
 
 from permissions.requests import ARN, DENIED, DOCS, Caller, allow, deny, get, policy, put, query
 from trinamo.permissions.policies import read_policy
-from trinamo.server.init.policy_files import describe_principal
 from trinamo.server.launch.credentials import read_credentials
+from trinamo.templates.policy_files import describe_principal
 
 SAM = """
 Transform: AWS::Serverless-2016-10-31

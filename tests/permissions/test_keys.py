@@ -30,7 +30,7 @@ from trinamo.gateway import seen_actions
 from trinamo.gateway.caller import Caller as Account
 from trinamo.gateway.http.protocol import DYNAMODB
 from trinamo.model.requests.signing import Credentials
-from trinamo.server.control import permissions
+from trinamo.server.layers.authorization import permissions
 from upstream.engines import front
 
 T = {"TableName": "docs"}

@@ -25,7 +25,7 @@ SOURCE_ROOTS = ("runtime", "actors", "client", "tools")
 
 RUNTIME = {"base", "wire", "world", "lsm", "raft", "actor"}
 PURE_ACTORS = {"model", "expressions", "partiql", "ring", "faults", "triggers"}
-TOOLS = {"cli", "sim", "bench", "testing", "copying"}
+TOOLS = {"cli", "sim", "bench", "testing", "copying", "templates"}
 MAY_IMPORT: dict[str, set[str]] = {
     "base": set(),
     "wire": {"base"},
@@ -104,7 +104,8 @@ MAY_IMPORT: dict[str, set[str]] = {
 # What a single file may do beyond its package.
 EXCEPTIONS: dict[str, set[str]] = {
     "trinamo.raft.storage": {"lsm", "world"},
-    "trinamo.server.service.directory": {"migration"},
+    "trinamo.server.nodes.directory": {"migration"},
+    "trinamo.server.launch.credentials": {"templates"},
 }
 
 PURE = {"base", "permissions", "wire", "raft", "advice", "usage", *PURE_ACTORS}
@@ -124,7 +125,7 @@ FENCES: dict[str, set[str]] = {
         "node.node",
         "server.launch.serve",
         "server.service.cluster",
-        "server.service.request_router",
+        "server.nodes.request_router",
     },
     "Outbox|outbox": {
         "actor",
@@ -317,7 +318,7 @@ def test_the_docstring_of_each_package_says_what_the_layers_permit(project: Sequ
                 continue
             named = set(re.findall(r"`(\w+)`", said))
             if "below" in said:
-                named = named.union(*(MAY_IMPORT[name] & MAY_IMPORT.keys() for name in named))
+                named = named.union(*(MAY_IMPORT[name] & MAY_IMPORT.keys() for name in named - TOOLS))
             excepted = (EXCEPTIONS[each] for each in EXCEPTIONS if is_within(each, source.module))
             permitted = MAY_IMPORT[source.package].union(*excepted)
             assert named == {name.removeprefix("trinamo.").partition(".")[0] for name in permitted}, (

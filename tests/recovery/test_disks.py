@@ -19,9 +19,9 @@ from trinamo.base import StorageFull
 from trinamo.model.requests.errors import ApiError
 from trinamo.partition.messages.requests import Backfill
 from trinamo.partition.messages.splits import EndRange
+from trinamo.server.config import Config
 from trinamo.server.control.splits import split_table
 from trinamo.server.service.cluster import Cluster
-from trinamo.server.service.config import Config
 from trinamo.server.service.control_api import ClusterControl
 
 RECOVERY_SECONDS_MAX = 20.0

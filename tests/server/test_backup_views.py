@@ -13,7 +13,7 @@ from supervisor.splits import HeldRequests, begin_split, names, splits_end
 from trinamo.gateway.caller import Caller
 from trinamo.gateway.control_routes import ControlPolicy
 from trinamo.partition.messages.history import Fill
-from trinamo.server.service.config import Config
+from trinamo.server.config import Config
 from trinamo.server.service.control_api import ClusterControl
 
 

@@ -9,7 +9,7 @@ from trio.testing import MockClock
 
 from cluster.clusters import running, until
 from trinamo.model.requests.errors import ApiError, internal_server_error
-from trinamo.server.service.config import Mode
+from trinamo.server.config import Mode
 from trinamo.server.triggers.checkpoints import CHECKPOINT_TABLE, FINISHED, Checkpoints
 
 

@@ -6,8 +6,8 @@ from typing import Any
 import pytest
 
 from trinamo.base import StorageError
-from trinamo.server.service.config import Config
-from trinamo.server.service.directory import storages
+from trinamo.server.config import Config
+from trinamo.server.nodes.directory import storages
 from trinamo.world import Durability
 
 

@@ -13,8 +13,8 @@ from trinamo.cluster.records import NodeRecord, Topology, encode_record
 from trinamo.lsm import Store
 from trinamo.raft import Entry, EntryKind, Membership
 from trinamo.raft.storage import GroupLog
-from trinamo.server.service.config import Config
-from trinamo.server.service.directory import record_new_stores, storages
+from trinamo.server.config import Config
+from trinamo.server.nodes.directory import record_new_stores, storages
 
 
 def _create_system_replica(store: Store) -> None:

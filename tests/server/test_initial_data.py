@@ -13,9 +13,9 @@ from trinamo.gateway.http import ApiRequest
 from trinamo.gateway.operations import perform
 from trinamo.model.tables.specs import TableAddress, Tag
 from trinamo.server.init import loader as initial
-from trinamo.server.init.declarations import Given
-from trinamo.server.init.initial_data import read_initial
 from trinamo.server.init.loader import InitialLoader
+from trinamo.templates import Given
+from trinamo.templates.initial_data import read_initial
 
 REGION = "eu-west-3"
 UNKNOWN = (

@@ -19,11 +19,11 @@ from trinamo.cluster.topology import NodeRefused
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.lsm import DirectoryStorage, MemoryStorage
 from trinamo.model.requests.errors import ApiError
-from trinamo.server.service import single_node
+from trinamo.server.config import Config
+from trinamo.server.nodes import single_node
+from trinamo.server.nodes.joining import Joiner, JoinFailed, with_member
+from trinamo.server.nodes.single_node import SingleNode
 from trinamo.server.service.cluster import Cluster
-from trinamo.server.service.config import Config
-from trinamo.server.service.joining import Joiner, JoinFailed, with_member
-from trinamo.server.service.single_node import SingleNode
 from trinamo.world import Address, Durability, SystemClock, TcpPort, system_random
 from world.networks import own_host
 

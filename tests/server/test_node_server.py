@@ -7,9 +7,9 @@ import trio
 import trustme
 
 from trinamo.base import NodeId
+from trinamo.server.config import Config
 from trinamo.server.launch.node_server import NodeOptions, serve_node
 from trinamo.server.launch.serve import StartFailed
-from trinamo.server.service.config import Config
 from trinamo.world import Tls, parse_address
 from world.networks import certified, own_host
 

@@ -19,10 +19,10 @@ from trinamo.gateway.control_routes import BadControlRequest, ControlPolicy, Con
 from trinamo.gateway.http.request_log import ENTRIES_MAX, RequestLog, Subject
 from trinamo.lsm import MemoryStorage
 from trinamo.model.requests.errors import ApiError
+from trinamo.server.config import Config
+from trinamo.server.nodes.single_node import SingleNode
 from trinamo.server.service.cluster import Cluster
-from trinamo.server.service.config import Config
 from trinamo.server.service.control_api import make_router
-from trinamo.server.service.single_node import SingleNode
 from trinamo.world import TcpPort
 
 SECONDS_MAX = 30.0

@@ -7,9 +7,9 @@ from trinamo.base import NodeId
 from trinamo.cluster import SYSTEM_PARTITION
 from trinamo.cluster.records import NodeRecord, Topology
 from trinamo.lsm import MemoryStorage
+from trinamo.server.config import Config
+from trinamo.server.nodes.single_node import SingleNode
 from trinamo.server.service.cluster import Cluster
-from trinamo.server.service.config import Config
-from trinamo.server.service.single_node import SingleNode
 from trinamo.world import TcpPort
 
 N1, N2, N3 = Config(processes=True).node_ids

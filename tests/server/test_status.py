@@ -3,7 +3,7 @@
 from trio.testing import MockClock
 
 from cluster.clusters import HERE, crash, running, spec, until
-from trinamo.server.service.node_report import NodeReport, ReplicaReport
+from trinamo.server.nodes.node_report import NodeReport, ReplicaReport
 from trinamo.server.service.status import cluster_status
 
 

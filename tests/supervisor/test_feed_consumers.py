@@ -16,8 +16,8 @@ from trinamo.model.values.items import decode_item
 from trinamo.partition.messages.requests import AdvanceCursors, ReadCursors
 from trinamo.partition.reads.feed_progress import FeedProgress
 from trinamo.partition.state.settings import FeedConsumer, Settings
+from trinamo.server.config import Config
 from trinamo.server.service.cluster import Cluster
-from trinamo.server.service.config import Config
 from trinamo.supervisor.children import CONTROL_LOOPS
 from trinamo.supervisor.feed.feed_consumers import CONSUMER_KINDS
 from trinamo.supervisor.feed.feed_workers import FeedWorker, FeedWorkers, read_entries

@@ -10,8 +10,8 @@ from cluster.clusters import until
 from supervisor.splits import HeldRequests, create
 from supervisor.test_table_copies import back_up
 from trinamo.partition.messages.history import Fill
+from trinamo.server.config import Config
 from trinamo.server.service.cluster import Cluster
-from trinamo.server.service.config import Config
 
 BOUND = 60_000  # of each node
 NUMBERS = itertools.count()  # a put that changes nothing leaves no version

@@ -34,8 +34,8 @@ from trinamo.partition.messages.splits import EndRange, Purge, SubtractMoved
 from trinamo.partition.messages.transactions import ExecuteTransaction
 from trinamo.partition.state.feed import BACKFILLED, decode_change
 from trinamo.raft import RaftCore
+from trinamo.server.config import Config
 from trinamo.server.service.cluster import Cluster
-from trinamo.server.service.config import Config
 from trinamo.supervisor.loop.control_context import LedPartition
 from trinamo.supervisor.loop.partition_workers import WorkerKey
 from trinamo.supervisor.splits.splitting import SplitWorker, SplitWorkers

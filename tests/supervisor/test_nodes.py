@@ -13,8 +13,8 @@ from trinamo.cluster.records import NodeState
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.model.tables.specs import TableAddress
 from trinamo.node.node import Node
+from trinamo.server.config import Config
 from trinamo.server.service.cluster import Cluster
-from trinamo.server.service.config import Config
 
 N4 = NodeId("n4")
 

@@ -31,9 +31,9 @@ from trinamo.partition.messages.requests import (
     ReadCursors,
 )
 from trinamo.partition.messages.splits import CancelSplit, EndRange, Purge, RangeEnded, SplitCancelled
+from trinamo.server.config import Config
 from trinamo.server.control.splits import split_table
 from trinamo.server.service.cluster import Cluster
-from trinamo.server.service.config import Config
 from trinamo.supervisor.feed.feed_workers import source_cursor
 
 

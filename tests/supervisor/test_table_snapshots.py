@@ -25,10 +25,10 @@ from trinamo.model.values.items import encode_item
 from trinamo.model.values.sizes import item_size
 from trinamo.partition.messages.history import Fill, RaiseClock
 from trinamo.partition.messages.requests import CompareAndSwap, Configure, Read
+from trinamo.server.config import Config
 from trinamo.server.control.snapshots import FILLING_MAX_S, HOLD_S, requests_held
 from trinamo.server.control.splits import split_table
 from trinamo.server.service.cluster import Cluster
-from trinamo.server.service.config import Config
 from trinamo.supervisor.tables.catalog_cleanup import ABANDONED_AFTER_S
 from trinamo.supervisor.tables.table_snapshots import TableCopy, restore_snapshot, take_snapshot
 from trinamo.wire import Message

@@ -33,8 +33,8 @@ from trinamo.partition.messages.requests import (
 from trinamo.partition.messages.transactions import PrepareTransaction
 from trinamo.partition.reads import feed_progress as consumers
 from trinamo.partition.state.feed import EXPIRED, USER, Change, decode_change
+from trinamo.server.config import Mode
 from trinamo.server.service.cluster import Cluster
-from trinamo.server.service.config import Mode
 from trinamo.supervisor.tables import ttl_worker
 from trinamo.wire import Message
 

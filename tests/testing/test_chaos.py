@@ -10,7 +10,7 @@ import pytest
 
 from testing.chaos_project import FILES
 from testing.fresh_project import pytest_run, write
-from trinamo.gateway.chaos.behaviours import EXPLANATIONS, Behaviour
+from trinamo.server.layers.chaos.behaviours import EXPLANATIONS, Behaviour
 
 pytestmark = pytest.mark.slow
 

@@ -14,7 +14,7 @@ RARELY_USED = {
     "trinamo.client",
     "trinamo.partiql",
     "trinamo.gateway.operations.registry",
-    "trinamo.server.init.declarations",
+    "trinamo.templates",
 }
 PROGRAM = """
 import sys

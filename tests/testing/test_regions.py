@@ -3,7 +3,7 @@
 import boto3
 import pytest
 
-from server.init.declaring import KEYED
+from templates.declaring import KEYED
 from trinamo.testing import cluster, cluster_in_thread, mock_dynamodb
 from trinamo.testing.running import RunningCluster
 

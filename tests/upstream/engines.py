@@ -7,8 +7,8 @@ from contextlib import asynccontextmanager, contextmanager
 import orjson
 
 from trinamo.model.requests.errors import ApiError
-from trinamo.server.service.config import Config
-from trinamo.server.service.remote import Remote
+from trinamo.server.config import Config
+from trinamo.server.remote import Remote
 from trinamo.testing.in_process import serving
 
 

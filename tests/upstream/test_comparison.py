@@ -9,7 +9,7 @@ from cli.calls import run_in_process
 from trinamo.server.compare.answers import Rule, mismatches
 from trinamo.server.compare.differences import FORMAT
 from trinamo.server.compare.replay import read_recorded, replay
-from trinamo.server.service.config import Config
+from trinamo.server.config import Config
 from upstream.engines import call, error_of, front, key, names, puts, table
 
 ARN = "arn:aws:dynamodb:us-east-1:000000000000:table/orders"

@@ -5,7 +5,7 @@ import pytest
 import trinamo.testing
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.model.requests.operations import SERVICES
-from trinamo.server.service.remote import Remote
+from trinamo.server.remote import Remote
 from trinamo.server.upstream import ownership
 from trinamo.server.upstream.names import Effect, effect_of, tables_in
 from upstream.engines import as_remote, error_of, front, ids, key, names, puts, scripted, table

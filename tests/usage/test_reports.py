@@ -15,7 +15,7 @@ from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.gateway.http import sigv4
 from trinamo.gateway.http.requests import RequestReader
 from trinamo.model.requests.signing import Credentials, sign, stamp
-from trinamo.server.init.price_file import read_prices
+from trinamo.templates.price_file import read_prices
 from trinamo.testing import cluster_in_thread
 from trinamo.testing.running import RunningCluster
 from trinamo.usage.prices import PRICES

@@ -13,7 +13,7 @@
 | GET    /_trinamo/backups      | `Control.backup_view(query)` |
 | GET    /_trinamo/past         | `Control.past_view(query)`: `?table=orders&at=1798000000` |
 | GET    /_trinamo/changes      | `Control.change_view(query)`: `?table=orders` |
-| GET    /_trinamo/advice       | the findings of the adviser (`trinamo.server.service.advising`) |
+| GET    /_trinamo/advice       | the findings of the adviser (`trinamo.server.layers.advice.advising`) |
 | POST   /_trinamo/advice       | it begins to watch: `{}` |
 | DELETE /_trinamo/advice       | it stops |
 | GET    /_trinamo/regions      | `show_regions(query)`: `?table=orders&lost=100` |

@@ -1,7 +1,7 @@
 """Isolation of accounts, for `--auth`: an account reaches its own tables and streams, although an ARN can name any.
 
 Operations find tables and streams by their address. So each call to the database is checked for addresses among its arguments,
-whatever the operation. The tables of others pass only if policies have granted them (`trinamo.gateway.authorization`).
+whatever the operation. The tables of others pass only if policies have granted them (`trinamo.server.layers.authorization.authorization`).
 """
 
 from collections.abc import Callable

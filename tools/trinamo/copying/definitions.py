@@ -10,7 +10,7 @@ from trinamo.client.calls.caller import Caller, with_retries
 from trinamo.client.errors import DynamoError, OutcomeUnknown, ResourceInUse, ResourceNotFound
 from trinamo.client.retries import Policy
 from trinamo.copying.progress import CopyFailed
-from trinamo.server.init.declarations.api_files import request_like
+from trinamo.templates.api_files import request_like
 
 Warn = Callable[[str], None]
 

@@ -27,8 +27,8 @@ from trinamo.model.requests.operations import service_of
 from trinamo.node.node import Node
 from trinamo.partition import Replica
 from trinamo.s3.memory import MemoryStore
+from trinamo.server.config import WRITES_PER_S, Config
 from trinamo.server.service.cluster import Cluster
-from trinamo.server.service.config import WRITES_PER_S, Config
 from trinamo.server.service.control_api import make_router
 from trinamo.sim.checks.invariants import Member
 from trinamo.sim.knobs import Knobs
@@ -55,7 +55,7 @@ class _NodeRun:
 
 
 class SimulatedCluster:
-    """A `trinamo.sim.run.SystemUnderTest` of whole nodes, and the `trinamo.server.service.machines.Machines` of their cluster."""
+    """A `trinamo.sim.run.SystemUnderTest` of whole nodes, and the `trinamo.server.nodes.machines.Machines` of their cluster."""
 
     def __init__(self, machines: Sequence[Machine], knobs: Knobs = Knobs()) -> None:
         self._machines = {machine.node: machine for machine in machines}

@@ -3,8 +3,8 @@
 from collections.abc import Iterator
 from typing import Any
 
-from trinamo.server.init.declarations import Declared, Given, read_declaration
-from trinamo.server.init.declarations.settings import TIME_TO_LIVE, split_request
+from trinamo.templates import Declared, Given, read_declaration
+from trinamo.templates.settings import TIME_TO_LIVE, split_request
 
 __all__ = ["Declared", "requests"]
 

@@ -11,7 +11,7 @@ from trinamo.testing.options import OPTIONS, Options
 from trinamo.testing.shared_cluster import WrongOptions, shared_cluster
 
 if TYPE_CHECKING:
-    from trinamo.server.init.declarations import Declared
+    from trinamo.templates import Declared
     from trinamo.testing.in_process import Mode
     from trinamo.testing.threaded import ThreadCluster
 

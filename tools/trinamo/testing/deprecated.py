@@ -2,7 +2,7 @@
 
 from trinamo.base.aliases import alias_method, alias_parameters
 from trinamo.model.requests.errors import ApiError
-from trinamo.server.service.cluster_faults import ClusterFaults
+from trinamo.server.nodes.cluster_faults import ClusterFaults
 from trinamo.server.triggers.trigger import Trigger
 
 

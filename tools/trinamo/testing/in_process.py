@@ -14,13 +14,13 @@ from trinamo.gateway.http.protocol import Admission
 from trinamo.gateway.tcp_port import CallServer
 from trinamo.model.requests.errors import ApiError
 from trinamo.s3.choice import StoreChoice
+from trinamo.server.config import Config
 from trinamo.server.control.splits import split_table
 from trinamo.server.control.transactions_in_doubt import transactions_in_doubt
 from trinamo.server.control.wall_clock import parse_duration
 from trinamo.server.launch.clusters import open_cluster
+from trinamo.server.nodes.cluster_faults import ClusterFaults
 from trinamo.server.service.cluster import Cluster
-from trinamo.server.service.cluster_faults import ClusterFaults
-from trinamo.server.service.config import Config
 from trinamo.server.service.control_api import make_router
 from trinamo.server.service.status import cluster_status
 from trinamo.server.triggers.trigger import Trigger
@@ -34,7 +34,7 @@ from trinamo.triggers import BadMapping, Settings, mapping_of
 from trinamo.world.listener import LOOPBACK_HOSTS, TcpListener, listen_on, open_listener
 
 if TYPE_CHECKING:
-    from trinamo.server.init.declarations import Declared
+    from trinamo.templates import Declared
     from trinamo.testing.used import Usage
 
 Mode = Literal["settled", "realistic"]

@@ -3,9 +3,10 @@
 import os
 from collections.abc import Iterable, Mapping
 
-from trinamo.server.init.declarations import Declared, Given
-from trinamo.server.init.initial_data import read_initial, tell
 from trinamo.server.init.loader import InitialLoader
+from trinamo.server.init.tables import tell
+from trinamo.templates import Declared, Given
+from trinamo.templates.initial_data import read_initial
 
 
 async def load_tables(

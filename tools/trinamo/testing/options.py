@@ -6,7 +6,7 @@ from os import PathLike
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 if TYPE_CHECKING:
-    from trinamo.server.init.declarations import Declared
+    from trinamo.templates import Declared
     from trinamo.testing.in_process import Mode
 
 OPTIONS: Final = "_trinamo_options"

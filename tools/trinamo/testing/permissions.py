@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Final, TypedDict, Unpack
 import trio
 
 if TYPE_CHECKING:
-    from trinamo.server.init.policy_files import GivenPolicy
+    from trinamo.templates.policy_files import GivenPolicy
 
 Tree = dict[str, Any]
 
@@ -34,7 +34,7 @@ class PrincipalOptions(TypedDict, total=False):
 
 
 def _described(policy: "GivenPolicy", options: PrincipalOptions) -> Tree:
-    from trinamo.server.init.policy_files import describe_principal
+    from trinamo.templates.policy_files import describe_principal
 
     return describe_principal(policy, **options)
 

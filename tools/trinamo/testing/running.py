@@ -27,7 +27,7 @@ from trinamo.testing.environment import KEY
 from trinamo.testing.permissions import PermissionMethods
 
 if TYPE_CHECKING:
-    from trinamo.server.init.declarations import Declared
+    from trinamo.templates import Declared
     from trinamo.testing.used import Usage
 
 SECONDS_MAX: Final = 120.0  # a snapshot or the removal of a node may copy much data

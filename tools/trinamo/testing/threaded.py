@@ -16,9 +16,9 @@ from trinamo.base.log import Logger
 from trinamo.faults import Fault
 from trinamo.faults.verbs import VerbMethods
 from trinamo.s3.choice import StoreChoice
+from trinamo.server.config import Config
+from trinamo.server.nodes.cluster_faults import ClusterFaults
 from trinamo.server.service.cluster import Cluster
-from trinamo.server.service.cluster_faults import ClusterFaults
-from trinamo.server.service.config import Config
 from trinamo.server.triggers.invoker import DiscardedRecords, Statistics
 from trinamo.server.triggers.trigger import Trigger
 from trinamo.server.triggers.triggers import Handler
@@ -31,7 +31,7 @@ from trinamo.testing.permissions import PermissionMethods
 from trinamo.triggers import Settings
 
 if TYPE_CHECKING:
-    from trinamo.server.init.declarations import Declared
+    from trinamo.templates import Declared
     from trinamo.testing.used import Usage
 
 P = ParamSpec("P")
@@ -67,7 +67,7 @@ class _Thread:
 
     def stop(self) -> None:
         if self._failure is None and self._options.keys() & {"upstream", "compare"}:
-            from trinamo.server.init.initial_data import tell
+            from trinamo.server.init.tables import tell
 
             tell(self.wait(self.cluster._cluster.finish))  # it may take longer than a stop
         self._token.run_sync_soon(self._stop.set)
@@ -149,7 +149,7 @@ class ThreadClock:
 
 
 class ThreadFaults(VerbMethods[Fault]):
-    """Injects faults, with the methods of `trinamo.server.service.cluster_faults.ClusterFaults`."""
+    """Injects faults, with the methods of `trinamo.server.nodes.cluster_faults.ClusterFaults`."""
 
     def __init__(self, thread: _Thread) -> None:
         self._thread = thread

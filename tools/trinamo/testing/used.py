@@ -140,7 +140,7 @@ def prices_of_environment() -> Prices | None:
     path = os.environ.get(PRICES_VARIABLE)
     if not path:
         return None
-    from trinamo.server.init.price_file import read_prices
+    from trinamo.templates.price_file import read_prices
 
     return read_prices(Path(path))
 

@@ -99,7 +99,7 @@ class ApiRequest:
     background: bool = False
     """Whether the console, a trigger or `--init` sent it by itself, so that it is neither counted nor throttled."""
     notes: tuple[str, ...] = ()
-    """What layers did to the request, for the request log (`trinamo.gateway.layers`)."""
+    """What layers did to the request, for the request log (`trinamo.server.layers.chain`)."""
 
 
 @attrs.define(eq=False)

@@ -8,9 +8,9 @@ from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.server.compare.comparison import Comparison, Local
 from trinamo.server.compare.differences import Differences, report
 from trinamo.server.compare.mirror import Mirror
+from trinamo.server.config import Config
 from trinamo.server.control.snapshots import Snapshots
 from trinamo.server.service.cluster import Cluster
-from trinamo.server.service.config import Config
 from trinamo.server.service.status import cluster_status
 from trinamo.server.upstream.engine import open_engine
 from trinamo.server.upstream.history import History

@@ -13,8 +13,8 @@ from trinamo.server.compare.answers import Mismatch, Rule, error_tree, mismatche
 from trinamo.server.compare.comparison import COMPARED
 from trinamo.server.compare.differences import FORMAT
 from trinamo.server.compare.pages import TooLarge, read_pages
+from trinamo.server.config import Config
 from trinamo.server.service.cluster import Cluster
-from trinamo.server.service.config import Config
 from trinamo.server.upstream.names import Tree
 
 

@@ -30,7 +30,7 @@ class LiveCluster(Protocol):
 
     @property
     def functions(self) -> Mapping[str, Function]:
-        """What each process does for a control request (`trinamo.server.service.rpc_methods`)."""
+        """What each process does for a control request (`trinamo.server.nodes.rpc_methods`)."""
         ...
 
     @property

@@ -19,9 +19,7 @@ from trinamo.gateway.http.protocol import DEFAULT_REGION, ApiRequest
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.requests.limits import BATCH_WRITES_MAX
 from trinamo.model.requests.operations import AUTO_SCALING, service_of
-from trinamo.server.init.declarations.settings import LATEST_STREAM
-from trinamo.server.init.initial_data import InitialTable, tell
-from trinamo.server.init.initial_replicas import TABLE_ARN, InitialReplica
+from trinamo.server.init.tables import LATEST_STREAM, TABLE_ARN, InitialReplica, InitialTable, tell
 from trinamo.world import Clock
 
 Perform = Callable[[ApiRequest], Awaitable[bytes | ApiError]]

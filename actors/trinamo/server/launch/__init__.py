@@ -1,4 +1,4 @@
 """Starts and stops processes: ports, signals, and the launcher of `--processes`.
 
-Of its sibling packages it may import `service`, `control`, `init`, `triggers`, `upstream` and `compare`.
+Of its sibling packages it may import `compare`, `control`, `init`, `nodes`, `service` and `upstream`.
 """

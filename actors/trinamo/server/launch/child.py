@@ -24,11 +24,11 @@ from trinamo.base import NodeId
 from trinamo.base.log import Logger
 from trinamo.cluster.records import Topology
 from trinamo.gateway.http.request_log import Observe
-from trinamo.server.init.initial_data import InitialTable
+from trinamo.server.config import Config
+from trinamo.server.init.tables import InitialTable
 from trinamo.server.launch.serve import DataDamaged, Service, StartFailed, control_policy, read_keys, run
-from trinamo.server.service.config import Config
-from trinamo.server.service.directory import new_storage
-from trinamo.server.service.single_node import SingleNode
+from trinamo.server.nodes.directory import new_storage
+from trinamo.server.nodes.single_node import SingleNode
 from trinamo.world import Address, TcpPort
 from trinamo.world.listener import TcpListener
 

@@ -1,8 +1,8 @@
 """Chooses the kind of cluster for a configuration. Those with another endpoint are imported on first use."""
 
+from trinamo.server.config import Config
+from trinamo.server.nodes.single_node import SingleNode
 from trinamo.server.service.cluster import Cluster
-from trinamo.server.service.config import Config
-from trinamo.server.service.single_node import SingleNode
 from trinamo.world import Clock
 
 

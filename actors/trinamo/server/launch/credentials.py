@@ -94,7 +94,7 @@ def _check_spelling(path: Path, profile: str, settings: Mapping[str, str]) -> No
 def _with_principal(secret: Secret, key: str, settings: Mapping[str, str], directory: Path) -> Secret:
     """`policy` and `boundary` are JSON, or files relative to `directory`. `context` and `parameters` are JSON."""
     from trinamo.permissions.principals import read_principal
-    from trinamo.server.init.policy_files import describe_principal
+    from trinamo.templates.policy_files import describe_principal
 
     def located(text: str) -> str | Path:
         return text if text.startswith(("{", "[")) else directory / Path(text.strip("\"'")).expanduser()

@@ -27,7 +27,8 @@ from trinamo.base.log import Logger
 from trinamo.cluster.records import NodeRecord, Topology
 from trinamo.gateway.connections import STOP_GRACE_S
 from trinamo.gateway.http.request_log import Observe
-from trinamo.server.init.initial_data import InitialTable
+from trinamo.server.config import Config
+from trinamo.server.init.tables import InitialTable
 from trinamo.server.launch.child import (
     DRAINED,
     GO,
@@ -39,8 +40,7 @@ from trinamo.server.launch.child import (
     run_node,
 )
 from trinamo.server.launch.serve import DataDamaged, StartFailed, listening, read_keys, single_cause
-from trinamo.server.service.config import Config
-from trinamo.server.service.directory import new_storage, record_new_stores, storages, topology_of
+from trinamo.server.nodes.directory import new_storage, record_new_stores, storages, topology_of
 from trinamo.world import SystemClock, new_secret
 from trinamo.world.listener import TcpListener, open_listener
 

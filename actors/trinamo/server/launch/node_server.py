@@ -14,13 +14,13 @@ import trio
 from trinamo.base import NodeId, StorageError
 from trinamo.cluster.records import Topology
 from trinamo.gateway.http.web_pages import is_loopback
+from trinamo.server.config import Config
 from trinamo.server.control.leader_transfer import transfer_all
 from trinamo.server.launch.serve import Service, StartFailed, control_policy, listening, read_keys, run
+from trinamo.server.nodes.directory import NODE_NAME, new_storage
+from trinamo.server.nodes.joining import Joiner, JoinFailed
+from trinamo.server.nodes.single_node import SingleNode
 from trinamo.server.service.cluster import Cluster
-from trinamo.server.service.config import Config
-from trinamo.server.service.directory import NODE_NAME, new_storage
-from trinamo.server.service.joining import Joiner, JoinFailed
-from trinamo.server.service.single_node import SingleNode
 from trinamo.world import Address, SystemClock, TcpPort, Tls, format_address, system_random
 from trinamo.world.listener import TcpListener
 

@@ -33,15 +33,15 @@ from trinamo.gateway.http.web_pages import WebPolicy
 from trinamo.gateway.memory_budget import MemoryBudget
 from trinamo.gateway.operations.dispatch import import_all_operations
 from trinamo.gateway.tcp_port import CallServer
+from trinamo.server.config import Config
 from trinamo.server.launch.clusters import open_cluster
+from trinamo.server.nodes.single_node import SingleNode
 from trinamo.server.service.cluster import Cluster
-from trinamo.server.service.config import Config
 from trinamo.server.service.control_api import make_router
-from trinamo.server.service.single_node import SingleNode
 from trinamo.world.listener import TcpListener, open_listener, raise_descriptor_limit
 
 if TYPE_CHECKING:
-    from trinamo.server.init.initial_data import InitialTable
+    from trinamo.server.init.tables import InitialTable
 
 LOG_LOADED_AFTER_S: Final = 1.0  # not at once: clients that have waited for the start come first
 DESCRIPTOR_SHARES: Final = 3
@@ -225,7 +225,7 @@ async def _load_log_soon(cluster: Cluster) -> None:
 
 async def _finish(cluster: Cluster) -> None:
     if lines := await cluster.finish():
-        from trinamo.server.init.initial_data import tell
+        from trinamo.server.init.tables import tell
 
         tell(lines)
 
@@ -312,8 +312,8 @@ async def _start(cluster: Cluster, nursery: trio.Nursery) -> None:
 
 
 async def _load(tables: Sequence["InitialTable"], cluster: Cluster) -> None:
-    from trinamo.server.init.initial_data import tell
     from trinamo.server.init.loader import InitialLoader
+    from trinamo.server.init.tables import tell
 
     loader = InitialLoader(cluster.handle, cluster.clock, cluster.config.region, cluster.config.is_remote)
     try:

@@ -1,4 +1,4 @@
-"""The cluster as one service: its nodes, its configuration, its data directory, its faults, status and health.
+"""The cluster as one service, with its control API, status and health.
 
-Of its sibling packages it may import `control` and `triggers`.
+Of its sibling packages it may import `control`, `layers`, `nodes` and `triggers`.
 """

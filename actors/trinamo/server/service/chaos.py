@@ -4,10 +4,10 @@ from collections.abc import Awaitable, Callable
 from typing import Any
 
 from trinamo.base.log import Logger
-from trinamo.gateway.chaos.at_random import RandomChaos
 from trinamo.gateway.http.protocol import ApiRequest, Handle
-from trinamo.gateway.layers import Place
 from trinamo.model.requests.errors import ApiError
+from trinamo.server.layers.chain import Place
+from trinamo.server.layers.chaos.at_random import RandomChaos
 from trinamo.server.service.cluster import Cluster
 from trinamo.server.triggers.functions import name_of
 from trinamo.server.triggers.triggers import Handler

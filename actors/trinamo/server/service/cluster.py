@@ -25,26 +25,26 @@ from trinamo.node.kinesis import sink_of
 from trinamo.node.node import Node, NodeConfig
 from trinamo.partition.replica.bounds import Bounds
 from trinamo.s3.choice import open_store
+from trinamo.server.config import Config
 from trinamo.server.control.live_cluster import everywhere, live_node
-from trinamo.server.control.permissions import Permissions
 from trinamo.server.control.request_barrier import RequestBarrier
 from trinamo.server.control.snapshots import Snapshots, reset_catalog
 from trinamo.server.control.usage import ClusterUsage
 from trinamo.server.control.usage_routes import usage_routes
 from trinamo.server.control.wall_clock import WallClock
+from trinamo.server.layers.advice.advising import Advising
+from trinamo.server.layers.authorization.permissions import Permissions
+from trinamo.server.nodes.all_nodes import AllNodes, NodesOnMachines
+from trinamo.server.nodes.cluster_faults import ClusterFaults
+from trinamo.server.nodes.delegation import answer_in_first_process
+from trinamo.server.nodes.deployment import Deployment, Slots, change_topology
+from trinamo.server.nodes.fault_injector import FaultInjector
+from trinamo.server.nodes.machines import Machines
+from trinamo.server.nodes.node_slot import NodeSlot
+from trinamo.server.nodes.request_router import RequestRouter
+from trinamo.server.nodes.rpc_methods import functions_of_process
+from trinamo.server.nodes.single_node import JoinedNode, LaunchedNode, SingleNode
 from trinamo.server.rpc import Processes
-from trinamo.server.service.advising import Advising
-from trinamo.server.service.all_nodes import AllNodes, NodesOnMachines
-from trinamo.server.service.cluster_faults import ClusterFaults
-from trinamo.server.service.config import Config
-from trinamo.server.service.delegation import answer_in_first_process
-from trinamo.server.service.deployment import Deployment, Slots, change_topology
-from trinamo.server.service.fault_injector import FaultInjector
-from trinamo.server.service.machines import Machines
-from trinamo.server.service.node_slot import NodeSlot
-from trinamo.server.service.request_router import RequestRouter
-from trinamo.server.service.rpc_methods import functions_of_process
-from trinamo.server.service.single_node import JoinedNode, LaunchedNode, SingleNode
 from trinamo.server.triggers.checkpoints import Checkpoints
 from trinamo.server.triggers.shard_reader import TriggerContext
 from trinamo.server.triggers.triggers import Triggers
@@ -163,6 +163,10 @@ class Cluster:
     def nodes(self) -> Sequence[Node]:
         """The nodes of this process that are alive, in order."""
         return [slot.node for slot in self._slots.values() if slot.node is not None and slot.node.alive]
+
+    @property
+    def can_perform(self) -> bool:
+        return self.router.can_perform
 
     def without_nodes(self) -> BadControlRequest:
         return BadControlRequest("no node is alive")

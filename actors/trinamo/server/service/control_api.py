@@ -16,10 +16,10 @@ from trinamo.server.control.past_items import show_changes, show_past
 from trinamo.server.control.splits import split_table
 from trinamo.server.control.transactions_in_doubt import transactions_in_doubt
 from trinamo.server.control.wall_clock import parse_duration
+from trinamo.server.nodes.merged_requests import MergedRequests
+from trinamo.server.nodes.node_report import NodeReport
 from trinamo.server.rpc import CONTROL, Processes
 from trinamo.server.service.health import HealthCheck
-from trinamo.server.service.merged_requests import MergedRequests
-from trinamo.server.service.node_report import NodeReport
 from trinamo.server.service.status import cluster_status
 
 if TYPE_CHECKING:

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Final
 from trinamo.base import PartitionId
 from trinamo.cluster import SYSTEM_PARTITION
 from trinamo.model.tables.specs import TableStatus
-from trinamo.server.service.node_report import NodeReport, find_leader, report_of
+from trinamo.server.nodes.node_report import NodeReport, find_leader, report_of
 
 if TYPE_CHECKING:
     from trinamo.server.service.cluster import Cluster

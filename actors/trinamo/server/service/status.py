@@ -7,7 +7,7 @@ from trinamo.base import NodeId
 from trinamo.cluster import SYSTEM_EPOCH, SYSTEM_PARTITION, CatalogView, PartitionRecord, TableRecord
 from trinamo.cluster.records import IndexRecord
 from trinamo.server.control.live_cluster import live_node
-from trinamo.server.service.node_report import NodeReport, find_leader, report_of
+from trinamo.server.nodes.node_report import NodeReport, find_leader, report_of
 
 if TYPE_CHECKING:
     from trinamo.server.service.cluster import Cluster

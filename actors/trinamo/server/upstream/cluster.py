@@ -19,14 +19,14 @@ from trinamo.gateway.request_faults import Billing
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.requests.operations import HOST, SERVICES
 from trinamo.model.tables.specs import TableAddress
+from trinamo.server.config import Config
 from trinamo.server.control.live_cluster import LiveCluster, NeedsNodes
 from trinamo.server.control.snapshots import Snapshots
+from trinamo.server.nodes.cluster_faults import ClusterFaults
+from trinamo.server.nodes.deployment import Deployment
+from trinamo.server.nodes.machines import Disk
+from trinamo.server.nodes.node_slot import NodeSlot
 from trinamo.server.service.cluster import Cluster
-from trinamo.server.service.cluster_faults import ClusterFaults
-from trinamo.server.service.config import Config
-from trinamo.server.service.deployment import Deployment
-from trinamo.server.service.machines import Disk
-from trinamo.server.service.node_slot import NodeSlot
 from trinamo.server.upstream.engine import RemoteEngine, open_engine
 from trinamo.server.upstream.faults import send_with_faults
 from trinamo.server.upstream.forwarder import json_of, tree_of

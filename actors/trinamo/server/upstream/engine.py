@@ -10,7 +10,7 @@ from contextlib import asynccontextmanager
 from typing import Any, Final
 
 from trinamo.base.log import Logger
-from trinamo.server.service.remote import Remote
+from trinamo.server.remote import Remote
 from trinamo.server.upstream.forwarder import Forwarder, RemoteFailed, open_forwarder
 from trinamo.server.upstream.names import Tree
 from trinamo.server.upstream.ownership import Ownership, prefix_of

@@ -11,7 +11,7 @@ import trio
 
 from trinamo.client.environment import ByteStream, SystemEnvironment
 from trinamo.client.network.scheduler import Scheduler
-from trinamo.server.service.remote import Remote
+from trinamo.server.remote import Remote
 from trinamo.world.stream import TcpStream
 from trinamo.world.tcp import connect_to
 

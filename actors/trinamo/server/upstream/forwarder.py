@@ -19,7 +19,7 @@ from trinamo.client.errors import NoCredentials, Unreachable, error_of
 from trinamo.client.network.transport import Lost, Unsent
 from trinamo.model.requests.errors import ApiError, serialization
 from trinamo.model.requests.signing import Credentials
-from trinamo.server.service.remote import Remote
+from trinamo.server.remote import Remote
 from trinamo.server.upstream.environment import ForwardingEnvironment, TrioScheduler
 
 CHECK_S: Final = 10.0

@@ -26,8 +26,8 @@ from trio.testing import wait_all_tasks_blocked
 from trinamo.gateway.http.protocol import Admission
 from trinamo.gateway.http.request_log import RequestLog
 from trinamo.gateway.http.server import HttpServer
+from trinamo.server.config import Config
 from trinamo.server.service.cluster import Cluster
-from trinamo.server.service.config import Config
 from trinamo.world.listener import TcpStream  # type: ignore[attr-defined]  # older checkouts define it there
 
 START_TIME: Final = 1_800_000_000.0

@@ -72,7 +72,7 @@ def credentials(
     FILE is a policy, or a template of CloudFormation, SAM, CDK or Serverless. The key ends when the cluster is reset or stopped.
     To use it in this shell: eval "$(trinamo credentials FILE)".
     """
-    from trinamo.server.init.policy_files import describe_principal
+    from trinamo.templates.policy_files import describe_principal
 
     values: dict[str, list[str]] = {}
     for pair in context:

@@ -22,7 +22,7 @@ def read_price_file(path: Path | None) -> "Prices | None":
     """Raises `click.UsageError`."""
     if path is None:
         return None
-    from trinamo.server.init.price_file import read_prices
+    from trinamo.templates.price_file import read_prices
 
     try:
         return read_prices(path)

@@ -262,9 +262,10 @@ _COPIED_MEMBERS: Final = (
 
 def _request_like(path: Path, name: str | None, parameters: dict[str, str]) -> dict[str, Any]:
     """Return a CreateTable request for a table like the one that a file describes."""
-    from trinamo.server.init.declarations import Given
-    from trinamo.server.init.declarations.api_files import request_like
-    from trinamo.server.init.initial_data import read_initial, tell
+    from trinamo.server.init.tables import tell
+    from trinamo.templates import Given
+    from trinamo.templates.api_files import request_like
+    from trinamo.templates.initial_data import read_initial
 
     try:
         initial = read_initial([path], Given(parameters, os.environ, unnamed=name), shared=True)

@@ -27,7 +27,7 @@ from trinamo.cli.serve.server import (
 
 if TYPE_CHECKING:
     from trinamo.cli.serve.request_lines import RequestLines
-    from trinamo.server.init.initial_data import InitialTable
+    from trinamo.server.init.tables import InitialTable
 
 CHAOS_RATE = 0.05
 
@@ -257,7 +257,7 @@ def dev(
 
     import trio
 
-    from trinamo.server.service.config import Config
+    from trinamo.server.config import Config
     from trinamo.server.triggers.triggers import read_trigger
     from trinamo.world import Durability
     from trinamo.world.listener import LOOPBACK_HOSTS

@@ -7,10 +7,11 @@ from pathlib import Path
 import attrs
 
 from trinamo.cli.common.parameters import assignments
-from trinamo.server.init.declarations import Given
-from trinamo.server.init.initial_data import Initial, InitialTable, read_initial, tell
+from trinamo.server.init.tables import InitialTable, tell
 from trinamo.server.triggers.functions import name_of
 from trinamo.server.triggers.triggers import TriggerSpec
+from trinamo.templates import Given
+from trinamo.templates.initial_data import Initial, read_initial
 from trinamo.triggers import BadMapping, read_mapping
 from trinamo.triggers.members import SCHEMES
 

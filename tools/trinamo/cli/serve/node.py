@@ -92,8 +92,8 @@ def node(
     import trio
 
     from trinamo.base import NodeId
+    from trinamo.server.config import Config
     from trinamo.server.launch.node_server import NodeOptions, serve_node
-    from trinamo.server.service.config import Config
     from trinamo.world import Durability, parse_address
 
     chosen: dict[str, Any] = {"durability": Durability(durability)} if durability else {}

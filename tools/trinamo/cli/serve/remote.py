@@ -83,7 +83,7 @@ def _refuse(names: Collection[str], reason: str) -> None:
 
 
 def _remote(flag: str, target: str, **settings: Any) -> Any:
-    from trinamo.server.service.remote import Remote
+    from trinamo.server.remote import Remote
 
     try:
         return Remote(target=target, **settings)

@@ -76,7 +76,7 @@ def upgrade_data(data: Path) -> None:
     """Migrate a directory of an earlier version now, while signals still end the process at once. Raises `StartFailed`."""
     from trinamo.base import StorageDamaged, StorageError
     from trinamo.server.launch.serve import DataDamaged, StartFailed
-    from trinamo.server.service.directory import upgrade
+    from trinamo.server.nodes.directory import upgrade
 
     try:
         upgrade(data, lambda line: LossyStderr().write(f"{line}\n"))

@@ -8,10 +8,10 @@ from typing import Any, Final
 
 import pytest
 
-from trinamo.gateway.chaos.behaviours import Behaviour
 from trinamo.gateway.http.protocol import ApiRequest, Handle
-from trinamo.gateway.layers import Place
 from trinamo.model.requests.errors import ApiError
+from trinamo.server.layers.chain import Place
+from trinamo.server.layers.chaos.behaviours import Behaviour
 from trinamo.server.service.cluster import Cluster
 from trinamo.testing.chaos.attempts import TIMEOUT, Attempts, NotRepeatable, Outcome
 from trinamo.testing.chaos.report import Summary, explain

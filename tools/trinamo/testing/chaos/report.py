@@ -10,7 +10,7 @@ from typing import Any, Final
 import pytest
 
 from trinamo.base.text import printable
-from trinamo.gateway.chaos.behaviours import EXPLANATIONS, Behaviour
+from trinamo.server.layers.chaos.behaviours import EXPLANATIONS, Behaviour
 from trinamo.testing.chaos.search import Finding
 
 WIDTH: Final = 100

@@ -17,12 +17,12 @@ import orjson
 
 from trinamo.faults.target import Part, target_of
 from trinamo.gateway.batch_parts import parts_of
-from trinamo.gateway.chaos import pages
-from trinamo.gateway.chaos.behaviours import BATCHES, LAGS, PAGES, Behaviour, fitting, writes
-from trinamo.gateway.chaos.chaos import Chaos
-from trinamo.gateway.chaos.engine import can_be_copied
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
+from trinamo.server.layers.chaos import pages
+from trinamo.server.layers.chaos.behaviours import BATCHES, LAGS, PAGES, Behaviour, fitting, writes
+from trinamo.server.layers.chaos.chaos import Chaos
+from trinamo.server.layers.chaos.engine import can_be_copied
 from trinamo.server.service.chaos import reports_failures
 from trinamo.server.service.cluster import Cluster
 from trinamo.testing.chaos.waiting import Waiting

@@ -9,8 +9,8 @@ from trinamo.advice.adviser import conclude
 from trinamo.advice.exchanges import Sender
 from trinamo.advice.text import lines_of
 from trinamo.gateway.http.protocol import ApiRequest
-from trinamo.gateway.layers import Place
-from trinamo.server.control.advice_layer import Watcher
+from trinamo.server.layers.advice.watcher import Watcher
+from trinamo.server.layers.chain import Place
 from trinamo.testing.senders import Calls
 from trinamo.usage.prices import PRICES
 

@@ -16,7 +16,7 @@ import trio
 from trinamo.model.requests.signing import Credentials
 from trinamo.server.control.live_cluster import NeedsNodes
 from trinamo.server.launch.serve import single_cause
-from trinamo.server.service.remote import Remote
+from trinamo.server.remote import Remote
 from trinamo.server.upstream.engine import open_engine
 from trinamo.server.upstream.forwarder import RemoteFailed
 from trinamo.server.upstream.record import default_directory

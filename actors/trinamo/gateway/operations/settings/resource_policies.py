@@ -25,7 +25,9 @@ PUT_SHAPE: Final = Structure(
     _ARN,
     Member("Policy", String(), required=True),
     _EXPECTED,
-    Member("ConfirmRemoveSelfResourceAccess", Boolean()),  # for `trinamo.gateway.authorization`
+    Member(
+        "ConfirmRemoveSelfResourceAccess", Boolean()
+    ),  # for `trinamo.server.layers.authorization.authorization`
 )
 GET_SHAPE: Final = Structure("GetResourcePolicyInput", _ARN)
 DELETE_SHAPE: Final = Structure("DeleteResourcePolicyInput", _ARN, _EXPECTED)

@@ -1,0 +1,210 @@
+"""The configuration of a cluster in one process, as the flags of `trinamo dev` give it.
+
+Every `Config` is valid: an invalid value or combination raises `ValueError` when the object is created. The error is
+one line with the names of the flags.
+"""
+
+import re
+from pathlib import Path
+from typing import Final, Literal
+
+import attrs
+
+from trinamo.base import NodeId
+from trinamo.gateway.caller import DEFAULT_ACCOUNT
+from trinamo.gateway.memory_budget import COPIES, DEFAULT_SIZE
+from trinamo.model.requests.limits import REQUEST_SIZE_MAX
+from trinamo.ring import REPLICATION_FACTOR
+from trinamo.s3.choice import StoreChoice, open_store
+from trinamo.server.remote import Remote
+from trinamo.server.triggers.triggers import TriggerSpec
+from trinamo.triggers.members import SCHEMES
+from trinamo.usage.prices import PRICES, Prices
+from trinamo.world import Durability
+
+Transport = Literal["memory", "tcp"]
+Mode = Literal["settled", "realistic"]
+Wording = Literal["older", "newer"]
+
+NODES_MAX: Final = 16
+"""All nodes share one event loop, and each has its own store, so more nodes would only be slower."""
+
+PARTITIONS_MAX: Final = 1_000
+"""Initial partitions of a table. DynamoDB's quota of 40,000 write units needs 40."""
+
+MEMORY_MIN: Final = COPIES * REQUEST_SIZE_MAX
+
+WRITES_PER_S: Final = 1_000
+"""DynamoDB: a partition accepts so many writes a second, or three times as many reads."""
+
+# The regions that a signature may name (`trinamo.gateway.http.protocol`).
+_REGION: Final = re.compile(r"[A-Za-z0-9_-]{1,64}")
+
+_ORIGIN: Final = re.compile(r"[a-zA-Z][a-zA-Z0-9+.-]*://[^/\s]+|null|\*")  # RFC 6454; `null` is that of files
+_HOST: Final = re.compile(r"[^\s:/]+")
+
+
+def _durability(config: "Config") -> Durability:
+    return Durability.MEMORY if config.data is None else Durability.OS
+
+
+def _history_bytes(config: "Config") -> int:
+    """Return as much as streams get in memory, and more on a disk."""
+    return 256 << 20 if config.data is None else 8 << 30
+
+
+def _split_heat(config: "Config") -> int:
+    """Return a partition's limit where it matters. Otherwise splits would only cost time: all partitions share a processor."""
+    return config.partition_limit if config.mode == "realistic" or config.throttling else 0
+
+
+@attrs.frozen(kw_only=True)
+class Config:
+    """The settings of a cluster."""
+
+    nodes: int = 3
+    """The number of nodes of a new cluster. One with a data directory knows its nodes."""
+    replicas: int = REPLICATION_FACTOR
+    """The number of replicas of each partition in a new cluster. With fewer nodes, each node has one."""
+    partitions: int = 1
+    """The initial number of partitions of each table."""
+    spread_leaders: bool = False
+    processes: bool = False
+    """Whether each node runs in a process of its own."""
+    shared: bool = False
+    """Whether all accounts and regions share one namespace of tables."""
+    shared_account: str = DEFAULT_ACCOUNT
+    """The account in the ARNs of that namespace. Only clusters in tests choose it."""
+    one_account: bool = False
+    """Whether all accounts have the tables of `shared_account`, while Regions stay apart. Only clusters in tests choose it."""
+    data: Path | None = None
+    """The data directory, with a subdirectory for each node. None keeps all data in memory."""
+    durability: Durability = attrs.field(default=attrs.Factory(_durability, takes_self=True))
+    transport: Transport = "memory"
+    mode: Mode = "settled"
+    throttling: bool = False
+    """Whether requests beyond the capacity of a table, an index or a partition are refused (docs/capacity.md)."""
+    partition_limit: int = WRITES_PER_S
+    """The write units a second that a partition accepts with `throttling`. It accepts three times as many read units."""
+    region: str = "us-east-1"
+    """The region of requests without one."""
+    seed: int | None = None
+    auth: Path | None = None
+    """The file of access keys (`trinamo.server.launch.credentials`). Without it signatures are not checked."""
+    cors: tuple[str, ...] = ()
+    """The origins whose web pages may use the server, besides those of this machine."""
+    allowed_hosts: tuple[str, ...] = ()
+    """The names by which browsers may use the server, besides those that no web page can own."""
+    wording: Wording = "newer"
+    """DynamoDB has two generations of some error texts (`trinamo.model.requests.errors`)."""
+    memory: int = DEFAULT_SIZE
+    """The limit in bytes for requests and answers, over all connections (`trinamo.gateway.memory_budget`)."""
+    shard_hours: float = 4.0
+    """How long a shard of a stream stays open."""
+    stream_bytes: int = 256 << 20
+    """The limit for the total size of all change feeds, from which streams and global indexes are read."""
+    history_bytes: int = attrs.field(default=attrs.Factory(_history_bytes, takes_self=True))
+    """The limit for the total size of the earlier versions of items, which point-in-time recovery keeps."""
+    split_bytes: int = 10 << 30
+    """A partition is split when its items are larger than this together."""
+    split_heat: int = attrs.field(default=attrs.Factory(_split_heat, takes_self=True))
+    """A partition is split when it has had more writes a second than this for some time, or three times as many reads. 0
+    turns this off."""
+    replace_after_s: float = 300.0
+    """The replicas of a node that is down for so long are rebuilt on other nodes."""
+    kinesis_endpoint: str | None = None
+    """The URL of the Kinesis service to which destinations of tables are sent."""
+    s3: StoreChoice = None
+    """The buckets of exports and imports: a directory, the URL of an S3 server, or a store."""
+    triggers: tuple[TriggerSpec, ...] = ()
+    """The triggers of the command line."""
+    prices: Prices = PRICES
+    """For estimates of cost (docs/usage.md)."""
+    chaos_rate: float = 0.0
+    """The share of requests that chaos tries to disturb (docs/chaos.md)."""
+    upstream: Remote | None = None
+    """The engine that stores the data, in place of nodes."""
+    compare: Remote | None = None
+    """The endpoint that gets each request too, for a comparison of the answers."""
+    advice: bool = False
+    """Whether the adviser watches from the start (docs/advice.md)."""
+
+    def __attrs_post_init__(self) -> None:
+        _check_count("--nodes", self.nodes, NODES_MAX)
+        if self.processes and self.nodes < REPLICATION_FACTOR:
+            raise ValueError(f"--processes needs --nodes {REPLICATION_FACTOR} or more, so that one may end")
+        _check_choice("--replicas", str(self.replicas), ("3", "5"))
+        _check_count("--partitions", self.partitions, PARTITIONS_MAX)
+        if not self.shard_hours > 0:
+            raise ValueError(f"--shard-hours must be more than 0, not {self.shard_hours:g}")
+        if self.stream_bytes < 1:
+            raise ValueError(f"--stream-bytes must be at least 1, not {self.stream_bytes}")
+        if self.history_bytes < 1:
+            raise ValueError(f"--history-bytes must be at least 1, not {self.history_bytes}")
+        if self.split_bytes < 1:
+            raise ValueError(f"--split-bytes must be at least 1, not {self.split_bytes}")
+        _check_count("--partition-limit", self.partition_limit, WRITES_PER_S)
+        if self.partition_limit != WRITES_PER_S and not self.throttling:
+            raise ValueError("--partition-limit needs --throttling")
+        if self.split_heat < 0:
+            raise ValueError(f"--split-heat must be at least 0, not {self.split_heat}")
+        if not self.replace_after_s > 0:
+            raise ValueError(f"--replace-after must be more than 0, not {self.replace_after_s:g}")
+        if self.kinesis_endpoint is not None and not self.kinesis_endpoint.startswith(SCHEMES):
+            raise ValueError(
+                f"--kinesis-endpoint must be a URL that begins with http, not {self.kinesis_endpoint!r}"
+            )
+        if not 0 <= self.chaos_rate <= 1:
+            raise ValueError(f"--chaos-rate must be from 0 to 1, not {self.chaos_rate:g}")
+        open_store(self.s3)
+        if self.memory < MEMORY_MIN:
+            raise ValueError(
+                f"--memory must be at least {MEMORY_MIN}, four times the largest request, not {self.memory}"
+            )
+        for origin in self.cors:
+            if not _ORIGIN.fullmatch(origin):
+                raise ValueError(
+                    f"--cors must be an origin, such as https://example.com, or *, not {origin!r}"
+                )
+        for host in self.allowed_hosts:
+            if not _HOST.fullmatch(host):
+                raise ValueError(f"--allowed-host must be a name without a port, not {host!r}")
+        _check_choice("--transport", self.transport, ("memory", "tcp"))
+        _check_choice("--mode", self.mode, ("settled", "realistic"))
+        _check_choice("--wording", self.wording, ("older", "newer"))
+        if self.data is None and self.durability is not Durability.MEMORY:
+            raise ValueError(f"--durability {self.durability.value} needs a directory: --data DIR")
+        if self.data is not None and self.durability is Durability.MEMORY:
+            raise ValueError("--durability with --data must be os or fsync")
+        if not _REGION.fullmatch(self.region):
+            raise ValueError(f"{self.region!r} is not the name of a region")
+
+    @property
+    def node_ids(self) -> tuple[NodeId, ...]:
+        """The ids of the nodes of a new cluster: n1, n2, …"""
+        return tuple(NodeId(f"n{number}") for number in range(1, self.nodes + 1))
+
+    @property
+    def is_remote(self) -> bool:
+        """Whether requests reach another endpoint."""
+        return self.upstream is not None or self.compare is not None
+
+    def summary(self, count: int) -> str:
+        """Return a summary of a cluster with this number of nodes, for the line that reports that it is ready: `3 nodes, in memory`."""
+        if self.upstream is not None:
+            return f"upstream {self.upstream.target}"
+        nodes = "1 node" if count == 1 else f"{count} nodes"
+        if self.data is None:
+            compared = "" if self.compare is None else f", compared with {self.compare.target}"
+            return f"{nodes}, in memory{compared}"
+        return f"{nodes}, in {self.data}, {self.durability.value}"
+
+
+def _check_count(flag: str, count: int, count_max: int) -> None:
+    if not 1 <= count <= count_max:
+        raise ValueError(f"{flag} must be from 1 to {count_max}, not {count}")
+
+
+def _check_choice(flag: str, value: str, allowed: tuple[str, ...]) -> None:
+    if value not in allowed:
+        raise ValueError(f"{flag} must be {' or '.join(allowed)}, not {value!r}")

@@ -1,0 +1,79 @@
+"""Initial tables as values: the requests that create each table, with its items and its replicas."""
+
+import sys
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
+from typing import Any, Final
+
+import attrs
+
+from trinamo.base.text import printable
+from trinamo.gateway.http.protocol import DEFAULT_REGION
+from trinamo.server.init.source import Source
+
+Request = dict[str, Any]
+
+LATEST_STREAM: Final = "LatestStreamArn"
+"""In an operation that follows CreateTable, the ResourceArn that stands for the table's stream."""
+TABLE_ARN: Final = "TableArn"
+"""The ResourceArn that stands for a replica: its account is that of the server."""
+
+
+@attrs.frozen
+class InitialReplica:
+    """`action` is the `Create` of ReplicaUpdates. The `updates` are sent to the replica's own Region."""
+
+    region: str
+    action: Request
+    updates: Sequence[tuple[str, Request]]
+
+
+@attrs.frozen
+class InitialReplicas:
+    """The other Regions of a table. A strongly consistent one gets all of them with one request, while it is empty."""
+
+    others: Sequence[InitialReplica] = ()
+    strong: bool = False
+    witnesses: Sequence[str] = ()
+
+    @property
+    def regions(self) -> list[str]:
+        return [each.region for each in self.others]
+
+    def additions(self) -> list[tuple[Sequence[InitialReplica], Request]]:
+        """Return the replicas that each UpdateTable adds, and its members."""
+        if not self.strong:
+            return [([each], {"ReplicaUpdates": [{"Create": each.action}]}) for each in self.others]
+        request: Request = {
+            "MultiRegionConsistency": "STRONG",
+            "ReplicaUpdates": [{"Create": each.action} for each in self.others],
+        }
+        if self.witnesses:
+            request["GlobalTableWitnessUpdates"] = [
+                {"Create": {"RegionName": each}} for each in self.witnesses
+            ]
+        return [(self.others, request)] if self.others else []
+
+
+@attrs.frozen
+class InitialTable:
+    """A table to create, its initial items, the operations that follow, and the place of its declaration."""
+
+    source: Source
+    name: str
+    region: str | None
+    creation: Request
+    updates: Sequence[tuple[str, Request]]
+    items: Sequence[Request] = ()
+    replicas: InitialReplicas = InitialReplicas()
+
+    @property
+    def is_in_default_region(self) -> bool:
+        """Whether clients that name no Region find it, or a replica of it."""
+        return self.region is None or DEFAULT_REGION in self.replicas.regions
+
+
+def tell(lines: Iterable[str]) -> None:
+    """Write lines about initial tables to stderr, which may be closed."""
+    with suppress(OSError):
+        sys.stderr.writelines(f"trinamo: {printable(line)}\n" for line in lines)

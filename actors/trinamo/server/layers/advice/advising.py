@@ -1,0 +1,96 @@
+"""Turns the adviser on and off, and answers `/_trinamo/advice`.
+
+A follow-up may arrive at another process than the request before it. So all processes pass what they see to the first one
+that can perform requests, which is also the one that answers control requests.
+"""
+
+from typing import TYPE_CHECKING, Any, Protocol
+
+from trinamo.base import OperatingError, Stopped
+from trinamo.gateway.control_routes import Act, BadControlRequest
+from trinamo.server.control.live_cluster import LiveCluster, elsewhere
+from trinamo.server.control.usage import ClusterUsage
+from trinamo.server.layers.chain import Layers, Place
+
+if TYPE_CHECKING:
+    from trinamo.server.layers.advice.watcher import Watcher
+
+
+class WatchedCluster(LiveCluster, Protocol):
+    """The part of `Cluster` that the adviser needs."""
+
+    layers: Layers
+    routes: dict[tuple[str, str], Act]
+    usage: ClusterUsage
+
+    @property
+    def can_perform(self) -> bool: ...
+
+
+class Advising:
+    """The adviser of a process. It outlasts resets, since a suite resets between its tests."""
+
+    def __init__(self, cluster: WatchedCluster) -> None:
+        self._cluster = cluster
+        self._watcher: Watcher | None = None
+        cluster.routes["GET", "advice"] = self._show
+        cluster.routes["POST", "advice"] = self._start_everywhere
+        cluster.routes["DELETE", "advice"] = self._stop_everywhere
+        if cluster.processes is not None:
+            cluster.processes.functions |= {"switch adviser": self._switch, "observe": self._observe}
+
+    def start(self) -> None:
+        """Begin to watch in this process, without earlier findings."""
+        from trinamo.server.layers.advice.watcher import Watcher
+
+        cluster = self._cluster
+        self._watcher = Watcher(cluster.layers.engine, cluster.clock, cluster.usage.prices)
+        if cluster.processes is not None:
+            self._watcher.pass_on = self._pass_on
+        cluster.layers.set(Place.ADVISER, self._watcher.layer)
+
+    async def _show(self, query: dict[str, Any]) -> dict[str, Any]:
+        if self._watcher is None:
+            return {"watching": False, "requests": 0, "dropped": 0, "findings": []}
+        advice = self._watcher.advice()
+        if "account" in query:
+            advice["findings"] = [each for each in advice["findings"] if each["account"] == query["account"]]
+        return {"watching": True, **advice}
+
+    async def _start_everywhere(self, body: dict[str, Any]) -> dict[str, Any]:
+        if body:
+            raise BadControlRequest(f"advice takes no members, so not {', '.join(body)}")
+        return await self._switch_everywhere(on=True)
+
+    async def _stop_everywhere(self, _: dict[str, Any]) -> dict[str, Any]:
+        return await self._switch_everywhere(on=False)
+
+    async def _switch_everywhere(self, *, on: bool) -> dict[str, Any]:
+        await self._switch({"on": on})
+        await elsewhere(self._cluster, "switch adviser", on=on)
+        return {"watching": on}
+
+    async def _switch(self, parameters: dict[str, Any]) -> None:
+        if parameters["on"]:
+            self.start()
+        else:
+            self._watcher = None
+            self._cluster.layers.set(Place.ADVISER, None)
+
+    async def _pass_on(self, seen: dict[str, Any]) -> bool:
+        processes = self._cluster.processes
+        assert processes is not None
+        nodes = processes.before if self._cluster.can_perform else processes.others
+        try:
+            await processes.call_first(nodes, "observe", **seen)
+        except OperatingError:
+            return False
+        return True
+
+    async def _observe(self, seen: dict[str, Any]) -> None:
+        if not self._cluster.can_perform:
+            raise Stopped("the node of this process has no contact to a quorum")
+        if self._watcher is None:  # this process was started again meanwhile
+            self.start()
+        assert self._watcher is not None
+        await self._watcher.observe(seen)

@@ -1,0 +1,64 @@
+"""The layer of `trinamo dev --chaos`: each request meets a behaviour with a small probability.
+
+The retry of a request that was refused is spared, so that one retry absorbs a fault.
+"""
+
+from collections.abc import Callable
+
+import orjson
+
+from trinamo.gateway.http.protocol import ApiRequest, Handle
+from trinamo.model.requests.errors import ApiError
+from trinamo.server.layers.chaos.behaviours import LAGS, Behaviour, fitting, writes
+from trinamo.server.layers.chaos.chaos import Chaos
+from trinamo.server.layers.chaos.engine import can_be_copied
+from trinamo.server.layers.chaos.memory import Memory
+from trinamo.world import Random
+
+
+class RandomChaos:
+    """A `Layer`. `tables_version` changes when tables do, also by a reset or a restore."""
+
+    def __init__(
+        self, rate: float, random: Random, now: Callable[[], float], tables_version: Callable[[], object]
+    ) -> None:
+        self._rate = rate
+        self._random = random
+        self._chaos = Chaos(now)
+        self._tables_version = tables_version
+        self._version: object = None
+        self._refused = Memory()
+
+    def draws(self) -> bool:
+        """Return True at the rate."""
+        return self._random.random() < self._rate
+
+    async def __call__(self, handle: Handle, request: ApiRequest) -> bytes | ApiError:
+        if request.background:
+            return await handle(request)
+        if (version := self._tables_version()) != self._version:
+            self._version = version
+            self._chaos.forget_tables()
+        is_spared = request.large or not can_be_copied(request.parameters)
+        fits = [] if is_spared else fitting(request.operation, request.parameters)
+        identity = _identity(request) if fits else None
+        behaviour = None if not fits or self._refused.take(identity) else self._choose(request, fits)
+        lags = bool(fits) and writes(request.operation, request.parameters) and self.draws()
+        result = await self._chaos.perform(handle, request, behaviour, author=lags or None, reader=behaviour)
+        if result.disturbance is not None and isinstance(result.answer, ApiError):
+            self._refused.add(identity)
+        return result.answer
+
+    def _choose(self, request: ApiRequest, fits: list[Behaviour]) -> Behaviour | None:
+        """It was drawn for a write whether it lags, so the next read misses it."""
+        lags = [each for each in fits if each in LAGS]
+        if self.draws():
+            others = [each for each in fits if each not in LAGS]
+            return others[self._random.randrange(0, len(others))] if others else None
+        return self._chaos.lag_of(request, lags) if lags else None
+
+
+def _identity(request: ApiRequest) -> tuple[str, bytes]:
+    """A transaction that a program tries again has a new token."""
+    members = {name: value for name, value in request.parameters.items() if name != "ClientRequestToken"}
+    return request.operation, orjson.dumps(members)

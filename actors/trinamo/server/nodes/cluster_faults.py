@@ -1,0 +1,161 @@
+"""Fault injection: each kind of fault is a method.
+
+    fault = cluster.faults.throttle(table="orders", probability=0.3, seed=1)
+    ...
+    print(fault.fired, "of", fault.matched)
+    cluster.faults.remove(fault.id)
+
+`POST /_trinamo/faults {"verb": "throttle", "table": "orders", ...}` does the same over HTTP, with the same fields.
+
+Fields that select requests or frames: `table`, `index`, `operation` ("PutItem"), `key` (DynamoDB JSON), `node`, `from_`
+(in JSON `from`), `to`, `groups`. Fields for the frequency: `probability` with a `seed`, or `count`. Fields for the
+effect: `ms`, `lag_ms`, `items` or `bytes`, `error`, `reason`. `seconds` removes the fault after that time. The same
+requests in the same order meet the same faults.
+"""
+
+from collections.abc import Awaitable, Callable
+from functools import partial
+from typing import Any, Protocol
+
+from trinamo.base import NodeId
+from trinamo.faults import Fault, InvalidFault, Kind
+from trinamo.faults.verbs import VerbMethods, read_verb
+from trinamo.node.node import NodeConfig
+from trinamo.server.control.leader_transfer import transfer_leaders
+from trinamo.server.control.live_cluster import LiveCluster, elsewhere
+from trinamo.server.nodes.fault_injector import FaultInjector
+from trinamo.server.nodes.node_slot import NodeSlot
+
+
+class ClusterNodes(LiveCluster, Protocol):
+    """The part of `Cluster` that faults use."""
+
+    node_config: NodeConfig
+
+    def check_node(self, name: str) -> NodeId:
+        """Return the id of a node. Raises `InvalidFault` for an unknown name."""
+
+    def slot(self, name: str) -> NodeSlot:
+        """Return the slot of a node of this process. Raises `InvalidFault` for an unknown name."""
+
+    async def start_node(self, slot: NodeSlot) -> None:
+        """Start a node with the storage of its slot."""
+
+
+class ClusterFaults(VerbMethods[Fault]):
+    """Injects faults into a cluster in this process."""
+
+    def __init__(self, cluster: ClusterNodes, injector: FaultInjector) -> None:
+        self._cluster = cluster
+        self._injector = injector
+
+    def __repr__(self) -> str:
+        return f"<ClusterFaults {self._injector!r}>"
+
+    async def request(self, body: dict[str, Any]) -> dict[str, Any]:
+        """Perform a request `POST /_trinamo/faults` with this body. Raises `InvalidFault`."""
+        verb, fields = read_verb(body)
+        if verb.kind is not Kind.ACT:
+            return {"id": self.add(verb.name, **fields).id}
+        match verb.name:
+            case "crash":
+                return await self.crash(fields["node"])
+            case "restart":
+                return await self.restart(fields["node"])
+            case "transfer":
+                return await self.transfer(**fields)
+            case _:
+                return {"removed": self.repair()}
+
+    def add(self, verb: str, **fields: Any) -> Fault:
+        """Add a fault by the name of its verb. Raises `InvalidFault`."""
+        given = {name.rstrip("_"): value for name, value in fields.items() if value is not None}
+        known, checked = read_verb({"verb": verb, **given})
+        if known.kind is not Kind.REGION:
+            nodes = [checked[name] for name in ("node", "from", "to") if name in checked]
+            for name in [*nodes, *(node for group in checked.get("groups", ()) for node in group)]:
+                self._cluster.check_node(name)
+        elif self._cluster.node_config.shared and "region" not in checked:
+            raise InvalidFault(
+                f"{verb} has no effect while all Regions share their tables: see regions=True and --shared"
+            )
+        return self._injector.add(known, checked)
+
+    @property
+    def active(self) -> list[Fault]:
+        """The active faults, in the order in which they were added."""
+        return self._injector.active
+
+    def show(self) -> list[dict[str, Any]]:
+        """Return every active fault, with how often it has fired."""
+        return [fault.show() for fault in self.active]
+
+    def remove(self, id_: str) -> str:
+        """Remove a fault. Raises `InvalidFault` if there is none with this id."""
+        return self._injector.remove(id_).id
+
+    def clear(self) -> list[str]:
+        """Remove all faults. Crashed nodes stay crashed."""
+        return [fault.id for fault in self._injector.clear()]
+
+    def repair(self) -> list[str]:
+        """Remove all faults between nodes."""
+        return [fault.id for fault in self._injector.clear(Kind.NETWORK)]
+
+    # -- other processes --------------------------------------------------------------------------------------
+
+    @property
+    def count_requests(self) -> bool:
+        """Whether there are faults of requests. They count the requests that they affect."""
+        return self._injector.affects_operations
+
+    def export(self) -> list[Any]:
+        """Return all faults for `adopt` in another process."""
+        return self._injector.export()
+
+    def adopt(self, exported: list[Any]) -> None:
+        """Have the same faults as another process."""
+        self._injector.adopt(exported)
+
+    async def share(self) -> None:
+        """Let all other processes have the faults of this one."""
+        await elsewhere(self._cluster, "adopt faults", faults=self.export())
+
+    # -- acts -------------------------------------------------------------------------------------------------
+
+    async def crash(self, node: str) -> dict[str, Any]:
+        """Stop a node at once. Its storage stays, and other nodes answer its requests."""
+        if (elsewhere := self._process_of(node)) is not None:
+            return await elsewhere("crash", node=node)
+        slot = self._cluster.slot(node)
+        if slot.node is None or not slot.alive:
+            raise InvalidFault(f"{slot.id} is not alive")
+        slot.node.crash()
+        await slot.node.ended.wait()  # its last task has ended, so the store is no longer in use
+        return {"node": slot.id, "alive": slot.alive}
+
+    async def restart(self, node: str) -> dict[str, Any]:
+        """Start a crashed node again with its storage."""
+        if (elsewhere := self._process_of(node)) is not None:
+            return await elsewhere("restart", node=node)
+        slot = self._cluster.slot(node)
+        if slot.alive:
+            raise InvalidFault(f"{slot.id} is alive")
+        await self._cluster.start_node(slot)
+        return {"node": slot.id, "alive": slot.alive}
+
+    async def transfer(self, table: str, to: str, key: dict[str, Any] | None = None) -> dict[str, Any]:
+        """Make the node `to` the leader of a table's partitions, or only of the partition with `key`. Returns when it leads them.
+
+        After a while leadership returns to the preferred node, unless the cluster spreads its leaders.
+        """
+        target = self._cluster.check_node(to)
+        partitions = await transfer_leaders(self._cluster, table, target, key)
+        return {"partitions": partitions, "leader": target}
+
+    def _process_of(self, node: str) -> Callable[..., Awaitable[dict[str, Any]]] | None:
+        """Return how to call functions in the process of a node, None if the node is in this one."""
+        processes = self._cluster.processes
+        if processes is None or self._cluster.check_node(node) == processes.node:
+            return None
+        return partial(processes.call, NodeId(node))

@@ -1,0 +1,73 @@
+"""Requests of the API that another process performs, because the node of this one cannot.
+
+That is so while the node is crashed or has no contact to a quorum. Injected faults of requests count what they affect, so
+one process performs all requests while there are any: that of the first node that can (docs/design/processes.md, rule 8).
+"""
+
+from typing import Any
+
+import attrs
+import orjson
+
+from trinamo.base import OperatingError, Stopped
+from trinamo.gateway.http.protocol import ApiRequest, JudgedRequest, ReplyDropped
+from trinamo.model.requests.errors import ApiError, internal_server_error
+from trinamo.server.nodes.request_router import RequestRouter
+from trinamo.server.rpc import Processes
+
+
+async def answer_in_first_process(
+    router: RequestRouter, processes: Processes, request: ApiRequest
+) -> bytes | ApiError:
+    """Answer a request in this process if its node can, and otherwise in the first process that can."""
+    if router.can_perform and not router.counts_requests:
+        answer = await router.answer(request)
+        lost_contact = isinstance(answer, ApiError) and answer.status == 503 and not router.can_perform
+        if not lost_contact:
+            return answer  # otherwise it certainly had no effect
+    nodes = processes.before if router.can_perform else processes.others
+    try:
+        tree = await processes.call_first(nodes, "perform", **attrs.asdict(request, recurse=False))
+    except OperatingError as error:
+        return await router.answer(request) if error.outcome_known else internal_server_error()
+    return _answer_of(tree)
+
+
+async def perform_for_another(router: RequestRouter, parameters: dict[str, Any]) -> Any:
+    """Perform a request that another process has received. Raises `Stopped` if no node here can."""
+    if not router.can_perform:
+        raise Stopped("the node of this process has no contact to a quorum")
+    try:
+        kind = JudgedRequest if "granted" in parameters else ApiRequest
+        return _answer_tree(await router.answer(kind(**parameters)))
+    except ReplyDropped as dropped:
+        return _answer_tree(dropped)
+
+
+def _answer_tree(answer: bytes | ApiError | ReplyDropped) -> Any:
+    """Return the result of the call for an answer. None stands for an answer that was dropped."""
+    if isinstance(answer, bytes):
+        return answer
+    if isinstance(answer, ReplyDropped):
+        return None
+    return {
+        "code": answer.code,
+        "message": answer.message,
+        "status": answer.status,
+        "members": None if answer.members is None else orjson.dumps(dict(answer.members)),
+    }
+
+
+def _answer_of(tree: Any) -> bytes | ApiError:
+    """Return the answer that another process gave. Raises `ReplyDropped`."""
+    if isinstance(tree, bytes):
+        return tree
+    if tree is None:
+        raise ReplyDropped
+    members = tree["members"]
+    return ApiError(
+        tree["code"],
+        tree["message"],
+        status=tree["status"],
+        members=None if members is None else orjson.loads(members),
+    )

@@ -1,0 +1,154 @@
+"""Gives each request to the gateway of the first node of this process that is alive and in contact with a quorum.
+
+See docs/design/routing.md. Other processes are asked by `delegation.py`.
+"""
+
+from collections.abc import Awaitable, Iterable, Mapping
+from functools import partial
+
+from trinamo.base import NodeId, OperatingError
+from trinamo.gateway.charging import bill
+from trinamo.gateway.http.protocol import ApiRequest, Done, ReplyDropped
+from trinamo.model.requests.errors import ApiError, internal_server_error, service_unavailable
+from trinamo.model.tables.specs import TableAddress
+from trinamo.node.node import Node
+from trinamo.server.control.request_barrier import RequestBarrier
+from trinamo.server.layers.chain import Layers
+from trinamo.server.nodes.fault_injector import FaultInjector
+from trinamo.server.nodes.node_slot import NodeSlot
+from trinamo.usage.answers import named_table, throttled_batch
+from trinamo.usage.charges import COUNTED_OPERATIONS, Charge
+from trinamo.usage.meter import Meter
+
+
+class RequestRouter:
+    """Answers requests with the nodes of this process, as a load balancer in front of them would."""
+
+    def __init__(
+        self,
+        slots: Mapping[NodeId, NodeSlot],
+        barrier: RequestBarrier,
+        injector: FaultInjector,
+        wording: str,
+        meter: Meter,
+    ) -> None:
+        self._slots = slots
+        self._barrier = barrier
+        self._injector = injector
+        self._wording = wording
+        self._meter = meter
+        self.layers = Layers(self.answer)
+        """What requests of clients pass before `answer`."""
+
+    @property
+    def counts_requests(self) -> bool:
+        """Whether faults count requests, so that one process must perform all of them."""
+        return self._injector.affects_operations
+
+    @property
+    def can_perform(self) -> bool:
+        """Whether a node of this process is alive and has contact to a quorum."""
+        return self._connected_node() is not None
+
+    def start_fast(self, requests: Iterable[tuple[ApiRequest, Done]], gateway: Node | None = None) -> None:
+        """Begin requests on the fast path of a node, or of `gateway`. This is a `StartFast`.
+
+        Only the general path has layers, injects faults, isolates accounts, throttles, and waits for a quorum or at the barrier.
+        """
+        node = gateway or self._connected_node()
+        if (
+            node is None
+            or self._barrier.is_closed
+            or self._injector.affects_requests
+            or self.layers.active
+            or node.config.isolated
+            or node.config.throttling
+        ):
+            for _, done in requests:
+                done(None)
+        else:
+            node.fast_path.start(requests, self._track)
+
+    def _track(self, operation: str, done: Done) -> Done:
+        """Count a request at the barrier. One that is answered at once needs no count: the barrier cannot close meanwhile."""
+        entered = self._barrier.enter_nowait()
+        assert entered, "`start_fast` does not wait"
+        return partial(self._end_fast, operation, done)
+
+    def _end_fast(self, operation: str, done: Done, result: bytes | ApiError | None) -> None:
+        self._barrier.leave()
+        done(self._worded(result, operation) if isinstance(result, ApiError) else result)
+
+    def _worded(self, error: ApiError, operation: str) -> ApiError:
+        return error if self._wording == "older" else error.in_newer_wording(operation)
+
+    async def answer(self, request: ApiRequest, gateway: Node | None = None) -> bytes | ApiError:
+        """Answer a request of the API with the nodes of this process, and count it. `gateway` is the one that is asked first."""
+        charges: list[Charge] = []
+        token = bill.set(charges)
+        try:
+            answer = await self._answer(request, gateway)
+        except ReplyDropped:
+            self._count(request, charges, internal_server_error())
+            raise
+        finally:
+            bill.reset(token)
+        self._count(request, charges, answer if isinstance(answer, ApiError) else None)
+        return answer
+
+    def _count(self, request: ApiRequest, charges: list[Charge], error: ApiError | None) -> None:
+        if request.background or request.operation not in COUNTED_OPERATIONS:
+            return
+        table = charges[0].resource.table if charges else self._named_table(request)
+        if error is not None and not charges:
+            charges = throttled_batch(request.operation, table, request.parameters, error)
+        self._meter.count(self._meter.now(), request.operation, table, charges, error)
+
+    def _named_table(self, request: ApiRequest) -> TableAddress:
+        """Return the table that a request names, without a name if there is no such table."""
+        named = named_table(request.parameters, request.account, request.region)
+        node = self._connected_node()
+        record = None if node is None else node.database.records.known(named)
+        return named._replace(name="") if record is None else record.address
+
+    async def _answer(self, request: ApiRequest, gateway: Node | None) -> bytes | ApiError:
+        await self._barrier.enter()
+        try:
+            node = gateway if gateway is not None and gateway.alive else self._gateway()
+            try:
+                return await self._perform(node, request)
+            except ApiError as error:
+                if error.status != 503 or node.has_quorum_contact:
+                    raise
+                # The request certainly had no effect. The node was partitioned meanwhile, and another may have a quorum.
+                other = self._gateway()
+                if other is node:
+                    raise
+            return await self._perform(other, request)
+        except ApiError as error:
+            return self._worded(error, request.operation)
+        except OperatingError:
+            return internal_server_error()
+        finally:
+            self._barrier.leave()
+
+    def _perform(self, node: Node, request: ApiRequest) -> Awaitable[bytes]:
+        if self._injector.affects_requests:
+            return self._injector.perform(node, request)
+        return node.handle(request)
+
+    def _gateway(self) -> Node:
+        """Return the first live node in contact with a quorum, else the first live node."""
+        node = self._connected_node() or next(
+            (each.node for each in self._slots.values() if each.alive), None
+        )
+        if node is None:
+            raise service_unavailable()
+        return node
+
+    def _connected_node(self) -> Node | None:
+        for slot in self._slots.values():
+            node = slot.node
+            if node is not None and node.alive and node.has_quorum_contact:
+                return node
+        return None

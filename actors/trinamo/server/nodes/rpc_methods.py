@@ -1,0 +1,237 @@
+"""What each process does for a control request: the functions that act on the nodes of one process.
+
+They are called by `trinamo.server.control.live_cluster.everywhere`, and in other processes by `trinamo.server.rpc`.
+"""
+
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from functools import partial
+from typing import Any, Final, Protocol
+
+from trinamo.base import OperatingError
+from trinamo.cluster.records import SYSTEM_PARTITION, Counters
+from trinamo.faults import InvalidFault
+from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.server.control.live_cluster import LiveCluster, live_node
+from trinamo.server.control.snapshots import Snapshots
+from trinamo.server.nodes.cluster_faults import ClusterFaults
+from trinamo.server.nodes.delegation import perform_for_another
+from trinamo.server.nodes.node_report import report_of
+from trinamo.server.nodes.node_slot import NodeSlot
+from trinamo.server.nodes.request_router import RequestRouter
+from trinamo.server.rpc import Function
+from trinamo.server.triggers.triggers import Triggers
+from trinamo.supervisor.feed.retention import Retention
+from trinamo.supervisor.tables.auto_scaler import AutoScaler
+from trinamo.supervisor.tables.catalog_cleanup import CatalogCleanup
+from trinamo.supervisor.tables.history_retention import HistoryRetention
+from trinamo.supervisor.tables.ttl_worker import TtlWorkers
+from trinamo.wire import to_wire
+
+Parameters = dict[str, Any]
+
+
+class CalledCluster(LiveCluster, Protocol):
+    """The part of `Cluster` that other processes call."""
+
+    faults: ClusterFaults
+    router: RequestRouter
+    snapshots: Snapshots
+    triggers: Triggers
+
+    @property
+    def slots(self) -> Sequence[NodeSlot]:
+        """The nodes of this process in order, crashed ones included."""
+
+    async def start(self, task: Callable[..., Awaitable[None]]) -> None:
+        """Start a task that runs as long as the cluster, and return when it reports that it has started."""
+
+
+def functions_of_process(cluster: CalledCluster) -> Mapping[str, Function]:
+    """Return all functions of a process."""
+    functions = {name: partial(function, cluster) for name, function in _PROCESS_FUNCTIONS.items()}
+    return {**functions_of(cluster), **functions}
+
+
+def functions_of(cluster: LiveCluster) -> Mapping[str, Function]:
+    """Return the functions for the nodes of a cluster in this process."""
+    return {name: partial(function, cluster) for name, function in _FUNCTIONS.items()}
+
+
+async def _follow_catalog(cluster: LiveCluster, parameters: Parameters) -> None:
+    """Wait until each node knows at least this version of the catalog, with its tables and the offset of the clock."""
+    for node in cluster.nodes:
+        while node.alive and node.view.version < parameters["version"]:
+            try:
+                await node.catalog.refresh()
+            except OperatingError:
+                break  # the node is partitioned, and learns the change when it has contact again
+
+
+async def _delete_expired(cluster: LiveCluster, parameters: Parameters) -> bool:
+    """Delete all expired items of a partition. Returns False if no node here leads it, or if that failed."""
+    for node in cluster.nodes:
+        if await node.supervisor.child(TtlWorkers).flush(parameters["partition"]):
+            return True
+    return False
+
+
+async def _remove_outdated(cluster: LiveCluster, _: Parameters) -> None:
+    """Remove records of the change feed, shards, versions and records of the catalog that are too old."""
+    for node in cluster.nodes:
+        for kind in (Retention, HistoryRetention, CatalogCleanup):
+            await node.supervisor.child(kind).attempt()
+
+
+async def _scale(cluster: LiveCluster, _: Parameters) -> None:
+    """Make the decisions of auto scaling that are due."""
+    for node in cluster.nodes:
+        await node.supervisor.child(AutoScaler).catch_up()
+
+
+async def _adapt_capacity(cluster: LiveCluster, _: Parameters) -> None:
+    """Split the key ranges that were throttled for heat, and record grown warm throughput. Only with throttling."""
+    from trinamo.supervisor.splits.split_by_throttling import SplitByThrottling
+    from trinamo.supervisor.tables.warm_throughput import WarmThroughput
+
+    for node in [each for each in cluster.nodes if each.config.throttling]:
+        await node.supervisor.child(SplitByThrottling).wait_done()
+        await node.supervisor.child(WarmThroughput).attempt()
+
+
+async def _locks(cluster: LiveCluster, _: Parameters) -> dict[int, Any]:
+    """Return the locks of each partition, with the number of entries that its replica has applied."""
+    found: dict[int, Any] = {}
+    for node in cluster.nodes:
+        for partition, replica in node.host.replicas.items():
+            applied = replica.state.applied.index
+            if partition not in found or applied > found[partition][0]:
+                transactions = replica.state.locks.transactions.items()
+                locked = [(id_, prepared.ledger_key, len(prepared.keys)) for id_, prepared in transactions]
+                found[partition] = applied, locked
+    return found
+
+
+async def _transfer(cluster: LiveCluster, parameters: Parameters) -> bool:
+    """Return whether the node `to` is here and leads a partition. If another node here leads it, transfer the leadership."""
+    for node in cluster.nodes:
+        replica = node.host.replicas.get(parameters["partition"])
+        if replica is not None and replica.core.committed_in_term:
+            if node.id == parameters["to"]:
+                return True
+            try:
+                replica.transfer(parameters["to"])
+            except OperatingError:
+                continue  # it is no longer the leader, or a transfer is in progress
+    return False
+
+
+_FUNCTIONS: Final[dict[str, Callable[[LiveCluster, Parameters], Awaitable[Any]]]] = {
+    "follow catalog": _follow_catalog,
+    "delete expired": _delete_expired,
+    "adapt capacity": _adapt_capacity,
+    "remove outdated": _remove_outdated,
+    "scale": _scale,
+    "locks": _locks,
+    "transfer": _transfer,
+}
+
+
+async def _state(cluster: CalledCluster, _: Parameters) -> dict[str, Any]:
+    """Return the present topology, and the last id that a partition may have."""
+    node = live_node(cluster)
+    await node.catalog.refresh()
+    counters = node.view.counters or Counters()
+    return {"topology": to_wire(node.view.topology), "last_partition": counters.partition - 1}
+
+
+async def _report_loss(cluster: CalledCluster, parameters: Parameters) -> int:
+    """Report that the node of the calling process has lost its data. Returns the number with which it confirms that."""
+    return live_node(cluster).host.rejoin_server.report_loss(
+        SYSTEM_PARTITION, parameters["node"], parameters["number"]
+    )
+
+
+async def _show(cluster: CalledCluster, _: Parameters) -> dict[str, Any]:
+    return {
+        "nodes": [report_of(slot).to_tree() for slot in cluster.slots],
+        "faults": cluster.faults.show(),
+        "triggers": cluster.triggers.show(),
+    }
+
+
+async def _faults(cluster: CalledCluster, _: Parameters) -> list[Any]:
+    return cluster.faults.export()
+
+
+async def _adopt_faults(cluster: CalledCluster, parameters: Parameters) -> None:
+    cluster.faults.adopt(parameters["faults"])
+
+
+async def _crash(cluster: CalledCluster, parameters: Parameters) -> dict[str, Any]:
+    try:
+        return await cluster.faults.crash(parameters["node"])
+    except InvalidFault as error:
+        raise BadControlRequest(str(error)) from error
+
+
+async def _restart(cluster: CalledCluster, parameters: Parameters) -> dict[str, Any]:
+    try:
+        return await cluster.faults.restart(parameters["node"])
+    except InvalidFault as error:
+        raise BadControlRequest(str(error)) from error
+
+
+async def _catch_up_triggers(cluster: CalledCluster, _: Parameters) -> None:
+    await cluster.triggers.catch_up()
+
+
+async def _reset_triggers(cluster: CalledCluster, _: Parameters) -> None:
+    cluster.triggers.reset()
+
+
+async def _find_snapshot(cluster: CalledCluster, parameters: Parameters) -> dict[str, Any] | None:
+    return cluster.snapshots.describe(parameters["id"])
+
+
+async def _read_snapshot(cluster: CalledCluster, parameters: Parameters) -> bytes:
+    return cluster.snapshots.read(parameters["id"], parameters["position"])
+
+
+async def _clear_snapshots(cluster: CalledCluster, _: Parameters) -> None:
+    cluster.snapshots.clear()
+
+
+async def _hold_requests(cluster: CalledCluster, parameters: Parameters) -> None:
+    await cluster.start(partial(cluster.barrier.hold, parameters["id"], cluster.clock, parameters["seconds"]))
+
+
+async def _extend_hold(cluster: CalledCluster, parameters: Parameters) -> bool:
+    return cluster.barrier.extend(parameters["id"], parameters["seconds"])
+
+
+async def _release_requests(cluster: CalledCluster, parameters: Parameters) -> None:
+    cluster.barrier.release(parameters["id"])
+
+
+async def _perform(cluster: CalledCluster, parameters: Parameters) -> Any:
+    return await perform_for_another(cluster.router, parameters)
+
+
+_PROCESS_FUNCTIONS: Final[dict[str, Callable[[CalledCluster, Parameters], Awaitable[Any]]]] = {
+    "state": _state,
+    "report loss": _report_loss,
+    "show": _show,
+    "faults": _faults,
+    "adopt faults": _adopt_faults,
+    "crash": _crash,
+    "restart": _restart,
+    "catch up triggers": _catch_up_triggers,
+    "reset triggers": _reset_triggers,
+    "find snapshot": _find_snapshot,
+    "read snapshot": _read_snapshot,
+    "clear snapshots": _clear_snapshots,
+    "hold requests": _hold_requests,
+    "extend hold": _extend_hold,
+    "release requests": _release_requests,
+    "perform": _perform,
+}

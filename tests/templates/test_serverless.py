@@ -1,0 +1,147 @@
+"""A configuration of the Serverless Framework gives the tables that `serverless deploy` would create."""
+
+import pytest
+
+from templates.declaring import Project, resource, triggers_of
+
+SERVICE = {"service": "library", "provider": {"name": "aws"}}
+
+
+def service(name, **members):
+    return {**SERVICE, "resources": {"Resources": {"Books": resource(name)}}, **members}
+
+
+@pytest.mark.parametrize(
+    ("name", "members", "parameters", "expected"),
+    [
+        ("b-${self:provider.stage}", {}, {}, "b-dev"),
+        ("b-${self:provider.stage}", {}, {"stage": "qa"}, "b-qa"),
+        ("b-${opt:stage, self:provider.stage}", {}, {}, "b-dev"),
+        ("b-${sls:stage}", {"provider": {"stage": "${opt:stage}"}}, {}, "b-dev"),
+        ("b-${opt:stage}", {"provider": {"stage": "live"}}, {}, "b-live"),
+        ("b-${aws:region}-${aws:accountId}", {}, {}, "b-us-east-1-000000000000"),
+        ("b-#{AWS::Region}", {}, {}, "b-us-east-1"),
+        ("${self:service}-${self:service.name}", {"service": {"name": "shelf"}}, {}, "shelf-shelf"),
+        ({"Fn::Sub": "${AWS::StackName}-${self:service}"}, {}, {}, "library-dev-library"),
+        ("${param:name}", {"params": {"default": {"name": "any"}, "qa": {"name": "own"}}}, {}, "any"),
+        (
+            "${param:name}",
+            {"params": {"default": {"name": "any"}, "qa": {"name": "own"}}},
+            {"stage": "qa"},
+            "own",
+        ),
+        ("${param:name}", {"stages": {"default": {"params": {"name": "any"}}}}, {}, "any"),
+        ("${self:custom.${sls:stage}.1}", {"custom": {"dev": ["one", "two"]}}, {}, "two"),
+        (
+            "${self:custom.no, self:custom.a.b}",
+            {"custom": {"a": "${self:custom.c}", "c": {"b": "deep"}}},
+            {},
+            "deep",
+        ),
+        ("${self:service, '${ssm:/unused}'}", {}, {}, "library"),
+        ("${env:NAME, 'b-${sls:stage}'}", {}, {}, "b-dev"),
+        ("${ssm:/library/name}", {}, {"/library/name": "given"}, "given"),
+        ("${file(./config/${sls:stage}.json):names.books}", {}, {}, "library-books"),
+        ("${file(absent.yml):name, 'other'}", {}, {}, "other"),
+    ],
+)
+def test_variables_compute_a_name(name, members, parameters, expected, tmp_path):
+    files = {
+        "serverless.yml": service(name, **members),
+        "config/dev.json": {"names": {"books": "${self:service}-books"}},
+    }
+    assert Project(tmp_path, files).names(**parameters) == [expected]
+
+
+def test_what_no_table_needs_is_not_evaluated(tmp_path):
+    configuration = service("books", custom={"secret": "${ssm:/secret}", "loop": "${self:custom.loop}"})
+    configuration["resources"]["Resources"]["Queue"] = {
+        "Type": "AWS::SQS::Queue",
+        "Properties": {"QueueName": "${cf:a.b}"},
+    }
+    initial = Project(tmp_path, {"serverless.yml": configuration}).read()
+    assert (len(initial.tables), initial.notes) == (1, [])
+
+
+@pytest.mark.parametrize(
+    "resources",
+    [
+        "${file(all.yml)}",
+        ["${file(all.yml)}", {"Outputs": {}}],
+        {"Resources": "${file(all.yml):Resources}"},
+        {"Resources": {"Books": "${file(all.yml):Resources.Books}"}},
+    ],
+)
+@pytest.mark.parametrize("path", ["serverless.yml", "."])
+def test_resources_may_be_in_other_files(resources, path, tmp_path):
+    files = {
+        "serverless.yml": {**SERVICE, "resources": resources},
+        "all.yml": {"Resources": {"Books": resource("${self:service}-books")}},
+    }
+    assert Project(tmp_path, files).names(path) == ["library-books"]
+
+
+def test_the_parts_of_the_resources_are_one_template_and_a_missing_part_is_named(tmp_path):
+    conditions = {"Conditions": {"IsDev": {"Fn::Equals": ["${sls:stage}", "dev"]}}}
+    parts = [
+        conditions,
+        "${file(absent.yml)}",
+        {"Resources": {"Books": {**resource("books"), "Condition": "IsDev"}}},
+    ]
+    initial = Project(tmp_path, {"serverless.yml": {**SERVICE, "resources": parts}}).read()
+    assert [table.name for table in initial.tables] == ["books"]
+    assert "${file(absent.yml)} has no value here" in initial.notes[0]
+
+
+def test_an_error_in_an_included_file_names_that_file(tmp_path):
+    part = (
+        "Resources:\n  Books:\n    Type: AWS::DynamoDB::Table\n    Properties:\n      TableName: ${env:NAME}"
+    )
+    project = Project(
+        tmp_path, {"serverless.yml": {**SERVICE, "resources": ["${file(part.yml)}"]}, "part.yml": part}
+    )
+    assert project.refusal().startswith("part.yml:5: ${env:NAME} has no value here")
+
+
+def test_the_environment_gives_a_variable_without_a_default(tmp_path):
+    files = {
+        "serverless.yml": service("${env:ONE}-${env:TWO}-${env:THREE, 'c'}"),
+        ".env": "ONE=x\nTWO='b' \n",
+    }
+    initial = Project(tmp_path, files).read(environment={"ONE": "a", "THREE": "x"})
+    assert initial.tables[0].name == "a-b-c"
+    assert "the default is taken, not THREE of the environment" in initial.notes[0]
+
+
+def test_stream_events_are_triggers(tmp_path):
+    stream = {
+        "type": "dynamodb",
+        "arn": {"Fn::GetAtt": ["Books", "StreamArn"]},
+        "batchWindow": "${self:custom.window}",
+        "functionResponseType": "ReportBatchItemFailures",
+        "filterPatterns": [{"eventName": ["REMOVE"]}],
+    }
+    functions = {
+        "count": {
+            "events": [{"http": "GET /"}, {"stream": stream}, {"stream": "arn:aws:kinesis:x:1:stream/s"}]
+        }
+    }
+    initial = Project(
+        tmp_path, {"serverless.yml": service("books", functions=functions, custom={"window": 2})}
+    ).read()
+    settings = {
+        "BatchSize": 10,
+        "StartingPosition": "TRIM_HORIZON",
+        "MaximumBatchingWindowInSeconds": 2,
+        "FunctionResponseTypes": ["ReportBatchItemFailures"],
+        "FilterCriteria": {"Filters": [{"Pattern": '{"eventName":["REMOVE"]}'}]},
+    }
+    assert triggers_of(initial) == [("books", ("count",), settings)]
+
+
+def test_the_parameter_region_is_in_the_names_of_all_regions(tmp_path):
+    initial = Project(tmp_path, {"serverless.yml": service("b-${aws:region}")}).read(region="eu-north-1")
+    assert [(each.name, each.region) for each in initial.tables] == [
+        ("b-eu-north-1", "eu-north-1"),
+        ("b-eu-north-1", None),
+    ]

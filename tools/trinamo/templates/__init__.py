@@ -1,0 +1,110 @@
+"""Declarations of tables, in the files that projects have: for `--init`, `--like` and the pytest mark `dynamodb`.
+
+`documents` makes a tree of a file, `formats` tells what it is, and `directories` which files belong together. The reader of
+each format adds what it finds to a `Reading`. Errors name the file and the line.
+
+It may import every package.
+"""
+
+from collections.abc import Callable, Mapping
+from copy import deepcopy
+from os import PathLike
+from pathlib import Path
+from typing import Any
+
+from trinamo.gateway.http.protocol import DEFAULT_REGION
+from trinamo.server.init.source import Source, Unbounded, UnknownFormat
+from trinamo.templates.directories import is_of_tool, parts_of
+from trinamo.templates.documents import too_deep
+from trinamo.templates.formats import read_file, read_tree
+from trinamo.templates.reading import (
+    TABLES_MAX,
+    Declaration,
+    DeclaredTable,
+    DeclaredTrigger,
+    Given,
+    Reading,
+)
+
+Declared = Mapping[str, Any] | str | PathLike[str]
+
+__all__ = [
+    "Declaration",
+    "Declared",
+    "DeclaredTable",
+    "DeclaredTrigger",
+    "Given",
+    "Source",
+    "guarded",
+    "read_declaration",
+]
+
+
+def read_declaration(declared: Declared, given: Given) -> Declaration:
+    """Return what a file or directory declares, or an object with the content of a file. Raises `ValueError` with one line."""
+    reading = Reading(given)
+    name = "the declaration" if isinstance(declared, Mapping) else str(declared)
+    if isinstance(declared, Mapping):  # operations change their requests
+        guarded(name, lambda: read_tree(reading, Source(name), deepcopy(dict(declared))))
+    elif Path(declared).is_dir():
+        guarded(name, lambda: _read_directory(reading, Path(declared)))
+    else:
+        guarded(name, lambda: read_file(reading, Path(declared)))
+    found = reading.found
+    if len(found.tables) > TABLES_MAX:
+        raise Unbounded(f"{name}: this declares more than {TABLES_MAX:,} tables")
+    if not found.tables and not found.items:
+        found.notes.append(f"{name} declares no table")
+    return found
+
+
+def guarded(name: str, read: Callable[[], None]) -> None:
+    """Turn what a file with a wrong structure causes in a reader into one line. Readers check only what users get wrong."""
+    try:
+        read()
+    except RecursionError:
+        raise too_deep(name) from None
+    except OSError as error:
+        raise ValueError(f"{error.filename or name}: {error.strerror}") from error
+    except KeyError as error:
+        raise ValueError(f"{name}: a part of this has no member {error}") from error
+    except (TypeError, AttributeError, IndexError) as error:
+        raise ValueError(f"{name}: a part of this has the wrong type: {error}") from error
+
+
+def _read_directory(whole: Reading, directory: Path) -> None:
+    """Read each part by itself. A file that another one includes only counts there, where it gets its parameters."""
+    outcomes: list[tuple[Path, Declaration | ValueError]] = []
+    for path, read in parts_of(directory):
+        reading = Reading(whole.given)
+        try:
+            guarded(str(path), lambda: read(reading))  # noqa: B023 - called at once
+            outcomes.append((path, reading.found))
+        except Unbounded:
+            raise
+        except ValueError as error:
+            outcomes.append((path, error))
+        whole.included |= reading.included - {path.resolve()}
+    # If no table remains, the first reason is the error, and a file of another kind is not its cause.
+    for path, outcome in sorted(outcomes, key=lambda each: isinstance(each[1], UnknownFormat)):
+        if path.resolve() in whole.included:
+            continue
+        if isinstance(outcome, Declaration):
+            if is_of_tool(path):
+                _drop_repeated(outcome, whole.found)
+            whole.found.extend(outcome)
+        elif isinstance(outcome, UnknownFormat) or is_of_tool(path):
+            whole.found.skipped.append(str(outcome))
+        else:
+            raise outcome
+
+
+def _drop_repeated(found: Declaration, earlier: Declaration) -> None:
+    def address(table: DeclaredTable) -> tuple[str, str]:
+        return str(table.request["TableName"]), table.region or DEFAULT_REGION
+
+    places = {address(table): table.source for table in earlier.tables}
+    for table in list(found.tables):
+        if (place := places.get(address(table))) is not None:
+            found.tables.remove(table)
+            found.notes.append(f"{table.source}: table {table.request['TableName']} is taken from {place}")

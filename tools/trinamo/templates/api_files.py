@@ -1,0 +1,166 @@
+"""Declarations in the JSON of DynamoDB's API: requests, descriptions of tables, and items."""
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+from trinamo.model.tables.create_table import CREATE_TABLE
+from trinamo.server.init.source import Source
+from trinamo.templates.reading import DeclaredItems, Reading, Request, members
+from trinamo.templates.settings import INSIGHTS, RECOVERY, TIME_TO_LIVE
+
+_JEST_SETTINGS: Final = {"port", "basePort", "hostname", "options", "clientConfig", "installerConfig"}
+_REQUEST_MEMBERS: Final = {
+    *(member.name for member in CREATE_TABLE.members),
+    TIME_TO_LIVE,
+    RECOVERY,
+    INSIGHTS,
+}
+_DESCRIPTIONS: Final = ("Table", "TableDescription")
+_ONLY_DESCRIBED: Final = {"TableStatus", "TableArn", "CreationDateTime", "BillingModeSummary", "ItemCount"}
+_COPIED: Final = (
+    "TableName",
+    "AttributeDefinitions",
+    "KeySchema",
+    "BillingMode",
+    "StreamSpecification",
+    "DeletionProtectionEnabled",
+    "OnDemandThroughput",
+    "Tags",  # this and the next are in no description, unless somebody added them
+    TIME_TO_LIVE,
+)
+_INDEXES: Final = ("LocalSecondaryIndexes", "GlobalSecondaryIndexes", "VectorIndexes")
+_COPIED_OF_INDEX: Final = (
+    "IndexName",
+    "KeySchema",
+    "Projection",
+    "OnDemandThroughput",
+    "VectorAttribute",
+    "SearchSchema",
+    "Dimensions",
+    "DistanceFunction",
+)
+
+
+def is_table(tree: Any) -> bool:
+    """Return whether this is a CreateTable request or the description of a table."""
+    return isinstance(tree, dict) and "TableName" in _unwrapped(tree)
+
+
+def _unwrapped(tree: Request) -> Request:
+    return next((tree[name] for name in _DESCRIPTIONS if isinstance(tree.get(name), dict)), tree)
+
+
+def name_table(tree: Request, name: str) -> None:
+    """Give a name to a request or description that has only a key."""
+    if "KeySchema" in _unwrapped(tree):
+        _unwrapped(tree).setdefault("TableName", name)
+
+
+def read_table(reading: Reading, source: Source, tree: Any) -> None:
+    """Read a CreateTable request or the description of a table."""
+    if not is_table(tree):
+        raise ValueError(f'{source}: a CreateTable request in "tables" has no TableName')
+    table = _unwrapped(tree)
+    region = region_of_arn(table.get("TableArn"))
+    if table is not tree or table.keys() & _ONLY_DESCRIBED:
+        table = request_like(table)
+    known = _REQUEST_MEMBERS if _unwrapped(tree) is tree else {*_DESCRIPTIONS, "ResponseMetadata"}
+    for name in table if _unwrapped(tree) is tree else tree:
+        if name not in known:
+            reading.note(f"{source.at(name)}: CreateTable has no such member; {name} is left out")
+    reading.add_table(source, table, reading.region(region))
+
+
+def region_of_arn(arn: Any) -> str | None:
+    """Return the Region in an ARN. Local servers write names such as `ddblocal` there, which are none."""
+    parts = arn.split(":") if isinstance(arn, str) else []
+    return parts[3] if len(parts) > 3 and "-" in parts[3] else None
+
+
+def request_like(described: Mapping[str, Any]) -> Request:
+    """Return the CreateTable request for a table with this description."""
+    request = {name: described[name] for name in _COPIED if described.get(name) is not None}
+    if mode := (described.get("BillingModeSummary") or {}).get("BillingMode"):
+        request["BillingMode"] = mode
+    if not _units(described):  # the summary is missing if a table was never changed
+        request.setdefault("BillingMode", "PAY_PER_REQUEST")
+    provisioned = request.get("BillingMode", "PROVISIONED") == "PROVISIONED"
+    request |= _units(described) if provisioned else {}
+    for kind in _INDEXES:
+        for index in described.get(kind) or ():
+            copy = {name: index[name] for name in _COPIED_OF_INDEX if index.get(name) is not None}
+            request.setdefault(kind, []).append(copy | (_units(index) if provisioned else {}))
+    keyed = [request, *(index for kind in _INDEXES for index in request.get(kind, ()))]
+    used = {
+        each["AttributeName"]
+        for part in keyed
+        for kind in ("KeySchema", "SearchSchema")
+        for each in part.get(kind, ())
+    }
+    if "AttributeDefinitions" in request:  # a description may still have those of a deleted index
+        request["AttributeDefinitions"] = [
+            each for each in request["AttributeDefinitions"] if each["AttributeName"] in used
+        ]
+    if table_class := (described.get("TableClassSummary") or {}).get("TableClass"):
+        request["TableClass"] = table_class
+    encryption = described.get("SSEDescription") or {}
+    if encryption.get("Status") == "ENABLED":
+        key = encryption.get("KMSMasterKeyArn")
+        request["SSESpecification"] = {"Enabled": True} | (
+            {"SSEType": "KMS", "KMSMasterKeyId": key} if key else {}
+        )
+    return request
+
+
+def _units(described: Mapping[str, Any]) -> Request:
+    throughput = described.get("ProvisionedThroughput") or {}
+    units = {name: throughput.get(name) for name in ("ReadCapacityUnits", "WriteCapacityUnits")}
+    return {"ProvisionedThroughput": units} if any(units.values()) else {}
+
+
+def has_tables_or_items(tree: Request) -> bool:
+    """Return whether this has `tables` or `items`, and otherwise only settings of Jest's presets for DynamoDB."""
+    names = tree.keys() - _JEST_SETTINGS
+    return bool(names) and names <= {"tables", "items"}
+
+
+def read_tables_and_items(reading: Reading, source: Source, tree: Request) -> None:
+    """Read `{"tables": [REQUEST, …], "items": {"TABLE": [ITEM, …]}}`."""
+    tables, items = tree.get("tables", []), tree.get("items", {})
+    if not isinstance(tables, list):
+        raise ValueError(f'{source.at("tables")}: "tables" is not a list of CreateTable requests')
+    if not isinstance(items, dict):
+        raise ValueError(f'{source.at("items")}: "items" is not an object of lists by table')
+    for number, table in enumerate(tables):
+        read_table(reading, source.at("tables", number), table)
+    for name, rows in items.items():
+        add_items(reading, source.at("items", name), name, rows)
+
+
+def add_items(reading: Reading, source: Source, table: str, rows: Any, *, optional: bool = False) -> None:
+    """Add items in DynamoDB's JSON. `optional` ones may be for a table that is declared elsewhere. Raises `ValueError`."""
+    if not isinstance(rows, list) or not all(isinstance(row, dict) for row in rows):
+        raise ValueError(f"{source}: the items of table {table} are not a list of objects")
+    reading.found.items.append(DeclaredItems(source, table, rows, optional))
+
+
+def is_batch_write(tree: Request) -> bool:
+    """Return whether this is a BatchWriteItem request, or its RequestItems."""
+    tables = tree.get("RequestItems", tree)
+    return isinstance(tables, dict) and any(
+        isinstance(writes, list) and any(isinstance(each, dict) and "PutRequest" in each for each in writes)
+        for writes in tables.values()
+    )
+
+
+def read_batch_write(reading: Reading, source: Source, tree: Request) -> None:
+    """Read the items of a BatchWriteItem request."""
+    if "RequestItems" in tree:
+        source, tree = source.at("RequestItems"), tree["RequestItems"]
+    for table, writes in tree.items():
+        rows = []
+        for number, write in enumerate(writes):
+            if "PutRequest" not in members(write, source.at(table, number)):
+                raise ValueError(f"{source.at(table, number)}: this is not a PutRequest")
+            rows.append(write["PutRequest"].get("Item"))
+        add_items(reading, source.at(table), table, rows)

@@ -1,0 +1,198 @@
+"""`AWS::DynamoDB::GlobalTable`, which CDK's TableV2 writes too, and the custom resource for a replica of CDK's older Table.
+
+Each replica is read as the table that it is in its Region. That of the stack is created, and the others are added to it.
+"""
+
+from collections.abc import Iterator
+from typing import Any, Final, NamedTuple
+
+from trinamo.gateway.http.protocol import DEFAULT_REGION
+from trinamo.model.settings.throughput import NO_LIMIT
+from trinamo.templates.cloudformation.tables import (
+    add_optional,
+    add_stream_settings,
+    common_request,
+    completed,
+)
+from trinamo.templates.cloudformation.template import Node
+from trinamo.templates.reading import DeclaredReplica, Request, members
+from trinamo.templates.scaling import PUT_POLICY, REGISTER, add_scaling, typed_scaling
+from trinamo.templates.settings import INSIGHTS, typed
+
+CDK_REPLICA: Final = "Custom::DynamoDBReplica"
+
+_INDEXES: Final = "GlobalSecondaryIndexes"
+_TRACKING: Final = "TargetTrackingScalingPolicyConfiguration"
+_OF_CAPACITY: Final = tuple(
+    f"{kind}{mode}ThroughputSettings" for kind in ("Read", "Write") for mode in ("Provisioned", "OnDemand")
+)
+_OF_TABLE: Final = ("MultiRegionConsistency", "GlobalTableWitnesses", *_OF_CAPACITY)
+_OF_REPLICA: Final = ("Region", _INDEXES, "ReplicaStreamSpecification", *_OF_CAPACITY)
+
+
+class _Replica(NamedTuple):
+    """The table in one Region, and the settings of its auto scaling by index and by `Read` or `Write`."""
+
+    node: Node
+    request: Request
+    scaling: dict[tuple[str, str], Request]
+
+
+def read_global_table(name: str, resource: Node) -> None:
+    """Read a global table. Raises `ValueError`."""
+    template, properties = resource.template, resource["Properties"]
+    reading, here = template.reading, template.region or DEFAULT_REGION
+    written: dict[str, Node] = {}
+    with reading.optional(f"Replicas of table {name}"):
+        for each in properties["Replicas"].elements():
+            with reading.optional(f"this replica of table {name}"):
+                written[each["Region"].text()] = each
+    written = written or {here: properties.child("Replicas", None)}
+    replicas = {region: _read_replica(name, properties, each) for region, each in written.items()}
+    home = here if here in replicas else next(iter(replicas))
+    first = replicas.pop(home)
+    if home != here:  # AWS refuses this, but often the Region of the stack is just not known
+        reading.note(
+            f"{properties['Replicas'].source}: table {name} has no replica in {here}, but is created there too"
+        )
+    for region in dict.fromkeys((template.region, template.region if home == here else home)):
+        reading.add_table(resource.source, first.request, region)
+        _add_scaling(first, region)
+
+    strong, witnesses = False, list[str]()
+    with reading.optional(f"MultiRegionConsistency of table {name}"):
+        mode = properties["MultiRegionConsistency"].evaluate()
+        if mode not in (None, "EVENTUAL", "STRONG"):
+            raise ValueError(f"{properties['MultiRegionConsistency'].source}: this is EVENTUAL or STRONG")
+        witnesses = [each["Region"].text() for each in properties["GlobalTableWitnesses"].elements()]
+        strong = mode == "STRONG"
+    for region, replica in replicas.items():
+        settings, updates = _without_inherited(replica.request, first.request), list[tuple[str, Request]]()
+        with reading.optional(f"the auto scaling of the replica in {region}"):
+            updates += _read_scaling_updates(region, replica, first)
+        reading.found.replicas.append(
+            DeclaredReplica(replica.node.source, name, home, region, settings, strong, updates)
+        )
+    reading.found.replicas += [DeclaredReplica(resource.source, name, home, each, None) for each in witnesses]
+
+
+def read_cdk_replica(resource: Node) -> None:
+    """Read a resource of the type `CDK_REPLICA`. Raises `ValueError`."""
+    template, properties = resource.template, resource["Properties"]
+    table, region = properties["TableName"].text(), properties["Region"].text()
+    template.reading.found.replicas.append(
+        DeclaredReplica(resource.source, table, template.region, region, {})
+    )
+
+
+def _read_replica(name: str, properties: Node, replica: Node) -> _Replica:
+    reading = properties.template.reading
+    request = common_request(name, properties, _OF_TABLE)
+    encryption = request.get("SSESpecification")
+    with reading.optional(f"a part of a replica of table {name}"):
+        add_optional(request, replica, _OF_REPLICA)
+        if "StreamSpecification" in request and replica["ReplicaStreamSpecification"].value is not None:
+            add_stream_settings(request, replica["ReplicaStreamSpecification"])
+    request["SSESpecification"] = encryption  # a replica has only the key
+    with reading.optional("the key of the encryption"):
+        if encryption and (key := replica["SSESpecification"]["KMSMasterKeyId"].evaluate()):
+            encryption |= {"SSEType": "KMS", "KMSMasterKeyId": key}
+
+    settings = {"": dict[str, Any]()}
+    for index in request.get(_INDEXES, ()):
+        settings[str(index.get("IndexName"))] = {each: index.pop(each, None) for each in _OF_CAPACITY}
+    request["BillingMode"], mode = "PAY_PER_REQUEST", request.get("BillingMode", "PROVISIONED")
+    scaling: dict[tuple[str, str], Request] = {}
+    with reading.optional(f"the capacity of table {name}, which is on demand here,"):
+        for each in _OF_CAPACITY:
+            settings[""][each] = replica[each].evaluate() or properties[each].evaluate()
+        for index in replica[_INDEXES].evaluate() or ():
+            settings.get(str(index.get("IndexName")), {}).update(index)
+        holders = _holders(request)
+        found = {index: _capacity(own, mode, replica) for index, own in settings.items()}
+        for index, (capacity, scaled) in found.items():
+            holders[index] |= capacity | ({INSIGHTS: own} if (own := settings[index].get(INSIGHTS)) else {})
+            scaling |= {(index, kind): each for kind, each in scaled.items()}
+        request["BillingMode"] = "PROVISIONED" if mode == "PROVISIONED" else "PAY_PER_REQUEST"
+    return _Replica(replica, completed(request, properties), scaling)
+
+
+def _capacity(settings: Request, mode: str, replica: Node) -> tuple[Request, dict[str, Request]]:
+    """Return the members of CreateTable for the capacity of a table or index, and its auto scaling. Raises `ValueError`."""
+    source = replica.source
+    if mode != "PROVISIONED":
+        limits: Request = {}
+        for kind in ("Read", "Write"):
+            limits |= members(settings.get(f"{kind}OnDemandThroughputSettings"), source)
+        return {"OnDemandThroughput": limits or None}, {}
+    units, scaled = {}, {}
+    for kind in ("Read", "Write"):
+        given = members(settings.get(f"{kind}ProvisionedThroughputSettings"), source)
+        scaling = typed_scaling(
+            dict(members(given.get(f"{kind}CapacityAutoScalingSettings"), source)), source
+        )
+        first = scaling.get("SeedCapacity") or scaling.get("MinCapacity")
+        units[f"{kind}CapacityUnits"] = found = typed(given.get(f"{kind}CapacityUnits") or first, "Units")
+        if type(found) is not int or found < 1:
+            raise ValueError(f"{source}: {kind}ProvisionedThroughputSettings with a capacity are missing")
+        if scaling:
+            scaled[kind] = scaling
+    return {"ProvisionedThroughput": units}, scaled
+
+
+def _add_scaling(replica: _Replica, region: str | None) -> None:
+    reading, source = replica.node.template.reading, replica.node.source
+    for (index, kind), settings in replica.scaling.items():
+        resource = f"table/{replica.request['TableName']}" + (index and f"/index/{index}")
+        metric = f"DynamoDB{kind}CapacityUtilization"
+        names = {
+            "ServiceNamespace": "dynamodb",
+            "ResourceId": resource,
+            "ScalableDimension": f"dynamodb:{'index' if index else 'table'}:{kind}CapacityUnits",
+        }
+        with reading.optional("this auto scaling"):
+            limits = {name: settings.get(name) for name in ("MinCapacity", "MaxCapacity")}
+            add_scaling(reading, source, region, REGISTER, names | limits)
+            tracking = {
+                **members(settings.get(_TRACKING), source),
+                "PredefinedMetricSpecification": {"PredefinedMetricType": metric},
+            }
+            policy = {"PolicyName": f"{metric}:{resource}", "PolicyType": "TargetTrackingScaling"}
+            add_scaling(reading, source, region, PUT_POLICY, {**names, **policy, _TRACKING: tracking})
+
+
+def _holders(request: Request) -> dict[str, Request]:
+    """Return a table and its global indexes by name."""
+    return {"": request} | {str(each.get("IndexName")): each for each in request.get(_INDEXES, ())}
+
+
+def _without_inherited(request: Request, first: Request) -> Request:
+    """Return the settings of a replica. One that names no class or limit does not have those of the first."""
+    own = _holders(request)
+    for index, holder in _holders(first).items():
+        if "MaxReadRequestUnits" in holder.get("OnDemandThroughput", ()):
+            own[index].setdefault("OnDemandThroughput", {}).setdefault("MaxReadRequestUnits", NO_LIMIT)
+    return {"TableClass": "STANDARD", **request}
+
+
+def _read_scaling_updates(region: str, replica: _Replica, first: _Replica) -> Iterator[tuple[str, Request]]:
+    """Yield the operations for the auto scaling of reads, where it differs from what a new replica is given."""
+    table = {"TableName": replica.request["TableName"]}
+    for index in _holders(replica.request):
+        settings = replica.scaling.get((index, "Read"))
+        if settings == first.scaling.get((index, "Read")):
+            continue
+        update: Request = {"AutoScalingDisabled": True}
+        if settings is not None:
+            update = {
+                "MinimumUnits": settings.get("MinCapacity"),
+                "MaximumUnits": settings.get("MaxCapacity"),
+                "ScalingPolicyUpdate": {_TRACKING: settings.get(_TRACKING)},
+            }
+        of_index = [{"IndexName": index, "ProvisionedReadCapacityAutoScalingUpdate": update}]
+        member = (
+            {"ReplicaGlobalSecondaryIndexUpdates": of_index}
+            if index
+            else {"ReplicaProvisionedReadCapacityAutoScalingUpdate": update}
+        )
+        yield "UpdateTableReplicaAutoScaling", {**table, "ReplicaUpdates": [{"RegionName": region, **member}]}

@@ -1,0 +1,225 @@
+"""The policies of a role in a template, or of the role with which a function runs.
+
+Statements about other services are left out before their resources are evaluated. What may concern DynamoDB and cannot be
+read is an error, since a policy without it would be another one.
+"""
+
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
+from typing import Any, Final
+
+from trinamo.model.settings.policy_documents import listed
+from trinamo.permissions.policies import VERSION, is_served
+from trinamo.server.init.source import Unresolved
+from trinamo.templates.cloudformation import aws_policies
+from trinamo.templates.cloudformation.template import TABLES, Node, Template
+from trinamo.templates.reading import table_arn
+
+Tree = dict[str, Any]
+
+ROLE: Final = "AWS::IAM::Role"
+ROLE_OF_SERVICE: Final = "IamRoleLambdaExecution"  # the Serverless Framework makes it
+_OF_SAM: Final = ("AWS::Serverless::Function", "AWS::Serverless::StateMachine")
+FUNCTIONS: Final = ("AWS::Lambda::Function", *_OF_SAM)
+_ATTACHED: Final = {
+    "AWS::IAM::Policy": "Roles",
+    "AWS::IAM::ManagedPolicy": "Roles",
+    "AWS::IAM::RolePolicy": "RoleName",
+}
+_OF_AWS: Final = re.compile(r"(?:arn:[^:]+:iam::aws:policy/(?:.*/)?)?([\w+=,.@-]+)")
+
+
+def resources_of(template: Template, *kinds: str) -> Iterator[tuple[str, Node]]:
+    """Yield the resources of these types whose conditions hold, with their logical ids."""
+    for logical_id, member in template.resources.items():
+        resource = member()
+        if resource["Type"].value in kinds:
+            condition = resource["Condition"]
+            if condition.value is None or template.holds(condition):
+                yield logical_id, resource
+
+
+def read_role(logical_id: str, resource: Node) -> Tree:
+    """Return the `policy`, `boundary` and `principal` of a role or function. Raises `ValueError`."""
+    template, properties = resource.template, resource["Properties"]
+    boundary = properties["PermissionsBoundary"].chosen()
+    if resource["Type"].value == ROLE:
+        role = logical_id
+        documents = [
+            document_of(each["PolicyDocument"], logical_id) for each in properties["Policies"].elements()
+        ]
+        documents += [each for arn in properties["ManagedPolicyArns"].elements() for each in managed(arn)]
+    elif properties["Role"].evaluate() is not None or resource["Type"].value not in _OF_SAM:
+        found = _role_named(properties["Role"])
+        return found | {"policy": [*found["policy"], *_of_connectors(template, logical_id)]}
+    else:
+        role = f"{logical_id}Role"  # as SAM names it
+        documents = [*_of_sam(properties, logical_id), *_of_connectors(template, logical_id)]
+        if boundary.value is None:
+            boundary = template.root["Globals"]["Function"]["PermissionsBoundary"].chosen()
+    found = {"policy": [*documents, *attached(template, role)], "principal": role}
+    return found if boundary.value is None else found | {"boundary": list(managed(boundary))}
+
+
+def _role_named(arn: Node) -> Tree:
+    name = arn.text().rpartition("/")[2]
+    wanted = _ids_by_name(arn.template).get(name, name)
+    for logical_id, resource in resources_of(arn.template, ROLE):
+        if logical_id == wanted:
+            return read_role(logical_id, resource)
+    raise ValueError(
+        f"{arn.source}: the role {name} is not in this template: give its policy, or its own template"
+    )
+
+
+def _ids_by_name(template: Template) -> dict[str, str]:
+    """Return the logical ids of the roles that have a RoleName."""
+    ids = {}
+    for logical_id, resource in resources_of(template, ROLE):
+        with suppress(Unresolved):  # whatever names that role is not known either
+            if (name := resource["Properties"]["RoleName"].evaluate()) is not None:
+                ids[str(name)] = logical_id
+    return ids
+
+
+def document_of(document: Node, name: str) -> Tree:
+    """Return a policy with its statements about DynamoDB. `name` is for explanations."""
+    written = document["Statement"]
+    if written.value is None:
+        raise ValueError(f"{document.source}: this policy has no Statement")
+    statements = [found for each in _one_or_many(written) if (found := _statement(each)) is not None]
+    version = document["Version"].value
+    return {"Id": name, **({} if version is None else {"Version": str(version)}), "Statement": statements}
+
+
+def _one_or_many(node: Node) -> list[Node]:
+    """Return the elements of a list, or a single value. Of `Ref` or `Fn::Sub` it is the result."""
+    chosen = node.chosen()
+    return [chosen] if isinstance(chosen.value, str | Mapping) else chosen.elements()
+
+
+def _statement(node: Node) -> Tree | None:
+    actions = node["Action"].evaluate()
+    if actions is not None and not any(is_served(str(each)) for each in listed(actions)):
+        return None
+    statement: Tree = node.evaluate()
+    for name in statement.keys() & {
+        "Resource",
+        "NotResource",
+    }:  # the label of a stream is not known beforehand
+        statement[name] = [
+            re.sub(r"/stream/latest$", "/stream/*", str(each)) for each in listed(statement[name])
+        ]
+    return statement
+
+
+def allowing(name: str, table: str, *grants: aws_policies.Grant) -> Tree:
+    """Return a policy that allows actions on a table, given by its ARN."""
+    statements = [
+        {
+            "Effect": "Allow",
+            "Action": [each if ":" in each else f"dynamodb:{each}" for each in actions.split()],
+            "Resource": [table + suffix for suffix in suffixes],
+        }
+        for actions, suffixes in grants
+    ]
+    return {"Id": name, "Version": VERSION, "Statement": statements}
+
+
+def managed(arn: Node) -> Iterator[Tree]:
+    """Yield a managed policy of the template or of AWS, unless it is about other services."""
+    text = arn.text()
+    for logical_id, resource in resources_of(arn.template, "AWS::IAM::ManagedPolicy"):
+        if text == logical_id:
+            yield document_of(resource["Properties"]["PolicyDocument"], logical_id)
+            return
+    of_aws = _OF_AWS.fullmatch(text)
+    if of_aws is not None and of_aws[1] in aws_policies.MANAGED:
+        yield allowing(of_aws[1], "*", (aws_policies.MANAGED[of_aws[1]], ("",)))
+    elif of_aws is None or re.search("dynamodb|deny", text, re.IGNORECASE):
+        raise ValueError(f"{arn.source}: the statements of the policy {text} are only known on AWS")
+
+
+def attached(template: Template, role: str) -> Iterator[Tree]:
+    """Yield the policies that name a role, given by its logical id."""
+    for logical_id, resource in resources_of(template, *_ATTACHED):
+        properties = resource["Properties"]
+        roles = properties[_ATTACHED[resource["Type"].text()]]
+        if role in _role_ids(roles):
+            yield document_of(properties["PolicyDocument"], logical_id)
+
+
+def _role_ids(roles: Node) -> Iterator[str]:
+    template = roles.template
+    implicit = {ROLE_OF_SERVICE, *(f"{name}Role" for name, _ in resources_of(template, *_OF_SAM))}
+    ids = _ids_by_name(template)
+    is_list = isinstance(roles.value, Sequence) and not isinstance(roles.value, str)
+    for written in (roles.child(*each) for each in enumerate(roles.value)) if is_list else [roles]:
+        match written.value:
+            case {"Ref": str(name)} if name in implicit:  # these roles are no resources
+                yield name
+            case _:
+                yield from (ids.get(each.text(), each.text()) for each in _one_or_many(written))
+
+
+def _of_sam(properties: Node, function: str) -> Iterator[Tree]:
+    for policy in _one_or_many(properties["Policies"]):
+        if isinstance(policy.value, str):
+            yield from managed(policy)
+        elif "Statement" in policy.value:
+            yield {"Version": VERSION, **document_of(policy, function)}
+        else:
+            yield from _of_policy_templates(policy)
+    if any(event()["Type"].value == "DynamoDB" for _, event in properties["Events"].entries()):
+        yield allowing(
+            aws_policies.STREAM_READER, "*", (aws_policies.MANAGED[aws_policies.STREAM_READER], ("",))
+        )
+
+
+def _of_policy_templates(policy: Node) -> Iterator[Tree]:
+    for name, member in policy.entries():
+        if name in aws_policies.POLICY_TEMPLATES:
+            table = member()["TableName"]
+            if table.value is None:
+                raise ValueError(f"{member().source}: {name} needs a TableName")
+            yield allowing(
+                name, table_arn(policy.template.region, table.text()), *aws_policies.POLICY_TEMPLATES[name]
+            )
+        elif "dynamo" in name.lower() or not name.endswith(("Policy", "Policy_v2")):
+            known = ", ".join(aws_policies.POLICY_TEMPLATES)
+            raise ValueError(
+                f"{member().source}: SAM has no policy template {name}; those for DynamoDB are {known}"
+            )
+
+
+def _of_connectors(template: Template, function: str) -> Iterator[Tree]:
+    tables = dict(resources_of(template, *TABLES))
+
+    def table_of(end: Node) -> str | None:
+        if (logical_id := end["Id"].value) is not None:
+            return (
+                table_arn(template.region, template.table_name(logical_id)) if logical_id in tables else None
+            )
+        return end["Arn"].text() if end["Type"].value in TABLES else None
+
+    for name, source, properties in _connectors(template):
+        permissions = [each.text() for each in properties["Permissions"].elements()]
+        for destination in _one_or_many(properties["Destination"]):
+            if source == function and (arn := table_of(destination)) is not None:
+                yield allowing(name, arn, *(aws_policies.CONNECTORS[each] for each in permissions))
+            elif source in tables and destination["Id"].value == function:
+                yield allowing(
+                    name,
+                    table_arn(template.region, template.table_name(source)),
+                    aws_policies.STREAM_CONNECTOR,
+                )
+
+
+def _connectors(template: Template) -> Iterator[tuple[str, str, Node]]:
+    """Yield the name, the logical id of the source, and the properties of each connector."""
+    for name, resource in resources_of(template, "AWS::Serverless::Connector"):
+        yield name, str(resource["Properties"]["Source"]["Id"].value), resource["Properties"]
+    for source, resource in resources_of(template, *FUNCTIONS, *TABLES):
+        for name, connector in resource["Connectors"].entries():
+            yield name, source, connector()["Properties"]

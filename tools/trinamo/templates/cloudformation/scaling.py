@@ -1,0 +1,52 @@
+"""CloudFormation's scalable targets and scaling policies, if they are for DynamoDB."""
+
+from typing import Final
+
+from trinamo.templates.cloudformation.template import Node
+from trinamo.templates.reading import Request, members
+from trinamo.templates.scaling import PUT_ACTION, PUT_POLICY, REGISTER, add_scaling
+
+_TARGET: Final = "AWS::ApplicationAutoScaling::ScalableTarget"
+SCALING: Final = (_TARGET, "AWS::ApplicationAutoScaling::ScalingPolicy")
+
+_NAMES: Final = ("ResourceId", "ScalableDimension", "ServiceNamespace")
+
+
+def read_scaling(kind: str, properties: Node) -> None:
+    """Read a resource of one of the types `SCALING`. Raises `ValueError`."""
+    template = properties.template
+    names = _target_of(properties)
+    if names is None:
+        return
+
+    def add(operation: str, node: Node, request: Request) -> None:
+        add_scaling(template.reading, node.source, template.region, operation, request | names)
+
+    def evaluated(*wanted: str) -> Request:
+        return {name: properties[name].evaluate() for name in wanted}
+
+    if kind == _TARGET:
+        add(REGISTER, properties, evaluated("MinCapacity", "MaxCapacity", "SuspendedState"))
+        for action in properties["ScheduledActions"].elements():
+            add(PUT_ACTION, action, dict(members(action.evaluate(), action.source)))
+    else:
+        add(
+            PUT_POLICY,
+            properties,
+            evaluated("PolicyName", "PolicyType", "TargetTrackingScalingPolicyConfiguration"),
+        )
+
+
+def _target_of(properties: Node) -> Request | None:
+    """Return the members that name the target of a resource, None if it is of another service."""
+    referred = properties["ScalingTargetId"].evaluate()
+    if isinstance(referred, str) and referred in properties.template.resources:
+        properties = properties.template.resources[referred]()["Properties"]
+    elif referred is not None:
+        names = dict(zip(_NAMES, str(referred).split("|"), strict=False))
+        if "ServiceNamespace" not in names:
+            raise ValueError(f"{properties.source}: there is no scalable target {referred}")
+        return names if names["ServiceNamespace"] == "dynamodb" else None
+    if properties["ServiceNamespace"].evaluate() != "dynamodb":
+        return None
+    return {name: properties[name].evaluate() for name in _NAMES}

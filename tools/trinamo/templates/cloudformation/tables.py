@@ -1,0 +1,170 @@
+"""The properties of CloudFormation's and SAM's tables, as CreateTable requests."""
+
+from typing import Any, Final
+
+import orjson
+
+from trinamo.model.requests.errors import ApiError
+from trinamo.model.settings.policy_documents import canonical_document
+from trinamo.templates.cloudformation.template import SIMPLE_TABLE, Node
+from trinamo.templates.reading import Request
+from trinamo.templates.settings import (
+    INSIGHTS,
+    RECOVERY,
+    TIME_TO_LIVE,
+    key_schema,
+    read_tags,
+    typed,
+    without_refused,
+)
+
+_NEEDED: Final = (
+    "AttributeDefinitions",
+    "KeySchema",
+    "LocalSecondaryIndexes",
+    "GlobalSecondaryIndexes",
+    "VectorIndexes",
+    "BillingMode",
+    "ProvisionedThroughput",
+    TIME_TO_LIVE,
+)
+_OPTIONAL: Final = (
+    "DeletionProtectionEnabled",
+    "OnDemandThroughput",
+    "TableClass",
+    "WarmThroughput",
+    INSIGHTS,
+    RECOVERY,
+)
+_READ_SEPARATELY: Final = (
+    "TableName",
+    "PrimaryKey",
+    "Replicas",
+    "ResourcePolicy",
+    "SSESpecification",
+    "StreamSpecification",
+    "Tags",
+)
+
+
+def table_request(name: str, kind: str, properties: Node) -> Request:
+    """Return the request for a table. Raises `ValueError`."""
+    request = common_request(name, properties)
+    if kind == SIMPLE_TABLE:
+        _add_simple_key(request, properties)
+    return completed(request, properties)
+
+
+def common_request(name: str, properties: Node, known: tuple[str, ...] = ()) -> Request:
+    """Return what all types of tables have. The caller reads the properties that are `known`. Raises `ValueError`."""
+    request: Request = {"TableName": name}
+    for member in _NEEDED:
+        if (value := properties[member].evaluate()) not in (None, []):
+            request[member] = value
+    if (view := properties["StreamSpecification"]["StreamViewType"].evaluate()) is not None:
+        request["StreamSpecification"] = {"StreamEnabled": True, "StreamViewType": view}
+        add_stream_settings(request, properties["StreamSpecification"])
+    if isinstance(keys := request.get("KeySchema"), dict) and "HashKeyElement" in keys:
+        _convert_old_key(request, keys)
+    add_optional(request, properties, (*_NEEDED, *_READ_SEPARATELY, *known))
+    return request
+
+
+def completed(request: Request, properties: Node) -> Request:
+    """Return a request with the types that CreateTable needs, and without what it would refuse."""
+    request = typed(request)
+    for index in (*request.get("LocalSecondaryIndexes", ()), *request.get("GlobalSecondaryIndexes", ())):
+        if index.get("Projection", {}).get("NonKeyAttributes") == []:
+            del index["Projection"]["NonKeyAttributes"]
+    if request.get("BillingMode") == "PAY_PER_REQUEST":
+        _drop_zero_capacity(request)
+    return without_refused(properties.template.reading, properties.source, request)
+
+
+def add_stream_settings(request: Request, written: Node) -> None:
+    """Add the tags and the policy of the stream, which CloudFormation sets by its ARN."""
+    reading, stream = written.template.reading, request["StreamSpecification"]
+    with reading.optional(f"Tags of the stream of table {request['TableName']}"):
+        stream["Tags"] = _tags(written["Tags"]) or None
+    with reading.optional(f"ResourcePolicy of the stream of table {request['TableName']}"):
+        if (policy := _policy(written["ResourcePolicy"])) is not None:
+            try:
+                stream["ResourcePolicy"] = canonical_document(policy)
+            except ApiError as error:
+                raise ValueError(f"{written.source}: {error}") from None
+
+
+def _convert_old_key(request: Request, keys: Request) -> None:
+    """Convert a key in the form of the API of 2011, which CloudFormation takes and Elastic Beanstalk's samples have."""
+    elements = [keys["HashKeyElement"], *filter(None, [keys.get("RangeKeyElement")])]
+    names = [each["AttributeName"] for each in elements]
+    request["KeySchema"] = key_schema(names[:1], names[1:])
+    request.setdefault("AttributeDefinitions", elements)
+
+
+def add_optional(request: Request, properties: Node, known: tuple[str, ...]) -> None:
+    """Add the settings that a table can do without, and note the properties that have no effect here."""
+    reading = properties.template.reading
+    table = f"of table {request['TableName']}"
+    for name, member in properties.entries():
+        with reading.optional(f"{name} {table}"):
+            if name in _OPTIONAL:
+                request[name] = member().evaluate()
+            elif name == "Tags":
+                request[name] = _tags(member()) or None
+            elif name == "SSESpecification":
+                request[name] = _encryption(member())
+            elif name == "ResourcePolicy":
+                request[name] = _policy(member())
+            elif name not in known and member().chosen().value is not None:
+                raise ValueError(f"{member().source}: this has no effect here")
+
+
+def _tags(written: Node) -> list[Request]:
+    def pair(each: Any) -> tuple[Any, Any] | None:
+        if isinstance(each, str):  # SAM's tags are an object
+            return each, tags[each].evaluate()
+        tag = tags.child(each, tags.value[each]).chosen()
+        return None if tag.value is None else (tag["Key"].evaluate(), tag["Value"].evaluate())
+
+    tags = written.chosen()
+    names = [str(key) for key in tags.value] if hasattr(tags.value, "keys") else range(len(tags.value or ()))
+    return read_tags(tags.template.reading, tags.source, names, pair)
+
+
+def _encryption(written: Node) -> Request | None:
+    if not typed(written["SSEEnabled"].evaluate(), "Enabled"):
+        return None
+    encryption = {"Enabled": True, "SSEType": written["SSEType"].evaluate()}
+    with written.template.reading.optional("the key of the encryption"):
+        if key := written["KMSMasterKeyId"].evaluate():
+            encryption |= {"SSEType": encryption["SSEType"] or "KMS", "KMSMasterKeyId": key}
+    return encryption
+
+
+def _policy(written: Node) -> str | None:
+    document = written["PolicyDocument"].evaluate()
+    if document is None:
+        return None
+    return document if isinstance(document, str) else orjson.dumps(document).decode()
+
+
+def _add_simple_key(request: Request, properties: Node) -> None:
+    """Complete SAM's table, which has a partition key only."""
+    key = properties["PrimaryKey"].evaluate() or {}
+    name, kind = key.get("Name", "id"), key.get("Type", "String")
+    request["AttributeDefinitions"] = [{"AttributeName": name, "AttributeType": kind[:1]}]
+    request["KeySchema"] = key_schema([name], [])
+    if "ProvisionedThroughput" not in request:
+        request["BillingMode"] = "PAY_PER_REQUEST"
+    if "SSESpecification" not in request:
+        with properties.template.reading.optional("SSESpecification"):
+            shared = properties.template.root["Globals"]["SimpleTable"]
+            request["SSESpecification"] = _encryption(shared["SSESpecification"])
+
+
+def _drop_zero_capacity(request: Request) -> None:
+    """Remove capacities of 0, by which templates say that a table or index is on demand."""
+    for each in (request, *request.get("GlobalSecondaryIndexes", ())):
+        if not any(each.get("ProvisionedThroughput", {}).values()):
+            each.pop("ProvisionedThroughput", None)

@@ -1,0 +1,459 @@
+"""The values in a CloudFormation template: parameters, conditions, loops and intrinsic functions.
+
+Resources that are not tables have their logical id where a template refers to them, since they do not exist here. The tree
+may be one of the Serverless Framework, whose objects and lists are resolved when they are looked at.
+"""
+
+import base64
+import re
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from functools import cached_property
+from typing import Any, Final
+
+import attrs
+import orjson
+
+from trinamo.gateway.caller import DEFAULT_ACCOUNT
+from trinamo.gateway.http.protocol import DEFAULT_REGION
+from trinamo.model.requests.arns import aws_domain, aws_partition, make_arn
+from trinamo.server.init.source import Source, Unresolved
+from trinamo.templates.reading import Reading, advice, members, table_arn, text_of
+
+SIMPLE_TABLE: Final = "AWS::Serverless::SimpleTable"
+GLOBAL_TABLE: Final = "AWS::DynamoDB::GlobalTable"
+TABLES: Final = ("AWS::DynamoDB::Table", GLOBAL_TABLE, SIMPLE_TABLE)
+STACKS: Final = {"AWS::CloudFormation::Stack": "TemplateURL", "AWS::Serverless::Application": "Location"}
+
+_STACK_NAME: Final = "stack"
+_STEPS_OF_AN_ITERATION: Final = 10  # it takes as long as so many values
+_LOOP: Final = "Fn::ForEach::"
+_PLACEHOLDER: Final = re.compile(r"\$\{(!?)([^{}]+)\}")
+_DYNAMIC_REFERENCE: Final = re.compile(r"\{\{resolve:[\w-]+:([^{}]+)\}\}")
+
+
+@attrs.frozen
+class Node:
+    """A value of a template as it is written, with its place and the identifiers of the loops around it."""
+
+    template: "Template"
+    value: Any
+    source: Source
+    loops: Mapping[str, str] = attrs.field(factory=dict)
+
+    def child(self, step: str | int, value: Any) -> "Node":
+        """Return the node of a value in this one. One that comes from another file knows its place."""
+        return Node(self.template, value, getattr(value, "source", None) or self.source.at(step), self.loops)
+
+    def __getitem__(self, name: str) -> "Node":
+        """Return a member of this object. Its value is None if there is none."""
+        node = self.chosen()
+        written = members(node.value, node.source)
+        if name not in written and any(str(key).startswith("Fn::") for key in written):
+            for key, member in node.entries():
+                if key == name:
+                    return member()
+        return node.child(name, written.get(name))
+
+    def chosen(self) -> "Node":
+        """Return this node, or the result if it is a function. Of `Fn::If` it is the branch, not yet evaluated."""
+        match self.value:
+            case {"Fn::If": [condition, *branches]} if len(branches) == 2:
+                number = 0 if self.template.holds(self.child("Fn::If", condition)) else 1
+                return self.child("Fn::If", None).child(number + 1, branches[number]).chosen()
+        return attrs.evolve(self, value=self.evaluate()) if _is_call(self.value) else self
+
+    def entries(self) -> Iterator[tuple[str, Callable[[], "Node"]]]:
+        """Yield the names of this object, with loops and `AWS::Include` expanded, and a function that returns each member."""
+        node = self.chosen()
+        written = members(node.value, node.source)
+        for key in written:
+            self.template.reading.spend(node.source)
+            if str(key).startswith(_LOOP):
+                yield from node.child(key, written[key])._loop()
+            elif key == "Fn::Transform":
+                included = node.child(key, written[key])._included()
+                with self.template.reading.evaluating(id(included.value), node.source, included.source.name):
+                    found = list(included.entries())
+                yield from found
+            else:
+                yield node._name(str(key)), lambda key=key: node.child(key, written[key])  # type: ignore[misc]  # binds the key
+
+    def elements(self) -> list["Node"]:
+        """Return the elements of this list, without those that are `AWS::NoValue`."""
+        node = self.chosen()
+        if node.value is not None and not _is_list(node.value):
+            raise ValueError(f"{node.source}: this is not a list")
+        found = (node.child(number, each).chosen() for number, each in enumerate(node.value or ()))
+        return [each for each in found if each.value is not None]
+
+    def text(self) -> str:
+        """Return the value as a text."""
+        return text_of(self.evaluate(), self.source)
+
+    def evaluate(self) -> Any:
+        """Return the value with the results of its functions. `AWS::NoValue` is None. Raises `ValueError`."""
+        value = self.value
+        self.template.reading.spend(self.source)
+        if isinstance(value, str):
+            return self._resolve(value)
+        if _is_list(value):
+            found = [self.child(number, each).evaluate() for number, each in enumerate(value)]
+            return [each for each in found if each is not None]
+        if _is_call(value):
+            [name] = value
+            return self.child(name, value[name])._call(name)
+        if isinstance(value, Mapping):
+            pairs = ((name, member().evaluate()) for name, member in self.entries())
+            return {name: each for name, each in pairs if each is not None}
+        return value
+
+    def _resolve(self, text: str) -> str:
+        """Replace dynamic references, such as `{{resolve:ssm:NAME}}`."""
+        self.template.reading.spend_text(self.source, len(text))
+        require = self.template.reading.require
+        return _DYNAMIC_REFERENCE.sub(
+            lambda at: require(at[1], self.source, f"{at[0]} is only known on AWS"), text
+        )
+
+    def _name(self, key: str) -> str:
+        self.template.reading.spend_text(self.source, len(key))
+        for identifier, value in self.loops.items() if "{" in key else ():
+            self.template.reading.spend_text(
+                self.source, key.count(f"{{{identifier}}}") * len(value) + len(value)
+            )
+            key = key.replace(f"${{{identifier}}}", value)
+            key = key.replace(f"&{{{identifier}}}", re.sub(r"[^A-Za-z0-9]", "", value))
+        return key
+
+    def _loop(self) -> Iterator[tuple[str, Callable[[], "Node"]]]:
+        match self.value:
+            case [str(identifier), collection, fragment]:
+                for each in self.child(1, collection).elements():
+                    self.template.reading.spend(self.source, _STEPS_OF_AN_ITERATION)
+                    loops = {**self.loops, identifier: each.text()}
+                    yield from attrs.evolve(self.child(2, fragment), loops=loops).entries()
+            case _:
+                raise ValueError(f"{self.source}: Fn::ForEach needs an identifier, a list and an object")
+
+    def _included(self) -> "Node":
+        name = self["Name"].text()
+        if name != "AWS::Include":
+            raise Unresolved(f"{self.source}: the macro {name} only runs on AWS: give the processed template")
+        source, tree = self.template.include(self["Parameters"]["Location"])
+        return Node(self.template, tree, source, self.loops)
+
+    def _call(self, name: str) -> Any:
+        """Return the result of the function that has this node as its argument."""
+        template, source = self.template, self.source
+        match name, self.value:
+            case "Fn::If", [condition, first, second]:
+                holds = template.holds(self.child(0, condition))
+                return (self.child(1, first) if holds else self.child(2, second)).evaluate()
+            case "Fn::Sub", [text, values]:
+                return self._substitute(self.child(0, text).text(), self.child(1, values))
+            case "Fn::Sub", str(text):
+                return self._substitute(text, self.child(1, None))
+            case "Fn::Select", [number, choices]:
+                return self._select(self.child(0, number).text(), self.child(1, choices).chosen())
+            case "Fn::FindInMap", [_, _, _, *rest] if len(rest) <= 1:
+                return self._find([self.child(number, each) for number, each in enumerate(self.value)])
+        match name, self.evaluate():
+            case "Ref", str(referred):
+                return self._refer(referred)
+            case "Fn::GetAtt", str(attribute):
+                resource, _, attribute = self._name(attribute).partition(".")
+                return template.attribute(resource, attribute, source)
+            case "Fn::GetAtt", [str(resource), first, *rest]:
+                return template.attribute(resource, ".".join(map(str, [first, *rest])), source)
+            case "Fn::Join", [str(separator), list(parts)]:
+                return template.reading.join(source, separator, [text_of(part, source) for part in parts])
+            case "Fn::Split", [str(separator), text] if separator:
+                template.reading.spend(source, text_of(text, source).count(separator))
+                return text_of(text, source).split(separator)
+            case "Fn::Length", list(elements):
+                return len(elements)
+            case "Fn::ToJsonString", value:
+                return template.reading.join(source, "", [orjson.dumps(value).decode()])
+            case "Fn::Base64", str(text):
+                return template.reading.join(source, "", [base64.b64encode(text.encode()).decode()])
+            case "Fn::ImportValue", str(export) if export in template.imports:
+                return template.reading.given.parameters.get(export, template.imports[export])
+            case "Fn::ImportValue", str(export):
+                return template.reading.require(export, source, f"the export {export} is only known on AWS")
+        raise ValueError(
+            f"{source}: {name} with this argument is not supported here: write the value instead"
+        )
+
+    def _select(self, number: str, choices: "Node") -> Any:
+        if not _is_list(choices.value) or not number.isdecimal() or int(number) >= len(choices.value):
+            raise ValueError(f"{self.source}: Fn::Select finds no element {number}")
+        return choices.child(int(number), choices.value[int(number)]).evaluate()
+
+    def _find(self, arguments: Sequence["Node"]) -> Any:
+        name, *keys = (each.text() for each in arguments[:3])
+        node = self.template.root["Mappings"]
+        for key in (name, *keys):  # YAML makes numbers and booleans of some keys
+            written = members(node.chosen().value, node.source)
+            self.template.reading.spend_text(self.source, len(written))
+            spelled = next((each for each in written if text_of(each, node.source) == key), key)
+            node = node.chosen()[spelled]
+        if node.value is not None:
+            return node.evaluate()
+        if arguments[3:]:
+            return arguments[3]["DefaultValue"].evaluate()
+        raise ValueError(f"{self.source}: the mapping {name} has no {', '.join(keys)}")
+
+    def _refer(self, name: str) -> Any:
+        if name not in self.loops:
+            return self.template.refer(self._name(name), self.source)
+        self.template.reading.spend_text(self.source, len(self.loops[name]))
+        return self.loops[name]
+
+    def _substitute(self, text: str, values: "Node") -> str:
+        parts = _PLACEHOLDER.split(text)
+        pieces = [parts[0]]
+        for literal, written, after in zip(parts[1::3], parts[2::3], parts[3::3], strict=True):
+            name = written.strip()
+            value: Any
+            if literal:
+                value = f"${{{name}}}"
+            elif values[name].value is not None:
+                value = values[name].evaluate()
+            elif "." in name:
+                resource, _, attribute = name.partition(".")
+                value = self.template.attribute(resource, attribute, self.source)
+            else:
+                value = self._refer(name)
+            pieces += ["" if value is None else text_of(value, self.source), after]
+        return self._resolve(self.template.reading.join(self.source, "", pieces))
+
+
+def _is_list(value: Any) -> bool:
+    return isinstance(value, Sequence) and not isinstance(value, str | bytes)
+
+
+def _is_call(value: Any) -> bool:
+    if not isinstance(value, Mapping) or len(value) != 1:
+        return False
+    name = str(next(iter(value)))
+    return name == "Ref" or (name.startswith("Fn::") and not name.startswith((_LOOP, "Fn::Transform")))
+
+
+@attrs.define(eq=False, slots=False)
+class Template:
+    """A template as a stack. A nested one has the `resource` of its parent that creates it."""
+
+    reading: Reading
+    source: Source
+    tree: Mapping[str, Any]
+    region: str | None
+    stack_name: Callable[[], str] = lambda: _STACK_NAME
+    resource: Node | None = None
+    invented_names: dict[str, "Template"] = attrs.field(factory=dict)  # of all stacks, with their owners
+    functions: Callable[[], dict[str, Callable[[], dict[str, Any]]]] = dict
+    """Returns the functions that are no resources, each with what reads its role."""
+    imports: Mapping[str, str] = attrs.field(factory=dict)
+    """The exports of other stacks, as far as they are known."""
+    _nested: dict[str, "Template"] = attrs.field(factory=dict, init=False)
+    _conditions: dict[str, bool] = attrs.field(factory=dict, init=False)
+
+    @property
+    def root(self) -> Node:
+        """The whole template."""
+        return Node(self, self.tree, self.source)
+
+    @cached_property
+    def resources(self) -> dict[str, Callable[[], Node]]:
+        """The resources by their logical ids. Each loop and each included file is a part that may be skipped."""
+        section = self.root.child("Resources", self.tree.get("Resources"))
+        written = members(section.value, section.source)
+        found: dict[str, Callable[[], Node]] = {}
+        with self.reading.evaluating((self, "Resources"), section.source, "the list of resources"):
+            for key in written:
+                if not str(key).startswith("Fn::"):
+                    found[str(key)] = lambda key=key: section.child(key, written[key])  # type: ignore[misc]  # binds the key
+                    continue
+                with self.reading.part():
+                    found.update(attrs.evolve(section, value={key: written[key]}).entries())
+        return found
+
+    def exports(self) -> dict[str, str]:
+        """Return the values that this stack exports, without those that cannot be evaluated here."""
+        found = {}
+        for _, member in self.root["Outputs"].entries():
+            with self.reading.optional("this export"):
+                output = member()
+                if output["Export"].value is not None:
+                    found[output["Export"]["Name"].text()] = output["Value"].text()
+        return found
+
+    def include(self, location: Node) -> tuple[Source, Any]:
+        """Return the file at a location. For a URL, that is a file of the same name beside the template."""
+        written = location.value
+        if isinstance(written, Mapping) and "ApplicationId" in written:
+            raise Unresolved(f"{location.source}: this application is in AWS's repository, and is not read")
+        text = location.text()
+        remote = "://" in text
+        path = location.source.directory / (text.rpartition("/")[2] if remote else text)
+        if not path.is_file():
+            raise Unresolved(f"{location.source}: {text} is not read: there is no file {path}")
+        if remote:
+            self.reading.note(f"{location.source}: {path} is taken for {text}")
+        return self.reading.include(path)
+
+    def nested(self, logical_id: str) -> "Template":
+        """Return the stack that a resource creates."""
+        if logical_id not in self._nested:
+            resource = self.resources[logical_id]()
+            location = resource["Metadata"]["aws:asset:path"]  # CDK's
+            if location.value is None:
+                location = resource["Properties"][STACKS[resource["Type"].text()]]
+            source, tree = self.include(location)
+            self._nested[logical_id] = Template(
+                self.reading,
+                source,
+                members(tree, source),
+                self.region,
+                lambda: f"{self.stack_name()}-{logical_id}",
+                resource,
+                self.invented_names,
+            )
+        return self._nested[logical_id]
+
+    def table_name(self, logical_id: str) -> str:
+        """Return the name of a table. Without one, CloudFormation invents a name; here it is the logical id."""
+        node = self.resources[logical_id]()["Properties"]["TableName"]
+        with self.reading.evaluating((self, "name", logical_id), node.source, f"the name of {logical_id}"):
+            name = node.evaluate()
+        if name is not None:
+            return text_of(name, node.source)
+        owner = self.invented_names.setdefault(logical_id, self)
+        return logical_id if owner is self else f"{self.stack_name()}-{logical_id}"
+
+    def refer(self, name: str, source: Source) -> Any:
+        """Return the result of `Ref`."""
+        declared = self.root["Parameters"][name]
+        if declared.value is not None:
+            return self._parameter(name, declared, source)
+        if name in self.reading.given.parameters:
+            return self.reading.given.parameters[name]
+        if name == "AWS::Region":
+            return self.region or DEFAULT_REGION
+        if name.startswith("AWS::"):
+            return self._pseudo_parameter(name, source)
+        if name not in self.resources:
+            raise ValueError(f"{source}: there is no parameter or resource {name}")
+        return self.table_name(name) if self.resources[name]()["Type"].value in TABLES else name
+
+    def _pseudo_parameter(self, name: str, source: Source) -> Any:
+        if name == "AWS::StackName":
+            if self.stack_name() == _STACK_NAME:
+                self.reading.note(
+                    f"{self.source.name}: the name of the stack is {_STACK_NAME} here; or {advice(name)}"
+                )
+            return self.stack_name()
+        region = self.region or DEFAULT_REGION
+        if name == "AWS::StackId":
+            stack = f"stack/{self.stack_name()}/00000000-0000-0000-0000-000000000000"
+            return make_arn("cloudformation", region, DEFAULT_ACCOUNT, stack)
+        values = {
+            "AccountId": DEFAULT_ACCOUNT,
+            "NoValue": None,
+            "Partition": aws_partition(region),
+            "URLSuffix": aws_domain(region),
+        }
+        if name.removeprefix("AWS::") not in values:
+            raise ValueError(f"{source}: there is no parameter or resource {name}")
+        return values[name.removeprefix("AWS::")]
+
+    def _parameter(self, name: str, declared: Node, source: Source) -> Any:
+        kind = str(declared["Type"].value)
+        value = None
+        with self.reading.evaluating((self, "parameter", name), source, f"the parameter {name}"):
+            if self.resource is not None:
+                value = self.resource["Properties"]["Parameters"][name].evaluate()
+            if value is None and not self._is_of_parent(name):
+                value = self.reading.given.parameters.get(name)
+            if value is None and kind.startswith("AWS::SSM::Parameter::Value"):
+                value = self.reading.require(name, source, f"the value of {name} is in AWS's Parameter Store")
+            if value is None:
+                value = declared["Default"].evaluate()
+        if value is None:
+            value = self.reading.require(name, source, f"the parameter {name} has no default")
+        if "List" in kind and not isinstance(value, list):
+            return [each.strip() for each in text_of(value, source).split(",")]
+        return value
+
+    def _is_of_parent(self, name: str) -> bool:
+        """Return whether an outer stack has a parameter of this name, so that a given value is meant for that one."""
+        if self.resource is None:
+            return False
+        parent = self.resource.template
+        return parent.root["Parameters"][name].value is not None or parent._is_of_parent(name)
+
+    def attribute(self, logical_id: str, attribute: str, source: Source) -> Any:
+        """Return the result of `Fn::GetAtt`."""
+        if f"{logical_id}.{attribute}" in self.reading.given.parameters:
+            return self.reading.given.parameters[f"{logical_id}.{attribute}"]
+        kind = self.resources[logical_id]()["Type"].value if logical_id in self.resources else None
+        if kind in STACKS and attribute.startswith("Outputs."):
+            with self.reading.evaluating((self, logical_id, attribute), source, f"{logical_id}.{attribute}"):
+                output = self.nested(logical_id).root["Outputs"][attribute.removeprefix("Outputs.")]
+                return output["Value"].text()
+        name = str(self.refer(logical_id, source))
+        if attribute == "Arn":
+            return _arn(kind, name, self.region)
+        if attribute == "StreamArn" and kind in TABLES:
+            return f"{table_arn(self.region, name)}/stream/latest"
+        self.reading.note(
+            f"{source}: {logical_id}.{attribute} is only known on AWS, so its name stands for it; or "
+            + advice(f"{logical_id}.{attribute}")
+        )
+        return f"{name}.{attribute}"
+
+    def holds(self, condition: Node) -> bool:
+        """Return the result of a condition, or of one that is given by its name."""
+        self.reading.spend(condition.source)
+        match condition.value:
+            case True | False:
+                return bool(condition.value)
+            case {"Condition": name}:
+                return self.holds(condition.child("Condition", name))
+            case {"Fn::Equals": [left, right]}:
+                return bool(_compared(condition.child(0, left)) == _compared(condition.child(1, right)))
+            case {"Fn::Not": [inner]}:
+                return not self.holds(condition.child(0, inner))
+            case {"Fn::And": [*parts]}:
+                return all(self.holds(condition.child(0, part)) for part in parts)
+            case {"Fn::Or": [*parts]}:
+                return any(self.holds(condition.child(0, part)) for part in parts)
+            case str() | {"Fn::Sub": _} | {"Ref": _}:
+                return self._named_condition(condition._name(condition.text()), condition.source)
+        raise ValueError(f"{condition.source}: this is not a condition")
+
+    def _named_condition(self, name: str, source: Source) -> bool:
+        if name not in self._conditions:
+            condition = self.root["Conditions"][name]
+            if condition.value is None:
+                raise ValueError(f"{source}: there is no condition {name}")
+            with self.reading.evaluating((self, "condition", name), source, f"the condition {name}"):
+                self._conditions[name] = self.holds(condition)
+        return self._conditions[name]
+
+
+def _compared(node: Node) -> Any:
+    """Return an operand of `Fn::Equals`, which compares scalars as texts."""
+    value = node.evaluate()
+    return value if isinstance(value, list | dict) else text_of("" if value is None else value, node.source)
+
+
+def _arn(kind: Any, name: str, region: str | None) -> str:
+    region = region or DEFAULT_REGION
+    match kind:
+        case "AWS::Lambda::Function" | "AWS::Serverless::Function":
+            return make_arn("lambda", region, DEFAULT_ACCOUNT, f"function:{name}")
+        case "AWS::KMS::Key":
+            return make_arn("kms", region, DEFAULT_ACCOUNT, f"key/{name}")
+        case "AWS::IAM::Role":
+            return f"arn:{aws_partition(region)}:iam::{DEFAULT_ACCOUNT}:role/{name}"
+    return table_arn(region, name)

@@ -1,0 +1,112 @@
+"""Tells the format of a file from its content, and has it read."""
+
+import re
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any, Final
+
+from trinamo.server.init.source import Source, UnknownFormat
+from trinamo.templates import api_files, terraform, workbench
+from trinamo.templates.cloudformation import Template, read_stack
+from trinamo.templates.documents import parse, read_source
+from trinamo.templates.reading import Reading, Request
+from trinamo.templates.serverless import read_service
+from trinamo.templates.terraform.files import is_hcl
+from trinamo.templates.terraform.states import is_state, read_state
+from trinamo.templates.terraform.syntax import blocks_of_json, parse_blocks
+
+_OF_SERVERLESS: Final = re.compile(r"\$\{(?:(?:self|opt|env|sls|param|aws):|file\()")
+_ITEMS: Final = "this has items, and no table: `trinamo import` reads it"
+_BY_SUFFIX: Final = {
+    **dict.fromkeys((".csv", ".tsv", ".jsonl", ".ndjson", ".ion"), _ITEMS),
+    ".tfvars": "this has values of Terraform's variables: give its directory, where terraform.tfvars is read",
+    ".hcl": "this is not a module of Terraform: for Terragrunt, give the output of `terragrunt show -json`",
+    ".toml": "this has settings, and no table: give the template",
+}
+_BY_MEMBER: Final = {
+    "Items": _ITEMS,
+    "Item": _ITEMS,
+    "TableNames": "this has only names: give the output of `aws dynamodb describe-table` for each",
+    "artifacts": "this is the manifest of CDK: give its directory",
+    "app": "this has the settings of CDK: run `cdk synth`, and give the directory cdk.out",
+    "services": "this is a file of Docker Compose or Serverless Compose: give the template of a service",
+    "apiVersion": "this is a manifest of Kubernetes, which is not read: give the output of `aws dynamodb describe-table`",
+    "runtime": "this is a project of Pulumi, which is not read: give the output of `aws dynamodb describe-table`",
+}
+
+
+def read_file(reading: Reading, path: Path, region: str | None = None) -> None:
+    """Read a file of any format. `region` is that of a template, if another file names it. Raises `ValueError`."""
+    source = read_source(path)
+    reason = _BY_SUFFIX.get(path.suffix.lower())
+    if is_hcl(source) and reason is None:
+        terraform.read_file(reading, parse_blocks(reading, source))
+        return
+    if not source.text.strip():
+        raise UnknownFormat(f"{path}: this is empty")
+    try:
+        tree = parse(source)
+    except ValueError:
+        if reason is None:
+            raise
+        tree = None
+    if reason is not None and not isinstance(tree, dict):
+        raise UnknownFormat(f"{path}: {reason}")
+    read_tree(reading, source, tree, region)
+
+
+def read_tree(reading: Reading, source: Source, tree: Any, region: str | None = None) -> None:
+    """Read the content of a file. Raises `ValueError`."""
+    if reading.given.unnamed and isinstance(tree, dict):
+        api_files.name_table(tree, reading.given.unnamed)
+    if isinstance(tree, list) and tree and all(map(api_files.is_table, tree)):
+        for number, table in enumerate(tree):
+            read_tree(reading, source.at(number), table)
+    elif not isinstance(tree, dict):
+        raise UnknownFormat(f"{source}: this is not an object")
+    elif "TableName" in tree and "KeyAttributes" in tree:
+        workbench.read_modelled_table(reading, source, tree)
+    elif api_files.is_table(tree) and "Item" not in tree:
+        api_files.read_table(reading, source, tree)
+    elif api_files.has_tables_or_items(tree):
+        api_files.read_tables_and_items(reading, source, tree)
+    elif isinstance(tree.get("DataModel"), list):
+        workbench.read_model(reading, source, tree)
+    elif is_state(tree):
+        read_state(reading, source, tree)
+    elif "runtime" not in tree and ("resources" in tree or "service" in tree) and "Resources" not in tree:
+        read_service(reading, source, parse(source, yaml_1_2=True) if source.text else tree)
+    elif tree.keys() & {"resource", "module", "variable", "locals", "terraform"}:
+        terraform.read_file(reading, blocks_of_json(source, tree))
+    elif api_files.is_batch_write(tree):
+        api_files.read_batch_write(reading, source, tree)
+    elif isinstance(body := tree.get("TemplateBody"), dict | str):  # of `aws cloudformation get-template`
+        read_tree(
+            reading, Source(source.name), parse(Source(source.name, body)) if isinstance(body, str) else body
+        )
+    else:
+        _read_template(reading, source, tree, region)
+
+
+def _read_template(reading: Reading, source: Source, tree: Request, region: str | None) -> None:
+    """Read a template, or a part of one that another file would include: some resources, or one."""
+    if _is_resource(tree):
+        tree = {"Resources": {Path(source.name).name.partition(".")[0]: tree}}
+    elif "Resources" not in tree and any(map(_is_resource, tree.values())):
+        tree = {"Resources": tree}
+    is_empty_stack = {"Parameters", "Rules"} <= tree.keys()  # as CDK writes one
+    if "Resources" not in tree and "AWSTemplateFormatVersion" not in tree and not is_empty_stack:
+        reason = next(
+            (reason for name, reason in _BY_MEMBER.items() if name in tree),
+            'this has neither a CreateTable request, nor "tables" or "items", nor the resources of'
+            " CloudFormation, SAM, Serverless or Terraform",
+        )
+        raise UnknownFormat(f"{source}: {reason}")
+    if _OF_SERVERLESS.search(source.text) and not tree.keys() & {"AWSTemplateFormatVersion", "Transform"}:
+        read_service(reading, source, {}, tree)
+    else:
+        read_stack(Template(reading, source, tree, reading.region(region)))
+
+
+def _is_resource(value: Any) -> bool:
+    return isinstance(value, Mapping) and str(value.get("Type")).startswith("AWS::")

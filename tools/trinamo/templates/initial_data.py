@@ -1,0 +1,217 @@
+"""What `--init` and a test's mark create: the tables of several declarations, each with its items and its Region.
+
+1. All files are read before a table is created. Items must belong to a table of one of the files.
+2. A table is created in the Region that its file or the environment names, and also in the default Region, where clients
+   without a Region look for it. These are two tables, each as its template would make it there.
+3. A global table has its declared replicas. Only if the default Region is not one of them, it gets such a separate table.
+"""
+
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import suppress
+from typing import Any
+
+import attrs
+
+from trinamo.base.text import printable
+from trinamo.gateway.http.protocol import DEFAULT_REGION
+from trinamo.server.init.source import Unbounded
+from trinamo.server.init.tables import InitialReplicas, InitialTable
+from trinamo.templates import (
+    Declaration,
+    Declared,
+    DeclaredTrigger,
+    Given,
+    read_declaration,
+)
+from trinamo.templates.initial_replicas import replicas_of
+from trinamo.templates.reading import REGION_VARIABLES, DeclaredItems, DeclaredReplica, Request
+from trinamo.templates.scaling import is_for, scaling_updates
+from trinamo.templates.settings import split_request
+
+
+@attrs.frozen
+class Initial:
+    """Tables, event source mappings with the Region of their table, and what the user must be told."""
+
+    tables: list[InitialTable]
+    triggers: list[tuple[DeclaredTrigger, str | None]]
+    notes: list[str]
+
+
+@attrs.frozen(eq=False)
+class _Parameters(Mapping[str, str]):
+    """Parameters that remember which were looked up: a misspelled one would leave the default in silence."""
+
+    given: Mapping[str, str]
+    used: set[str] = attrs.field(factory=set)
+
+    def __getitem__(self, name: str) -> str:
+        value = self.given[name]
+        self.used.add(name)
+        return value
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(self.given)
+
+    def __len__(self) -> int:
+        return len(self.given)
+
+
+def read_initial(declared: Iterable[Declared], given: Given, *, shared: bool = False) -> Initial:
+    """Return what files and directories declare. If `shared`, Regions do not differ. Raises `ValueError` with one line."""
+    declared, parameters = list(declared), _Parameters(given.parameters)
+    given = attrs.evolve(given, parameters=parameters)
+    try:
+        found = _read_shared(declared, given) if shared else _read_for_regions(declared, given)
+    except ValueError as error:
+        raise ValueError(printable(str(error))) from error
+    if not all(isinstance(each, Mapping) for each in declared):  # a project's parameters are for its files
+        found.notes.extend(
+            f"no table needs the parameter {name}" for name in parameters if name not in parameters.used
+        )
+    return found
+
+
+def _read_shared(declared: list[Declared], given: Given) -> Initial:
+    environment = {name: value for name, value in given.environment.items() if name not in REGION_VARIABLES}
+    found = _read(declared, attrs.evolve(given, environment=environment))
+    last = {table.name: table for table in found.tables}
+    for table in found.tables:
+        if (table.creation, table.updates) != (last[table.name].creation, last[table.name].updates):
+            found.notes.append(
+                f"{table.source}: all Regions have the same tables here;"
+                f" table {table.name} of {table.region or DEFAULT_REGION} is left out"
+            )
+    tables = []
+    for table in last.values():
+        if table.replicas.strong:  # it would refuse transactions, and show nothing in return
+            found.notes.append(
+                f"{table.source}: all Regions have the same tables here;"
+                f" the strongly consistent replicas of table {table.name} are left out"
+            )
+        is_global = table.replicas.others and not table.replicas.strong  # its first Region is described too
+        tables.append(table if is_global else attrs.evolve(table, region=None, replicas=InitialReplicas()))
+    return Initial(tables, [(trigger, None) for trigger, _ in found.triggers], found.notes)
+
+
+def _read_for_regions(declared: list[Declared], given: Given) -> Initial:
+    in_default = attrs.evolve(given, region=DEFAULT_REGION)
+    try:
+        found = _read(declared, given)
+    except Unbounded:
+        raise
+    except ValueError as error:  # a template's mappings may lack the Region of the environment
+        try:
+            found = _read(declared, in_default)
+        except ValueError:
+            raise error from None
+        return attrs.evolve(found, notes=[*found.notes, f"{error}; the tables are only in {DEFAULT_REGION}"])
+    if all(table.region is None for table in found.tables):
+        return found
+    with suppress(ValueError):  # a template need not work in a Region that it is not meant for
+        copies = _read(declared, in_default, may_repeat=True)
+        present = {table.name for table in found.tables if table.is_in_default_region}
+        found.tables.extend(
+            attrs.evolve(table, replicas=InitialReplicas())
+            for table in copies.tables
+            if table.region is None and table.name not in present
+        )
+        found.triggers.extend(
+            (trigger, None)
+            for trigger, region in copies.triggers
+            if region is None and trigger.table not in present
+        )
+    return found
+
+
+def _read(declared: list[Declared], given: Given, *, may_repeat: bool = False) -> Initial:
+    found = Declaration()
+    for each in declared:
+        found.extend(read_declaration(each, given))
+    if found.skipped and not found.tables:
+        raise ValueError(found.skipped[0])
+    notes = [*(f"{reason}; this part is left out" for reason in found.skipped), *found.notes]
+    items: dict[str, list[DeclaredItems]] = {}
+    for part in found.items:
+        items.setdefault(part.table, []).append(part)
+    tables = [
+        attrs.evolve(table, items=_distinct(table, items.get(table.name, []), notes))
+        for table in _tables(found, may_repeat)
+    ]
+    tables = _with_replicas(_with_scaling(tables, found, notes), found, notes)
+    names = {table.name for table in tables}
+    for part in (part for part in found.items if part.table not in names):
+        reason = f"{part.source}: items for table {part.table}, which is not among the tables"
+        if not part.optional:
+            raise ValueError(reason)
+        notes.append(f"{reason}; they are left out")
+    triggers = [
+        (trigger, region)
+        for trigger in found.triggers
+        for region in [table.region for table in tables if table.name == trigger.table] or [None]
+    ]
+    return Initial(tables, triggers, list(dict.fromkeys(notes)))
+
+
+def _tables(found: Declaration, may_repeat: bool) -> list[InitialTable]:
+    tables: dict[tuple[str, str | None], InitialTable] = {}
+    for source, request, named in found.tables:
+        name, region = request["TableName"], None if named == DEFAULT_REGION else named
+        if not isinstance(name, str):
+            raise ValueError(f"{source}: the name of this table is not a text")
+        table = InitialTable(source, name, region, *split_request(request))
+        first = tables.setdefault((name, region), table)
+        # A nested template may be given by itself too, and the tables of several Regions may be read for one.
+        if first is not table and not may_repeat and not source.is_second_reading_of(first.source):
+            raise ValueError(f"{source}: table {name} is already in {first.source}")
+    return list(tables.values())
+
+
+def _with_scaling(tables: list[InitialTable], found: Declaration, notes: list[str]) -> list[InitialTable]:
+    notes += [
+        f"{each.source}: auto scaling of table {each.table}, which is not among the tables, is left out"
+        for each in found.scaling
+        if not any(is_for(each, table.name, table.region) for table in tables)
+    ]
+    return [
+        attrs.evolve(table, updates=[*table.updates, *scaling_updates(table.creation, declared, notes)])
+        for table in tables
+        for declared in [[each for each in found.scaling if is_for(each, table.name, table.region)]]
+    ]
+
+
+def _with_replicas(tables: list[InitialTable], found: Declaration, notes: list[str]) -> list[InitialTable]:
+    regions: dict[str, list[str]] = {}
+    for table in tables:
+        regions.setdefault(table.name, []).append(table.region or DEFAULT_REGION)
+    declared: dict[tuple[str, str], list[DeclaredReplica]] = {}
+    for each in found.replicas:
+        known = regions.get(str(each.table), [])
+        home = known[0] if len(known) == 1 else each.table_region or DEFAULT_REGION  # a parameter may move it
+        replica = f"{each.source}: the replica of table {each.table} in {each.region} is left out"
+        if home not in known:
+            notes.append(f"{replica}: that table is not among the tables")
+        elif each.region in known and each.region != home and each.settings is not None:
+            notes.append(f"{replica}: a table of that name is declared there")
+        else:
+            declared.setdefault((each.table, home), []).append(each)
+    return [
+        attrs.evolve(table, replicas=replicas_of(table.creation, table.region, own, notes))
+        for table in tables
+        for own in [declared.get((table.name, table.region or DEFAULT_REGION), [])]
+    ]
+
+
+def _distinct(table: InitialTable, parts: list[DeclaredItems], notes: list[str]) -> list[Request]:
+    """Return the items of a table. Of those with the same key, which BatchWriteItem refuses, the last one stays."""
+    rows = [row for part in parts for row in part.rows]
+    try:
+        names = [element["AttributeName"] for element in table.creation["KeySchema"]]
+        by_key: dict[Any, Request] = {repr([row[name] for name in names]): row for row in rows}
+    except (KeyError, TypeError):
+        return rows  # the API has the message
+    if replaced := len(rows) - len(by_key):
+        notes.append(
+            f"{parts[0].source}: of the items of table {table.name}, later ones with the same key replace {replaced:,}"
+        )
+    return list(by_key.values())

@@ -1,0 +1,159 @@
+"""The policies that users give: as objects, as files, or as a role or function of a template."""
+
+import os
+from collections import Counter
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from functools import partial
+from pathlib import Path
+from typing import Any, NamedTuple
+
+import orjson
+
+from trinamo.gateway.caller import DEFAULT_ACCOUNT
+from trinamo.model.settings.policy_documents import repetition_in
+from trinamo.permissions.principals import read_principal
+from trinamo.templates import Declared, Given, guarded, read_declaration
+from trinamo.templates.cloudformation import Template
+from trinamo.templates.cloudformation.roles import FUNCTIONS, ROLE, read_role, resources_of
+from trinamo.templates.documents import parse, read_source
+
+Tree = dict[str, Any]
+GivenPolicy = Declared | Sequence[Declared]
+"""A policy or a template, as an object, a JSON text or a path; or a list of policies."""
+
+
+def describe_principal(
+    policy: GivenPolicy, *, role: str | None = None, parameters: Mapping[str, str] | None = None, **more: Any
+) -> Tree:
+    """Return the body of `POST /_trinamo/credentials`. `more` are its other members. Raises `ValueError` with one line."""
+    documents = _documents(policy)
+    if documents is None:
+        described = _of_template(_parsed(policy), role, parameters or {})
+        if (account := more.get("account")) is not None:
+            described = orjson.loads(
+                orjson.dumps(described).replace(f":{DEFAULT_ACCOUNT}:".encode(), f":{account}:".encode())
+            )
+    elif role is not None:
+        raise ValueError(f"{_name(policy)} is no template, so it has no role {role}")
+    else:
+        described = {"policy": documents}
+    if (boundary := more.pop("boundary", None)) is not None:
+        described["boundary"] = _documents([boundary] if not isinstance(boundary, list | tuple) else boundary)
+    described |= {name: value for name, value in more.items() if value is not None}
+    try:
+        read_principal(described, DEFAULT_ACCOUNT)
+    except ValueError as error:
+        raise ValueError(f"{policy}: {error}" if _is_path(policy) else str(error)) from None
+    return described
+
+
+def _is_path(given: object) -> bool:
+    return isinstance(given, os.PathLike) or (
+        isinstance(given, str) and not given.lstrip().startswith(("{", "["))
+    )
+
+
+def _name(given: object) -> str:
+    return str(given) if _is_path(given) else "the policy"
+
+
+def _parsed(given: Any) -> Any:
+    """Return the tree of a JSON text, and anything else as it is."""
+    if not isinstance(given, str) or _is_path(given):
+        return given
+    if (reason := repetition_in(given)) is not None:
+        raise ValueError(f"the policy: {reason}")
+    try:
+        return orjson.loads(given)
+    except orjson.JSONDecodeError as error:
+        raise ValueError(f"the policy is not JSON: {error}") from None
+
+
+def _read(path: Path) -> Any:
+    source = read_source(path)
+    tree = parse(source)
+    is_template = isinstance(tree, dict) and "Resources" in tree  # IAM never sees its text
+    if not is_template and (reason := repetition_in(source.text)) is not None:
+        raise ValueError(f"{path}: {reason}")
+    return tree
+
+
+def _documents(given: Any, *, in_list: bool = False) -> list[Any] | None:
+    """Return the policies that are given, None for a template."""
+    tree = _parsed(given)
+    if _is_path(given):
+        tree = {"Resources": {}} if Path(given).is_dir() else _read(Path(given))
+    if isinstance(tree, list | tuple) and not in_list:
+        if _is_path(given) and not all(isinstance(each, dict) for each in tree):
+            raise ValueError(f"{given}: this is no policy")
+        return [document for each in tree for document in _documents(each, in_list=True) or ()]
+    match tree:
+        case {"PolicyDocument": document} | {"PolicyVersion": {"Document": document}}:  # of `aws iam get-…`
+            return [document]
+        case {"Statement": _}:
+            return [dict(tree)]
+        case {"Resources": _} | {"service": _} | {"functions": _} if not in_list:
+            return None
+    kinds = "a policy, which has a Statement" + (
+        "" if in_list else ", nor a template of CloudFormation, SAM or Serverless"
+    )
+    raise ValueError(f"{_name(given)}: this is not {kinds}")
+
+
+def _of_template(template: Declared, wanted: str | None, parameters: Mapping[str, str]) -> Tree:
+    name = str(template) if _is_path(template) else "the template"
+    found = read_declaration(template, Given(parameters, os.environ))
+    described: Tree = {}
+
+    def read() -> None:
+        exports: dict[str, str] = {}
+        for stack in found.stacks if len(found.stacks) > 1 else ():
+            exports |= stack.exports()
+        for stack in found.stacks:
+            stack.imports = exports
+        choices = [each for stack in found.stacks for each in _choices_in(stack)]
+        described.update(_chosen(name, wanted, choices).read())
+
+    guarded(name, read)
+    return described
+
+
+class _Choice(NamedTuple):
+    """A function or role of a stack."""
+
+    stack: str
+    logical_id: str
+    is_function: bool
+    read: Callable[[], Tree]
+
+    @property
+    def names(self) -> tuple[str, str]:
+        return self.logical_id, f"{self.stack}/{self.logical_id}"
+
+
+def _choices_in(stack: Template) -> Iterator[_Choice]:
+    name = Path(stack.source.name).name.partition(".")[0] if stack.resource is None else stack.stack_name()
+    for function, read in stack.functions().items():
+        yield _Choice(name, function, True, read)
+    for logical_id, resource in resources_of(stack, *FUNCTIONS, ROLE):
+        yield _Choice(
+            name, logical_id, resource["Type"].value != ROLE, partial(read_role, logical_id, resource)
+        )
+
+
+def _chosen(template: str, wanted: str | None, choices: list[_Choice]) -> _Choice:
+    """Return the one that is meant. CDK appends eight characters to the ids that its users write."""
+    if wanted is None:
+        meant = [each for each in choices if each.is_function] or choices
+    else:
+        meant = [each for each in choices if wanted in each.names]
+        meant = meant or [each for each in choices if wanted in (name[:-8] for name in each.names)]
+    if len(meant) == 1:
+        return meant[0]
+    if not choices:
+        raise ValueError(f"{template} has no function and no role")
+    problem = "has several functions or roles: choose one" if meant else f"has no function or role {wanted}"
+    counts = Counter(each.logical_id for each in choices)
+    shown = choices if wanted is None else meant or choices
+    known = (each.names[counts[each.logical_id] > 1] for each in shown)
+    raise ValueError(f"{template} {problem}; there are {', '.join(known)}")

@@ -1,0 +1,241 @@
+"""The state of reading one declaration: what is given, what was found, what was left out, and how much work remains.
+
+1. Only what a table or a trigger needs is evaluated.
+2. Nothing is left out without a note.
+3. Evaluation ends: it has `STEPS_MAX` steps, and nothing may depend on itself.
+"""
+
+from collections.abc import Hashable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any, Final, NamedTuple
+
+import attrs
+
+from trinamo.gateway.caller import DEFAULT_ACCOUNT
+from trinamo.gateway.http.protocol import DEFAULT_REGION, caller_of
+from trinamo.model.tables.specs import TableAddress
+from trinamo.server.init.source import Source, Unbounded, Unresolved
+from trinamo.templates.documents import parse, read_source
+
+Request = dict[str, Any]
+
+STEPS_MAX: Final = 100_000  # a table takes about 100
+TABLES_MAX: Final = 2_500  # DynamoDB: the quota of a Region
+REGION_VARIABLES: Final = ("AWS_REGION", "AWS_DEFAULT_REGION")
+_CHARACTERS_OF_A_STEP: Final = 100
+
+
+class DeclaredTable(NamedTuple):
+    """A CreateTable request, perhaps with settings of other operations (`settings.split_request`), and the Region if one is named."""
+
+    source: Source
+    request: Request
+    region: str | None = None
+
+
+class DeclaredItems(NamedTuple):
+    """Items of a table. `optional` ones are left out if the table is not declared."""
+
+    source: Source
+    table: str
+    rows: list[Request]
+    optional: bool
+
+
+class DeclaredScaling(NamedTuple):
+    """A request of Application Auto Scaling about a table."""
+
+    source: Source
+    table: str
+    region: str | None
+    operation: str
+    request: Request
+
+
+class DeclaredReplica(NamedTuple):
+    """A replica in `region` of a table in `table_region`. `settings` are members of a declared table, None for a witness."""
+
+    source: Source
+    table: str
+    table_region: str | None
+    region: str
+    settings: Request | None
+    strong: bool = False
+    updates: Sequence[tuple[str, Request]] = ()
+    """Further operations, in its own Region."""
+
+
+@attrs.frozen
+class DeclaredTrigger:
+    """An event source mapping. `names` are those of its function, and `settings` members of CreateEventSourceMapping."""
+
+    source: Source
+    table: str
+    names: tuple[str, ...]
+    settings: Request
+
+
+@attrs.define
+class Declaration:
+    """What a file or directory declares. `skipped` has the reasons why parts that may have tables were not read."""
+
+    tables: list[DeclaredTable] = attrs.field(factory=list)
+    items: list[DeclaredItems] = attrs.field(factory=list)
+    triggers: list[DeclaredTrigger] = attrs.field(factory=list)
+    scaling: list[DeclaredScaling] = attrs.field(factory=list)
+    replicas: list[DeclaredReplica] = attrs.field(factory=list)
+    notes: list[str] = attrs.field(factory=list)
+    skipped: list[str] = attrs.field(factory=list)
+    stacks: list[Any] = attrs.field(factory=list, eq=False, repr=False)
+    """The `Template` of each stack, from which roles can be read."""
+
+    def extend(self, other: "Declaration") -> None:
+        """Add all that another one has."""
+        for field in attrs.fields(Declaration):
+            getattr(self, field.name).extend(getattr(other, field.name))
+
+
+@attrs.frozen
+class Given:
+    """What the user gives. `region` overrides that of the files. Triggers are only read if they are wanted.
+
+    `unnamed` is the name for a CreateTable request without one.
+    """
+
+    parameters: Mapping[str, str]
+    environment: Mapping[str, str] = attrs.field(factory=dict, repr=False)
+    region: str | None = None
+    wants_triggers: bool = False
+    unnamed: str | None = None
+
+
+@attrs.define
+class Reading:
+    """Collects a declaration."""
+
+    given: Given
+    found: Declaration = attrs.field(factory=Declaration)
+    included: set[Path] = attrs.field(factory=set)
+    _documents: dict[Path, tuple[Source, Any]] = attrs.field(factory=dict)
+    _entered: set[Hashable] = attrs.field(factory=set)
+    _steps: int = 0
+    _characters: int = 0  # less than those of a step
+    matching_seconds: float = 0
+    """The CPU time that regular expressions of the user have taken."""
+
+    def region(self, named: object = None) -> str | None:
+        """Return the Region of tables for which a file names this one. None if nothing names one."""
+        given = self.given
+        candidates = (
+            given.region,
+            given.parameters.get("AWS::Region"),
+            named,
+            *map(given.environment.get, REGION_VARIABLES),
+        )
+        for each in candidates:
+            if isinstance(each, str) and each:
+                if caller_of("", each):
+                    return each
+                self.note(f"{each!r} is not the name of a Region; it is left out")
+        return None
+
+    def require(self, name: str, source: Source, reason: str) -> str:
+        """Return the parameter that stands for a value which is not known here. Raises `Unresolved`."""
+        if name not in self.given.parameters:
+            raise Unresolved(f"{source}: {reason}: {advice(name)}")
+        return self.given.parameters[name]
+
+    def add_table(self, source: Source, request: Request, region: str | None) -> None:
+        """Add a table that was found."""
+        self.found.tables.append(DeclaredTable(source, request, region))
+
+    def note(self, line: str) -> None:
+        """Tell the user something that does not keep the tables from being created."""
+        self.found.notes.append(line)
+
+    def include(self, path: Path, *, yaml_1_2: bool = False) -> tuple[Source, Any]:
+        """Return the place and the tree of a file that another one names. Raises `ValueError`."""
+        key = path.resolve()
+        if key not in self._documents:
+            source = read_source(path)
+            self._documents[key] = source, parse(source, yaml_1_2=yaml_1_2)
+            self.included.add(key)
+        return self._documents[key]
+
+    def spend(self, source: Source, steps: int = 1) -> None:
+        """Count steps of evaluation. Raises `Unbounded`."""
+        self._steps += steps
+        if self._steps > STEPS_MAX:
+            raise Unbounded(f"{source}: this expands to more than {STEPS_MAX:,} values")
+
+    def spend_text(self, source: Source, length: int) -> None:
+        """Count characters as steps. Raises `Unbounded`."""
+        steps, self._characters = divmod(self._characters + length, _CHARACTERS_OF_A_STEP)
+        self.spend(source, steps)
+
+    def join(self, source: Source, separator: str, parts: list[str]) -> str:
+        """Return a text of parts. Its length counts as steps, since texts can double with each reference."""
+        self.spend_text(source, sum(map(len, parts)) + len(separator) * len(parts))
+        return separator.join(parts)
+
+    @contextmanager
+    def evaluating(self, key: Hashable, source: Source, what: str) -> Iterator[None]:
+        """Raise `Unbounded` if the block is entered again with the same key."""
+        if key in self._entered:
+            raise Unbounded(f"{source}: {what} refers to itself")
+        self.spend(source)
+        self._entered.add(key)
+        try:
+            yield
+        finally:
+            self._entered.remove(key)
+
+    @contextmanager
+    def optional(self, what: str) -> Iterator[None]:
+        """End the block with a note if it fails: for a setting that a table can do without."""
+        try:
+            yield
+        except Unbounded:
+            raise
+        except ValueError as error:
+            self.note(f"{error}; {what} is left out")
+
+    @contextmanager
+    def part(self) -> Iterator[None]:
+        """End the block with its reason if it fails: for a part that another file includes."""
+        try:
+            yield
+        except Unbounded:
+            raise
+        except ValueError as error:
+            self.found.skipped.append(str(error))
+
+
+def advice(name: str) -> str:
+    """Return how to give a parameter."""
+    return f"give it as a parameter (--parameter {name}=…)"
+
+
+def table_arn(region: str | None, name: str) -> str:
+    """Return the ARN that a table has here."""
+    return TableAddress(DEFAULT_ACCOUNT, region or DEFAULT_REGION, name).arn
+
+
+def members(value: Any, source: Source) -> Mapping[Any, Any]:
+    """Return an object, which is empty if the value is missing. Raises `ValueError`."""
+    if value is not None and not isinstance(value, Mapping):
+        raise ValueError(f"{source}: this is not an object")
+    return {} if value is None else value
+
+
+def text_of(value: Any, source: Source) -> str:
+    """Return a scalar as the text that the tools make of it. Raises `ValueError`."""
+    if isinstance(value, Unresolved):
+        raise value
+    if isinstance(value, bool):
+        return "true" if value else "false"
+    if not isinstance(value, str | int | float):
+        kind = "null" if value is None else "an object" if isinstance(value, Mapping) else "a list"
+        raise ValueError(f"{source}: this is {kind}, where a text is needed")
+    return str(value)

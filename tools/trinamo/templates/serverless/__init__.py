@@ -1,0 +1,166 @@
+"""Tables and `stream` events in the configuration of the Serverless Framework. Its resources are CloudFormation's.
+
+Of its sibling packages it may import `cloudformation`.
+"""
+
+from collections.abc import Callable, Iterator, Mapping
+from functools import partial
+from typing import Any, Final
+
+import attrs
+import orjson
+
+from trinamo.server.init.source import Source
+from trinamo.templates.cloudformation import Node, Template, read_stack
+from trinamo.templates.reading import Reading, Request, members
+from trinamo.templates.serverless.variables import LazyList, LazyObject, Variables
+from trinamo.templates.settings import add_trigger, table_of_stream
+
+_SECTIONS: Final = ("Resources", "Parameters", "Conditions", "Mappings", "extensions")
+_STREAM_SETTINGS: Final = {
+    "batchSize": "BatchSize",
+    "batchWindow": "MaximumBatchingWindowInSeconds",
+    "bisectBatchOnFunctionError": "BisectBatchOnFunctionError",
+    "enabled": "Enabled",
+    "maximumRecordAgeInSeconds": "MaximumRecordAgeInSeconds",
+    "maximumRetryAttempts": "MaximumRetryAttempts",
+    "parallelizationFactor": "ParallelizationFactor",
+    "startingPosition": "StartingPosition",
+    "tumblingWindowInSeconds": "TumblingWindowInSeconds",
+}
+_BATCH_SIZE: Final = 10  # the framework's default; Lambda's is 100
+
+
+@attrs.frozen(eq=False)
+class _Merged(Mapping[Any, Any]):
+    """The parts of `resources`, merged as the framework does it: objects by their members, and else the last one counts."""
+
+    parts: list[LazyObject]
+    source: Source | None = None
+
+    def __getitem__(self, name: Any) -> Any:
+        objects: list[LazyObject] = []
+        for value in (part[name] for part in reversed(self.parts) if name in part):
+            if isinstance(value, LazyObject):
+                objects.insert(0, value)
+            elif objects:
+                break
+            else:
+                return value
+        if not objects:
+            raise KeyError(name)
+        return _Merged(objects, objects[0].source) if objects[1:] else objects[0]
+
+    def __contains__(self, name: object) -> bool:
+        return any(name in part for part in self.parts)
+
+    def __iter__(self) -> Iterator[Any]:
+        return iter(dict.fromkeys(name for part in self.parts for name in part))
+
+    def __len__(self) -> int:
+        return len(set(iter(self)))
+
+
+def read_service(reading: Reading, source: Source, tree: Request, resources: Any = None) -> None:
+    """Read a configuration, or only the `resources` of a file that one includes. Raises `ValueError`."""
+    variables = Variables(reading, source, tree)
+    region = reading.region()
+    with reading.optional("the Region"):
+        region = variables.region()
+
+    def stack_name() -> str:
+        return str(
+            variables.lookup("provider", "stackName")
+            or f"{variables.service() or 'stack'}-{variables.stage()}"
+        )
+
+    sections: dict[str, list[Any]] = {name: [] for name in _SECTIONS}
+    place = source.at("resources") if resources is None else source
+    for part in _objects(variables, resources or tree.get("resources"), place):
+        for name, found in sections.items():
+            found += _objects(variables, part.written.get(name), part.source.at(name))
+    merged = {name: _Merged(found) for name, found in sections.items()}
+    template = Template(reading, place, merged, region, stack_name)
+    template.functions = partial(_functions, template, variables, source, tree)
+    read_stack(template)
+    for name in merged["extensions"]:
+        if name in template.resources:  # the others are resources that the framework makes
+            reading.note(f"{place}: the extension of {name} is left out")
+    if reading.given.wants_triggers:
+        with reading.optional("a part of the functions"):
+            for functions in _objects(
+                variables, tree.get("functions"), source.at("functions"), of_tables=False
+            ):
+                for name in functions:
+                    with reading.optional(f"an event of {name}"):
+                        _read_events(template, str(name), functions[name])
+    with reading.optional("the seed"):
+        for plugin in ("dynamodb", "serverless-dynamodb"):
+            if isinstance(tree.get("custom"), dict) and variables.lookup("custom", plugin, "seed"):
+                place = source.at("custom", plugin, "seed")
+                reading.note(
+                    f"{place}: these items are left out: `trinamo import TABLE FILE --plain` reads them"
+                )
+
+
+def _functions(
+    template: Template, variables: Variables, source: Source, tree: Request
+) -> dict[str, Callable[[], Request]]:
+    from trinamo.templates.serverless.roles import read_function_role
+
+    parts = _objects(variables, tree.get("functions"), source.at("functions"), of_tables=False)
+    return {
+        str(name): partial(read_function_role, template, variables, source, functions, name)
+        for functions in parts
+        for name in functions
+    }
+
+
+def _objects(
+    variables: Variables, written: Any, source: Source, *, of_tables: bool = True
+) -> Iterator[LazyObject]:
+    """Yield the objects of a section, which is one or a list of them. Those that have no value here are skipped."""
+    reading = variables.reading
+    found = None
+    with reading.part() if of_tables else reading.optional("this part"):
+        found = variables.resolve(written, source)
+        if not isinstance(found, LazyList):
+            members(found, source)
+    if isinstance(found, LazyObject):
+        yield found
+    elif isinstance(found, LazyList):
+        with reading.evaluating(id(found.written), source, "this list"):
+            for number, each in enumerate(found.written):
+                yield from _objects(variables, each, found.source.at(number), of_tables=of_tables)
+
+
+def _read_events(template: Template, name: str, function: Any) -> None:
+    events = function.get("events") if isinstance(function, Mapping) else None
+    if not isinstance(events, LazyList):
+        return
+    for number in range(len(events)):
+        with template.reading.optional(f"an event of {name}"):
+            if isinstance(event := events[number], LazyObject) and "stream" in event:
+                _read_stream(name, Node(template, event["stream"], event.source.at("stream")))
+
+
+def _read_stream(name: str, stream: Node) -> None:
+    reading = stream.template.reading
+    if isinstance(stream.value, str):
+        stream = Node(stream.template, {"arn": stream.value}, stream.source)
+    table = None if stream["type"].value == "kinesis" else table_of_stream(stream["arn"].evaluate())
+    if table is None:
+        return
+    settings: Request = {"BatchSize": _BATCH_SIZE, "StartingPosition": "TRIM_HORIZON"}
+    for written, member in _STREAM_SETTINGS.items():
+        if (value := stream[written].evaluate()) is not None:
+            settings[member] = value
+    if response := stream["functionResponseType"].evaluate():
+        settings["FunctionResponseTypes"] = [response]
+    if patterns := stream["filterPatterns"].evaluate():
+        settings["FilterCriteria"] = {
+            "Filters": [{"Pattern": orjson.dumps(each).decode()} for each in patterns]
+        }
+    if stream["destinations"].value is not None:
+        reading.note(f"{stream['destinations'].source}: a trigger sends nothing to this destination")
+    add_trigger(reading, stream.source, table, [name], settings)

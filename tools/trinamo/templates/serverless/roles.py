@@ -1,0 +1,64 @@
+"""The policies with which the functions of a service of the Serverless Framework run."""
+
+from collections.abc import Mapping
+from typing import Any
+
+from trinamo.permissions.policies import VERSION
+from trinamo.server.init.source import Source
+from trinamo.templates.cloudformation import Node, Template, aws_policies
+from trinamo.templates.cloudformation.roles import (
+    ROLE,
+    ROLE_OF_SERVICE,
+    allowing,
+    attached,
+    document_of,
+    managed,
+    read_role,
+    resources_of,
+)
+from trinamo.templates.reading import table_arn
+from trinamo.templates.serverless.variables import Variables
+from trinamo.templates.settings import table_of_stream
+
+
+def read_function_role(
+    template: Template, variables: Variables, source: Source, functions: Mapping[str, Any], name: str
+) -> dict[str, Any]:
+    """Return the `policy`, `boundary` and `principal` of a function. Raises `ValueError`."""
+    provider = Node(template, variables.lookup("provider"), source.at("provider"))
+    function = Node(template, functions[name], source.at("functions", name))
+    shared = provider["iam"]["role"].chosen()
+    for role in (function["role"].chosen(), provider["role"].chosen(), shared):
+        if isinstance(role.value, str):
+            for logical_id, resource in resources_of(template, ROLE):
+                if logical_id == role.value.rpartition("/")[2]:
+                    return read_role(logical_id, resource)
+            raise ValueError(f"{role.source}: the role {role.value} is not in this file: give its policy")
+    own = [
+        each
+        for each in (function["iamRoleStatements"], function["iam"]["role"]["statements"])
+        if each.value is not None
+    ]
+    inherits = function["iamRoleStatementsInherit"].value or function["iam"]["inheritStatements"].value
+    lists = own + ([] if own and not inherits else [shared["statements"], provider["iamRoleStatements"]])
+    documents = [
+        document_of(Node(template, {"Version": VERSION, "Statement": each.value}, each.source), name)
+        for each in lists
+        if each.value is not None
+    ]
+    for arns in () if own else (shared["managedPolicies"], provider["iamManagedPolicies"]):
+        documents += [each for arn in arns.elements() for each in managed(arn)]
+    for event in function["events"].elements():
+        stream = event["stream"].chosen()
+        arn = stream["arn"].evaluate() if isinstance(stream.value, Mapping) else stream.value
+        if arn is not None and (table := table_of_stream(arn)) is not None:
+            documents.append(allowing(name, table_arn(template.region, table), aws_policies.STREAM_CONNECTOR))
+    found = {
+        "policy": documents if own else [*documents, *attached(template, ROLE_OF_SERVICE)],
+        "principal": name,
+    }
+    of_shared = shared["permissionsBoundary"], provider["rolePermissionsBoundary"]
+    for boundary in (function["iamPermissionsBoundary"],) if own else of_shared:
+        if boundary.chosen().value is not None:
+            return found | {"boundary": list(managed(boundary))}
+    return found

@@ -1,0 +1,168 @@
+"""What the formats have in common: the types of settings, tags, and the settings of triggers."""
+
+import re
+from collections.abc import Callable, Iterable
+from copy import deepcopy
+from typing import Any, Final
+
+from trinamo.model.requests.errors import ApiError
+from trinamo.model.requests.shapes import read_request
+from trinamo.model.settings.tags import tags
+from trinamo.model.tables.create_table import CREATE_TABLE, table_spec
+from trinamo.server.init.source import Source
+from trinamo.server.init.tables import LATEST_STREAM
+from trinamo.templates.reading import DeclaredTrigger, Reading, Request, text_of
+
+TIME_TO_LIVE: Final = "TimeToLiveSpecification"
+RECOVERY: Final = "PointInTimeRecoverySpecification"
+INSIGHTS: Final = "ContributorInsightsSpecification"
+
+TRIGGER_SETTINGS: Final = (
+    "BatchSize",
+    "BisectBatchOnFunctionError",
+    "Enabled",
+    "FilterCriteria",
+    "FunctionResponseTypes",
+    "MaximumBatchingWindowInSeconds",
+    "MaximumRecordAgeInSeconds",
+    "MaximumRetryAttempts",
+    "ParallelizationFactor",
+    "StartingPosition",
+    "TumblingWindowInSeconds",
+)
+
+_OF_STREAM: Final = {"Tags": ("TagResource", "Tags"), "ResourcePolicy": ("PutResourcePolicy", "Policy")}
+_DISPENSABLE: Final = (
+    "DeletionProtectionEnabled",
+    "OnDemandThroughput",
+    "ResourcePolicy",
+    "SSESpecification",
+    "TableClass",
+    "WarmThroughput",
+)
+_NUMBER: Final = re.compile(r".*(Units|PerSecond|InDays|InSeconds|Attempts)|BatchSize|Dimensions|.*Factor")
+_BOOLEAN: Final = re.compile(r".*Enabled|BisectBatchOnFunctionError")
+_TRUTH: Final = {"true": True, "yes": True, "on": True, "false": False, "no": False, "off": False}
+_TEXT: Final = ("AttributeName", "IndexName", "TableName")
+_STREAM_ARN: Final = re.compile(r"arn:[^:]*:dynamodb:[^:]*:[^:]*:table/([^/]+)/stream/")
+
+
+def typed(value: Any, name: object = "") -> Any:
+    """Return settings with the types that the API needs. Parameters are texts, and the tools convert them."""
+    if isinstance(value, dict):
+        return {member: typed(each, member) for member, each in value.items() if each is not None}
+    if isinstance(value, list):
+        return [typed(each) for each in value]
+    if isinstance(value, str):
+        if _NUMBER.fullmatch(str(name)) and re.fullmatch(r"\s*-?[0-9]{1,18}\s*", value):
+            return int(value)
+        if _BOOLEAN.fullmatch(str(name)) and value.lower() in _TRUTH:
+            return _TRUTH[value.lower()]
+    return str(value) if name in _TEXT and type(value) in (int, float) else value
+
+
+def split_request(request: Request) -> tuple[Request, list[tuple[str, Request]]]:
+    """Return the CreateTable request of a declared table, and the operations that make its other settings."""
+    creation, table = dict(request), {"TableName": request["TableName"]}
+    updates = []
+    for member, operation in ((TIME_TO_LIVE, "UpdateTimeToLive"), (RECOVERY, "UpdateContinuousBackups")):
+        setting = creation.pop(member, None)
+        if setting is not None and not _is_off(member, setting):
+            updates.append((operation, {**table, member: setting}))
+    if isinstance(stream := creation.get("StreamSpecification"), dict):
+        creation["StreamSpecification"] = stream = dict(stream)
+        for member, (operation, parameter) in _OF_STREAM.items():
+            if member in stream:
+                updates.append((operation, {"ResourceArn": LATEST_STREAM, parameter: stream.pop(member)}))
+    watched = [(table, creation.pop(INSIGHTS, None))]
+    indexes = creation.get("GlobalSecondaryIndexes")
+    if isinstance(indexes, list) and all(isinstance(index, dict) for index in indexes):
+        creation["GlobalSecondaryIndexes"] = indexes = [dict(index) for index in indexes]
+        watched += [
+            ({**table, "IndexName": index.get("IndexName")}, index.pop(INSIGHTS, None)) for index in indexes
+        ]
+    for subject, setting in watched:
+        if isinstance(setting, dict) and setting.get("Enabled"):
+            mode = {"ContributorInsightsMode": setting["Mode"]} if "Mode" in setting else {}
+            updates.append(
+                ("UpdateContributorInsights", {**subject, "ContributorInsightsAction": "ENABLE", **mode})
+            )
+    return creation, updates
+
+
+def _is_off(member: str, setting: Any) -> bool:
+    if not isinstance(setting, dict):
+        return False
+    return not (
+        setting.get("Enabled", True) if member == TIME_TO_LIVE else setting.get("PointInTimeRecoveryEnabled")
+    )
+
+
+def without_refused(reading: Reading, source: Source, request: Request) -> Request:
+    """Return a request without the settings that CreateTable would refuse, and that a table can do without."""
+    optional = [name for name in _DISPENSABLE if name in request]
+    needed = {name: value for name, value in request.items() if name not in optional}
+    if not optional or _refusal(needed) is not None:
+        return request
+    for name in optional:
+        if (error := _refusal({**needed, name: request[name]})) is None:
+            needed[name] = request[name]
+        else:
+            reading.note(f"{source}: {error}; {name} of table {request['TableName']} is left out")
+    return needed
+
+
+def _refusal(request: Request) -> ApiError | None:
+    try:
+        table_spec(read_request(CREATE_TABLE, deepcopy(request)))
+    except ApiError as error:
+        return error
+    return None
+
+
+def key_schema(partition: Iterable[Any], sort: Iterable[Any]) -> list[Request]:
+    """Return the KeySchema with these attributes. Empty names stand for none."""
+    roles = (("HASH", partition), ("RANGE", sort))
+    return [{"AttributeName": name, "KeyType": role} for role, names in roles for name in names if name]
+
+
+def read_tags(
+    reading: Reading,
+    source: Source,
+    written: Iterable[Any],
+    evaluate: Callable[[Any], tuple[Any, Any] | None],
+) -> list[Request]:
+    """Return the tags that have a valid value here. `evaluate` returns the key and value of one, or None."""
+    found: dict[str, Request] = {}
+    for each in written:
+        with reading.optional("this tag"):
+            if (pair := evaluate(each)) is None:
+                continue
+            key, value = pair
+            tag = {"Key": text_of(key, source), "Value": "" if value is None else text_of(value, source)}
+            try:
+                tags([tag])
+            except ApiError as error:
+                raise ValueError(f"{source}: {error}") from None
+            found[tag["Key"]] = tag
+    return list(found.values())
+
+
+def table_of_stream(arn: Any) -> str | None:
+    """Return the name of the table with this stream. None for another source of events, such as a queue."""
+    match = _STREAM_ARN.match(arn) if isinstance(arn, str) else None
+    return match and match[1]
+
+
+def function_name(arn: str) -> str:
+    """Return the name of a function that is given by its name or ARN, perhaps with an alias."""
+    return arn.rpartition(":function:")[2].partition(":")[0]
+
+
+def add_trigger(
+    reading: Reading, source: Source, table: str, names: Iterable[str], settings: Request
+) -> None:
+    """Add an event source mapping, unless it is disabled."""
+    settings = typed(settings)
+    if settings.pop("Enabled", True):
+        reading.found.triggers.append(DeclaredTrigger(source, table, tuple(dict.fromkeys(names)), settings))

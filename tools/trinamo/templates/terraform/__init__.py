@@ -1,0 +1,148 @@
+"""Tables, their items and event source mappings in Terraform's configurations.
+
+    files → syntax (blocks) → modules (names) → expressions, functions, values → resources (requests)
+
+`states` reads what Terraform has computed itself.
+
+Of its sibling packages it may import none.
+"""
+
+import re
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any, Final
+
+from trinamo.server.init.source import Unresolved
+from trinamo.templates.reading import Reading, members
+from trinamo.templates.terraform.files import (
+    configuration_paths,
+    is_configuration,
+    is_override,
+    read_configuration,
+    read_module,
+)
+from trinamo.templates.terraform.modules import Body, Module, is_table_module, reference
+from trinamo.templates.terraform.replicas import REPLICA, read_replica, read_replica_blocks
+from trinamo.templates.terraform.resources import (
+    ITEM,
+    MAPPING,
+    TABLE,
+    TABLE_ARGUMENTS,
+    is_without_effect,
+    read_item,
+    read_mapping,
+    table_of_module,
+    table_request,
+)
+from trinamo.templates.terraform.scaling import SCALING, read_scaling, read_scaling_of_module
+from trinamo.templates.terraform.syntax import Block
+
+_FUNCTION_LABEL: Final = re.compile(r"(?:aws_lambda_function|module)\.([\w-]+)")
+
+
+def read_directory(reading: Reading, directory: Path) -> None:
+    """Read a root module. Raises `ValueError`."""
+    module = Module(reading, read_module(reading, directory))
+    _read_blocks(module, list(module.files.named.values()))
+
+
+def read_file(reading: Reading, file: Block) -> None:
+    """Read the resources of one file. The files beside it give variables and all else that they refer to."""
+    path = Path(file.source.name)
+    beside = configuration_paths(path.parent) if is_configuration(path) else []
+    beside = [each for each in beside if each.name != path.name]
+    quiet = Reading(reading.given)
+    files = read_module(quiet, path.parent, [each for each in beside if not is_override(each)])
+    if others := [block for key, block in files.named.items() if key[:2] == ("resource", TABLE)]:
+        reading.note(f"{others[0].source}: only the tables of {path} are created: give the directory for all")
+    files.add(file)
+    keys = {block: key for key, block in files.named.items()}
+    for override in filter(is_override, beside):
+        with quiet.part():
+            files.add(read_configuration(quiet, override))
+    for error in quiet.found.skipped:
+        reading.note(f"{error}; this file is left out")
+    _read_blocks(Module(reading, files), [files.named[keys[block]] for block in file.blocks if block in keys])
+
+
+def _read_blocks(module: Module, blocks: list[Block]) -> None:
+    reading = module.reading
+    for block in blocks:
+        kind = block.labels[0] if block.kind == "resource" and block.labels else None
+        if kind == TABLE:
+            for body in _instances(module, block):
+                _read_table(module, body, body)
+                for name in body:
+                    if name not in TABLE_ARGUMENTS and module.parent is None:
+                        reading.note(f"{block.source}: this has no effect here; {name} is left out")
+        elif block.kind == "module":
+            with reading.part():
+                _read_call(module, block)
+        elif kind == ITEM:
+            for body in _optional_instances(module, block):
+                with reading.optional("this item"):
+                    read_item(reading, block.source, body)
+        elif kind == MAPPING and reading.given.wants_triggers:
+            labels = _FUNCTION_LABEL.findall(reference(block.arguments.get("function_name")) or "")
+            for body in _optional_instances(module, block):
+                with reading.optional("this event source mapping"):
+                    read_mapping(reading, block.source, body, labels)
+        elif kind in SCALING:
+            for body in _optional_instances(module, block):
+                with reading.optional("this auto scaling"):
+                    read_scaling(reading, block.source, module.region(body), str(kind), body)
+        elif kind == REPLICA:
+            for body in _optional_instances(module, block):
+                with reading.optional("this replica"):
+                    provider = module.provider(body)
+                    region = body.get("region") or (None if provider is None else provider.get("region"))
+                    read_replica(reading, block.source, region, body, _default_tags(module, body))
+        elif is_without_effect(kind):
+            reading.note(f"{block.source}: this has no effect here; {'.'.join(block.labels)} is left out")
+
+
+def _instances(module: Module, block: Block) -> list[Body]:
+    found = list(module.instances(block).values())
+    if not found and module.parent is None:  # a module for tables has variants, of which it makes one
+        module.reading.note(f"{block.source}: {'.'.join(block.labels)} is not created: it has no instance")
+    return found
+
+
+def _optional_instances(module: Module, block: Block) -> list[Body]:
+    with module.reading.optional(".".join(block.labels)):
+        return list(module.instances(block).values())
+    return []
+
+
+def _read_table(module: Module, body: Body, arguments: Mapping[str, Any]) -> None:
+    reading, source = module.reading, body.block.source
+    request = table_request(reading, source, arguments, _default_tags(module, body))
+    region = module.region(body)
+    reading.add_table(source, request, region)
+    read_replica_blocks(reading, source, arguments, request, region)
+
+
+def _default_tags(module: Module, body: Body) -> dict[str, Any]:
+    reading, source = module.reading, body.block.source
+    tags: dict[str, Any] = {}
+    with reading.optional("default_tags"):
+        provider = module.provider(body)
+        defaults = [] if provider is None else provider.get("default_tags") or []
+        for each in defaults if isinstance(defaults, list) else [defaults]:
+            tags |= members(each.get("tags"), source)
+    return tags
+
+
+def _read_call(module: Module, block: Block) -> None:
+    for call in module.instances(block).values():
+        child = module.child(call)
+        if child is not None:
+            _read_blocks(child, list(child.files.named.values()))
+        elif not is_table_module(call):
+            raise Unresolved(
+                f"{block.source}: the module {call.get('source')} is not installed, and may have tables: run `terraform init`"
+            )
+        elif all(call.get(name) not in (False, "false") for name in ("create_table", "create")):
+            _read_table(module, call, table_of_module(call))
+            with module.reading.optional("this auto scaling"):
+                read_scaling_of_module(module.reading, block.source, module.region(call), call)

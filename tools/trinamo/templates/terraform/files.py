@@ -1,0 +1,121 @@
+"""The files of a Terraform module: its configuration, the values of its variables, and where its modules are."""
+
+import re
+from collections.abc import Iterable
+from pathlib import Path
+from typing import Final
+
+import attrs
+
+from trinamo.server.init.source import Source
+from trinamo.templates.documents import parse, read_source
+from trinamo.templates.reading import Reading, members
+from trinamo.templates.terraform.syntax import (
+    Block,
+    Expression,
+    blocks_of_json,
+    parse_blocks,
+    parse_hcl,
+)
+
+_SUFFIXES: Final = (".tf", ".tofu", ".tf.json", ".tofu.json")
+_BLOCK: Final = re.compile(
+    r'^[ \t]*(?:(?:resource|data|module|variable|provider)(?:[ \t]+"?[\w-]+"?){1,2}|locals|terraform)[ \t]*\{',
+    re.MULTILINE,
+)
+_YAML_MEMBER: Final = re.compile(r"^(?:Resources|resources|service):", re.MULTILINE)
+
+
+@attrs.define(eq=False)
+class Files:
+    """The blocks of a module. The keys of `named` are the kind and the labels of each."""
+
+    directory: Path
+    named: dict[tuple[str, ...], Block] = attrs.field(factory=dict)
+    locals: dict[str, Expression] = attrs.field(factory=dict)
+    providers: list[Block] = attrs.field(factory=list)
+
+    def add(self, file: Block) -> None:
+        """Add the blocks of a file. They hide earlier ones of the same name, and those of an override file change them."""
+        overrides = is_override(Path(file.source.name))
+        for block in file.blocks:
+            key = (block.kind, *block.labels)
+            if block.kind == "locals":
+                self.locals |= block.arguments
+            elif key == ("provider", "aws"):
+                self.providers.insert(0, block)
+            elif overrides and key in self.named:
+                old, kinds = self.named[key], {each.kind for each in block.blocks}
+                blocks = [each for each in old.blocks if each.kind not in kinds] + block.blocks
+                self.named[key] = attrs.evolve(old, arguments=old.arguments | block.arguments, blocks=blocks)
+            else:
+                if key in self.named:  # Terraform refuses this; here no table is lost by it
+                    self.named[(*key, str(len(self.named)))] = self.named[key]
+                self.named[key] = block
+
+
+def is_configuration(path: Path) -> bool:
+    """Return whether Terraform reads a file of this name as part of a module."""
+    return path.name.lower().endswith(_SUFFIXES) and not path.name.startswith(".")
+
+
+def is_override(path: Path) -> bool:
+    """Return whether the blocks of a file change those of the same name in others."""
+    return path.name.partition(".")[0].rpartition("_")[2] == "override"
+
+
+def is_hcl(source: Source) -> bool:
+    """Return whether a file is in Terraform's own syntax."""
+    if source.text.lstrip().startswith(("{", "[")) or _YAML_MEMBER.search(source.text):
+        return False
+    return source.name.lower().endswith((".tf", ".tofu")) or bool(_BLOCK.search(source.text))
+
+
+def configuration_paths(directory: Path) -> list[Path]:
+    """Return the files of a module, with those that override others last."""
+    paths = (path for path in directory.iterdir() if is_configuration(path) and path.is_file())
+    return sorted(paths, key=lambda path: (is_override(path), path))
+
+
+def read_configuration(reading: Reading, path: Path) -> Block:
+    """Return the content of one file. Raises `ValueError`."""
+    source = read_source(path)
+    if path.suffix.lower() == ".json":
+        return blocks_of_json(source, dict(members(parse(source), source)))
+    return parse_blocks(reading, source)
+
+
+def read_module(reading: Reading, directory: Path, paths: Iterable[Path] | None = None) -> Files:
+    """Return the blocks of a directory, or of some files in it. A file with an error is skipped."""
+    files = Files(directory)
+    if not directory.is_dir():
+        raise ValueError(f"{directory}: there is no module here")
+    for path in configuration_paths(directory) if paths is None else paths:
+        with reading.part():
+            files.add(read_configuration(reading, path))
+    return files
+
+
+def read_values(directory: Path) -> dict[str, Expression]:
+    """Return the values of variables in the files that Terraform reads by itself. Raises `ValueError`."""
+    found: dict[str, Expression] = {}
+    patterns = ("terraform.tfvars", "terraform.tfvars.json", "*.auto.tfvars", "*.auto.tfvars.json")
+    for path in (path for pattern in patterns for path in sorted(directory.glob(pattern))):
+        source = read_source(path)
+        if path.suffix == ".json":
+            found |= {
+                name: Expression(each, source.at(name))
+                for name, each in members(parse(source), source).items()
+            }
+        else:
+            found |= parse_hcl(source).arguments
+    return found
+
+
+def module_directory(root: Path, caller: Path, names: list[str], written: str) -> Path | None:
+    """Return the directory of a module: its source if that is a path, or where `terraform init` has put it."""
+    if written.startswith((".", "/")):
+        return caller / written
+    index = root / ".terraform" / "modules" / "modules.json"
+    installed = parse(read_source(index)).get("Modules", []) if index.is_file() else []
+    return next((root / each["Dir"] for each in installed if each.get("Key") == ".".join(names)), None)

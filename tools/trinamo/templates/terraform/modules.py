@@ -1,0 +1,372 @@
+"""A module of Terraform: its variables, locals, resources and the modules that it calls, each evaluated on first use.
+
+Of a resource, the arguments are known, and the ARNs of tables and functions. A parameter with the address of any other
+attribute gives its value: `data.aws_ssm_parameter.table.value`.
+"""
+
+import re
+from collections.abc import Callable, Iterator, Mapping
+from typing import Any, Final
+
+import attrs
+
+from trinamo.gateway.caller import DEFAULT_ACCOUNT
+from trinamo.gateway.http.protocol import DEFAULT_REGION
+from trinamo.model.requests.arns import aws_partition
+from trinamo.server.init.source import Source, Unbounded, Unresolved
+from trinamo.templates.reading import TABLES_MAX, Reading, advice, table_arn
+from trinamo.templates.terraform.expansion import Expansion
+from trinamo.templates.terraform.expressions import Invalid, Scope
+from trinamo.templates.terraform.files import Files, module_directory, read_module, read_values
+from trinamo.templates.terraform.resources import TABLE
+from trinamo.templates.terraform.syntax import Block, Expression, parse_template
+from trinamo.templates.terraform.values import Set, known, number, pairs, text
+
+FUNCTION: Final = "aws_lambda_function"
+TABLE_MODULE: Final = "terraform-aws-modules/dynamodb-table/aws"
+
+_UNKNOWN: Final = object()
+_RANDOM: Final = ("random_id", "random_pet", "random_string", "random_uuid")
+
+
+@attrs.frozen(eq=False)
+class Lookup(Mapping[str, Any]):
+    """An object whose attributes are computed when they are looked at."""
+
+    find: Callable[[str], Any]
+    names: tuple[str, ...] = ()
+
+    def __getitem__(self, name: str) -> Any:
+        return self.find(name)
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(self.names)
+
+    def __len__(self) -> int:
+        return len(self.names)
+
+
+@attrs.frozen(eq=False)
+class Body(Mapping[str, Any]):
+    """The arguments of a block, and lists of the blocks in it, with dynamic ones expanded."""
+
+    block: Block
+    scope: Scope
+
+    def __getitem__(self, name: str) -> Any:
+        if name in self.block.arguments:
+            expression = self.block.arguments[name]
+            with self.scope.reading.evaluating((id(self), name), expression.source, name):
+                value = self.scope.evaluate(expression)
+            if isinstance(value, list | dict):
+                Expansion(self.scope.reading, expression.source).weigh(value)
+            return value
+        if name not in self:
+            raise KeyError(name)
+        return [body for block in self.block.blocks if _name(block) == name for body in self._expand(block)]
+
+    def __contains__(self, name: object) -> bool:
+        return name in self.block.arguments or any(_name(block) == name for block in self.block.blocks)
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(dict.fromkeys([*self.block.arguments, *map(_name, self.block.blocks)]))
+
+    def __len__(self) -> int:
+        return len(list(iter(self)))
+
+    def _expand(self, block: Block) -> Iterator["Body"]:
+        if block.kind != "dynamic":
+            yield Body(block, self.scope)
+            return
+        iterator = reference(block.arguments.get("iterator")) or _name(block)
+        for key, value in _elements(Body(block, self.scope)):
+            scope = self.scope.bind({iterator: {"key": key, "value": value}})
+            yield from (Body(content, scope) for content in block.blocks if content.kind == "content")
+
+
+def _name(block: Block) -> str:
+    return block.labels[0] if block.kind == "dynamic" and block.labels else block.kind
+
+
+def reference(expression: Expression | None) -> str | None:
+    """Return the text of an argument that is a name and no value, such as `aws.west`."""
+    if expression is None:
+        return None
+    if not hasattr(expression.written, "data"):
+        return str(expression.written).replace("False", "false")
+    return "".join(expression.written.scan_values(lambda _: True)).replace('"', "")
+
+
+def _elements(body: Body) -> list[tuple[Any, Any]]:
+    try:
+        found = pairs(body["for_each"])
+    except (KeyError, TypeError):
+        raise Invalid(f"{body.block.source}: for_each needs a list, set or map") from None
+    body.scope.reading.spend(body.block.source, len(found))
+    return found
+
+
+@attrs.define(eq=False)
+class Module:
+    """An instance of a module. `call` is the block of its `parent` that calls it."""
+
+    reading: Reading
+    files: Files
+    parent: "Module | None" = None
+    call: Body | None = None
+    _values: dict[tuple[Any, ...], Any] = attrs.field(factory=dict, init=False)
+
+    def scope(self, source: Source) -> Scope:
+        """Return the scope of this module's expressions."""
+        return Scope(self.reading, self._resolve, source)
+
+    def _once(self, key: tuple[Any, ...], source: Source, what: str, compute: Callable[[], Any]) -> Any:
+        if key not in self._values:
+            with self.reading.evaluating((self, key), source, what):
+                try:
+                    self._values[key] = compute()
+                except Unresolved as error:
+                    self._values[key] = error
+        return known(self._values[key])
+
+    def _resolve(self, name: str, source: Source) -> Any:
+        match name:
+            case "var" | "local":
+                find = self._variable if name == "var" else self._local
+                return Lookup(
+                    lambda each: self._once(
+                        (name, each), source, f"{name}.{each}", lambda: find(each, source)
+                    )
+                )
+            case "path":
+                root = self if self.parent is None else self.parent._resolve(name, source)["root"]
+                here = str(self.files.directory.resolve())
+                return {"module": here, **dict.fromkeys(("root", "cwd"), here if root is self else root)}
+            case "terraform":
+                return {"workspace": self.reading.given.parameters.get("terraform.workspace", "default")}
+            case "module":
+                return Lookup(lambda each: self._referred(("module", each), source))
+            case "data":
+                return Lookup(lambda kind: Lookup(lambda each: self._referred(("data", kind, each), source)))
+        return Lookup(lambda each: self._referred(("resource", name, each), source))
+
+    def _local(self, name: str, source: Source) -> Any:
+        if name not in self.files.locals:
+            return self.reading.require(f"local.{name}", source, f"no file here defines local.{name}")
+        return self.scope(source).evaluate(self.files.locals[name])
+
+    def _variable(self, name: str, source: Source) -> Any:
+        declared = self.files.named.get(("variable", name))
+        arguments = {} if declared is None else declared.arguments
+        scope = self.scope(source)
+        kind = reference(arguments.get("type")) or ""
+        value, is_set = self._given(name, kind, source)
+        if value is None and (not is_set or reference(arguments.get("nullable")) == "false"):
+            if "default" not in arguments:
+                reason = (
+                    f"the variable {name} has no default" if declared else f"no file here declares var.{name}"
+                )
+                value = self.reading.require(name, source, reason)
+            else:
+                value = scope.evaluate(arguments["default"])
+        try:
+            return scope.convert(value, arguments["type"].written) if "type" in arguments else value
+        except (TypeError, ValueError) as error:
+            if isinstance(error, Unbounded | Unresolved):
+                raise
+            raise ValueError(
+                f"{source}: the value of the variable {name} is not of the type {kind}"
+            ) from None
+
+    def _given(self, name: str, kind: str, source: Source) -> tuple[Any, bool]:
+        """Return the value that a variable is given, and whether it is given one."""
+        if self.call is not None:
+            return self.call.get(name), name in self.call
+        given = self.reading.given
+        written = given.parameters.get(name)
+        if written is None:
+            values = self._once(
+                ("values",), source, "a file of values", lambda: read_values(self.files.directory)
+            )
+            if name in values:
+                return self.scope(source).evaluate(values[name]), True
+            written = given.environment.get(f"TF_VAR_{name}")
+        if written is not None and kind != "string" and written.lstrip().startswith(("[", "{")):
+            return self.scope(source).evaluate(
+                Expression(parse_template(f"${{{written}}}", source), source)
+            ), True
+        return written, written is not None
+
+    def instances(self, block: Block) -> dict[Any, Body]:
+        """Return the instances of a resource or a module, by their keys. Without `count` or `for_each`, the key is None."""
+        found: dict[Any, Body] = self._once(
+            ("instances", block), block.source, ".".join(block.labels), lambda: self._instances(block)
+        )
+        return found
+
+    def _instances(self, block: Block) -> dict[Any, Body]:
+        single = Body(block, self.scope(block.source))
+        if "for_each" in single:
+            collection = single["for_each"]
+            if isinstance(collection, list) and not isinstance(collection, Set):  # a set in a JSON file
+                elements = [(each, each) for each in Set(collection)]
+            else:
+                elements = _elements(single)
+            count, names = (
+                len(elements),
+                ((key, {"each": {"key": key, "value": value}}) for key, value in elements),
+            )
+        elif "count" in single:
+            written = single["count"]
+            try:
+                count = int(written if isinstance(written, bool) else number(written))
+            except (TypeError, ValueError, OverflowError):
+                raise Invalid(f"{block.source}: count needs a number") from None
+            names = ((index, {"count": {"index": index}}) for index in range(count))
+        else:
+            return {None: single}
+        if count > TABLES_MAX:
+            raise Unbounded(f"{block.source}: this has more than {TABLES_MAX:,} instances")
+        self.reading.spend(block.source, count)
+        return {key: Body(block, single.scope.bind(bound)) for key, bound in names}
+
+    def _referred(self, key: tuple[str, ...], source: Source) -> Any:
+        """Return a resource, data source or module as expressions see it: an object, or a list or map of them."""
+        block = self.files.named.get(key)
+        if block is None:
+            return Lookup(lambda name: self._attribute(key, None, name, source))
+
+        def instance(body: Body) -> Lookup:
+            return Lookup(lambda name: self._attribute(key, body, name, source), tuple(body))
+
+        found = {each: instance(body) for each, body in self.instances(block).items()}
+        self.reading.spend(source, len(found) // 10)
+        return list(found.values()) if "count" in block.arguments else found.get(None, found)
+
+    def _attribute(self, key: tuple[str, ...], body: Body | None, name: str, source: Source) -> Any:
+        address = ".".join((*key, name)).removeprefix("resource.")
+        if address in self.reading.given.parameters:
+            return self.reading.given.parameters[address]
+        kind = "module" if key[0] == "module" else key[1]
+        match kind, name:
+            case "aws_caller_identity", "account_id" | "id":
+                return DEFAULT_ACCOUNT
+            case "aws_partition", "partition" | "id":
+                return aws_partition(self.region(body) or DEFAULT_REGION)
+            case "aws_region", "name" | "region" | "id":
+                return self.region(body) or DEFAULT_REGION
+        if body is None:
+            return self.reading.require(
+                address, source, f"no file here declares {address.rpartition('.')[0]}"
+            )
+        if kind == "module":
+            value = self._output(body, name, source)
+        elif kind in _RANDOM and name not in body:
+            value = str(body.get("prefix") or "") + key[2].replace("_", "-")
+            self.reading.note(
+                f"{source}: {address} is random, so {value!r} stands for it; or {advice(address)}"
+            )
+        else:
+            value = self._computed(kind, body, name) or body.get(name, _UNKNOWN)
+        if value is _UNKNOWN:
+            reason = "is of a module that is not installed" if kind == "module" else "is only known on AWS"
+            return self.reading.require(address, source, f"{address} {reason}")
+        return value
+
+    def _computed(self, kind: str, body: Body, name: str) -> str | None:
+        if kind == TABLE and name in ("id", "arn", "stream_arn"):
+            table = text(body["name"])
+            arn = table_arn(self.region(body), table)
+            return {"id": table, "arn": arn, "stream_arn": f"{arn}/stream/latest"}[name]
+        if kind == FUNCTION and name in ("id", "arn", "qualified_arn"):
+            return text(body["function_name"])
+        if kind == "aws_appautoscaling_target" and name == "id":
+            return text(body["resource_id"])
+        if kind == "aws_lambda_alias" and name == "arn":
+            return text(body["function_name"])
+        return None
+
+    def _output(self, call: Body, name: str, source: Source) -> Any:
+        child = self.child(call)
+        if child is None:
+            if is_table_module(call):
+                return self._computed(TABLE, call, name.removeprefix("dynamodb_table_")) or _UNKNOWN
+            is_function = "function_name" in call and re.fullmatch(
+                "lambda_function_(qualified_)?(arn|name)", name
+            )
+            return call["function_name"] if is_function else _UNKNOWN
+        output = child.files.named.get(("output", name))
+        if output is None:
+            raise KeyError(name)
+        return child._once(
+            ("output", name), source, f"the output {name}", lambda: Body(output, child.scope(source))["value"]
+        )
+
+    def child(self, call: Body) -> "Module | None":
+        """Return the module that a block calls. None if it is neither in a directory nor installed."""
+        child: Module | None = self._once(
+            ("child", id(call)), call.block.source, "this module", lambda: self._child(call)
+        )
+        return child
+
+    def _child(self, call: Body) -> "Module | None":
+        lineage = list(self._lineage())
+        names = [each.call.block.labels[0] for each in reversed(lineage) if each.call is not None]
+        written = str(call.get("source"))
+        directory = module_directory(
+            lineage[-1].files.directory, self.files.directory, [*names, *call.block.labels], written
+        )
+        if directory is None:
+            return None
+        if any(each.files.directory.resolve() == directory.resolve() for each in lineage):
+            raise Unbounded(f"{call.block.source}: the module {written} includes itself")
+        self.reading.spend(call.block.source, 10)
+        files = lineage[-1]._once(
+            ("files", directory), call.block.source, written, lambda: read_module(self.reading, directory)
+        )
+        return Module(self.reading, files, self, call)
+
+    def _lineage(self) -> Iterator["Module"]:
+        yield self
+        if self.parent is not None:
+            yield from self.parent._lineage()
+
+    def provider(self, body: Body | None) -> Body | None:
+        """Return the configuration of the provider of a resource. Without one of its own, a module has that of its caller."""
+        if body is not None and body.block.kind == "module":
+            return self._provider(passed_provider(body, "aws"))
+        name = None if body is None else reference(body.block.arguments.get("provider"))
+        return self._provider(name or "aws")
+
+    def _provider(self, name: str) -> Body | None:
+        for block in self.files.providers:
+            alias = reference(block.arguments.get("alias"))
+            if name == ("aws" if alias is None else f"aws.{alias}") and set(block.arguments) != {"alias"}:
+                return Body(block, self.scope(block.source))
+        return None if self.parent is None else self.parent._provider(passed_provider(self.call, name))
+
+    def region(self, body: Body | None) -> str | None:
+        """Return the Region of a resource, None if nothing names one."""
+        named = None
+        with self.reading.optional("the Region"):
+            named = body.get("region") if body else None
+            provider = self.provider(body)
+            named = named or (provider.get("region") if provider else None)
+        return self.reading.region(named)
+
+
+def passed_provider(call: Body | None, name: str) -> str:
+    """Return the caller's name for a provider of a module: `providers = { aws = aws.west }`."""
+    expression = call.block.arguments.get("providers") if call else None
+    if expression is None:
+        return name
+    if isinstance(expression.written, dict):
+        return str(expression.written.get(name, name))
+    passed = re.findall(r"([\w.-]+)\s*[=:]\s*([\w.-]+)", reference(expression) or "")
+    return str(dict(passed).get(name, name))
+
+
+def is_table_module(call: Body) -> bool:
+    """Return whether a block calls the registry's usual module for tables."""
+    written = str(call.get("source"))
+    return TABLE_MODULE in written or "terraform-aws-modules/terraform-aws-dynamodb-table" in written

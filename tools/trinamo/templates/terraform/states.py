@@ -1,0 +1,137 @@
+"""Tables in what Terraform has computed: a state file, and the output of `terraform show -json`, of a state or a plan."""
+
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from trinamo.server.init.source import Source
+from trinamo.templates.api_files import region_of_arn
+from trinamo.templates.reading import Reading, Request
+from trinamo.templates.terraform.replicas import REPLICA, read_replica, read_replica_blocks
+from trinamo.templates.terraform.resources import (
+    ITEM,
+    MAPPING,
+    TABLE,
+    is_without_effect,
+    read_item,
+    read_mapping,
+    table_request,
+)
+from trinamo.templates.terraform.scaling import SCALING, read_scaling
+
+
+def is_state(tree: Request) -> bool:
+    """Return whether this is a state or a plan."""
+    if isinstance(tree.get("planned_values", tree.get("values")), dict) or "format_version" in tree:
+        return True
+    return (
+        isinstance(tree.get("version"), int)
+        and "service" not in tree
+        and bool(tree.keys() & {"resources", "modules"})
+    )
+
+
+def read_state(reading: Reading, source: Source, tree: Request) -> None:
+    """Read the managed resources of a state or plan, modules included. Raises `ValueError`."""
+    instances = _flat_instances if "modules" in tree else _instances if "resources" in tree else _shown
+    for place, resource, values in instances(source, tree):
+        kind = resource.get("type") if resource.get("mode") != "data" else None
+        if kind == TABLE:
+            if "planned_values" in tree and "name" not in values:
+                raise ValueError(f"{place}: the name of this table is not known before the plan is applied")
+            # A state has the warm throughput that AWS reported, which nobody asked for.
+            request = table_request(reading, place, _without_warm_throughput(values), {})
+            named = values.get("region") or region_of_arn(values.get("arn")) or _planned_region(tree)
+            reading.add_table(place, request, reading.region(named))
+            read_replica_blocks(reading, place, values, request, reading.region(named))
+        elif kind == REPLICA:
+            with reading.optional("this replica"):
+                read_replica(
+                    reading, place, values.get("region") or _region_of(values.get("arn")), values, {}
+                )
+        elif kind == MAPPING and reading.given.wants_triggers:
+            with reading.optional("this event source mapping"):
+                read_mapping(reading, place, values)
+        elif kind == ITEM:
+            with reading.optional("this item"):
+                read_item(reading, place, values)
+        elif kind in SCALING:
+            named = values.get("region") or _region_of(values.get("arn")) or _planned_region(tree)
+            with reading.optional("this auto scaling"):
+                read_scaling(reading, place, reading.region(named), kind, values)
+        elif is_without_effect(kind):
+            reading.note(f"{place}: this has no effect here; {kind} is left out")
+
+
+def _region_of(arn: object) -> str | None:
+    parts = str(arn).split(":")
+    return parts[3] if len(parts) > 3 else None
+
+
+def _without_warm_throughput(table: Request) -> Request:
+    if "arn" not in table:
+        return table
+    indexes = [{**index, "warm_throughput": None} for index in table.get("global_secondary_index") or ()]
+    return {**table, "warm_throughput": None, "global_secondary_index": indexes}
+
+
+def _instances(source: Source, tree: Request) -> Iterator[tuple[Source, Request, Request]]:
+    for number, resource in enumerate(tree["resources"]):
+        for at, instance in enumerate(resource.get("instances", ())):
+            if "deposed" not in instance:
+                yield (
+                    source.at("resources", number, "instances", at),
+                    resource,
+                    instance.get("attributes", {}),
+                )
+
+
+def _flat_instances(source: Source, tree: Request) -> Iterator[tuple[Source, Request, Request]]:
+    """Yield the resources of a state of Terraform 0.11 or older."""
+    for number, module in enumerate(tree["modules"]):
+        for address, resource in module.get("resources", {}).items():
+            if address.startswith(("aws_dynamodb_", MAPPING)):
+                yield (
+                    source.at("modules", number, "resources", address),
+                    resource,
+                    _nested(resource["primary"]["attributes"]),
+                )
+
+
+def _nested(flat: Mapping[str, str]) -> Any:
+    """Return the value of attributes such as `ttl.#` (the length of a list), `ttl.0.enabled` and `tags.%` (that of a map)."""
+    if "" in flat:
+        return None if flat[""] == "0" else flat[""]  # 0 stands for a number that is not set
+    if "%" in flat:
+        return {key: value for key, value in flat.items() if key != "%"}
+    groups: dict[str, dict[str, str]] = {}
+    for path, value in flat.items():
+        name, _, rest = path.partition(".")
+        groups.setdefault(name, {})[rest] = value
+    found = {name: _nested(group) for name, group in groups.items() if name != "#"}
+    return list(found.values()) if "#" in flat else found
+
+
+def _shown(source: Source, tree: Request) -> Iterator[tuple[Source, Request, Request]]:
+    member = "planned_values" if "planned_values" in tree else "values"
+    modules = [(source.at(member, "root_module"), tree.get(member, {}).get("root_module", {}))]
+    while modules:
+        source, module = modules.pop()
+        children = enumerate(module.get("child_modules", []))
+        modules += [(source.at("child_modules", number), child) for number, child in children]
+        for number, resource in enumerate(module.get("resources", [])):
+            yield source.at("resources", number, "values"), resource, resource.get("values", {})
+
+
+def _planned_region(tree: Mapping[str, Any]) -> Any:
+    match (
+        tree.get("configuration", {})
+        .get("provider_config", {})
+        .get("aws", {})
+        .get("expressions", {})
+        .get("region")
+    ):
+        case {"constant_value": region}:
+            return region
+        case {"references": [str(name)]}:
+            return tree.get("variables", {}).get(name.removeprefix("var."), {}).get("value")
+    return None

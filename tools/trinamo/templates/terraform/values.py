@@ -1,0 +1,69 @@
+"""Terraform's values in Python. An element that is not known here is the `Unresolved` that says why, raised when it is used."""
+
+import re
+from collections.abc import Iterable, Mapping
+from typing import Any, Final
+
+from trinamo.server.init.source import Unresolved
+
+_INTEGER: Final = re.compile(
+    r"[-+]?[0-9]{1,150}"
+)  # a float has only 15 digits, and DynamoDB's numbers have 38
+
+
+class Set(list[Any]):
+    """A set: a list without repetitions, in Terraform's order, whose elements are their own keys."""
+
+    def __init__(self, elements: Iterable[Any]) -> None:
+        found = list({repr(known(each)): each for each in elements}.values())
+        kinds = {type(each) for each in found}
+        super().__init__(sorted(found) if kinds <= {str} or kinds <= {int, float} else found)
+
+
+def known(value: Any) -> Any:
+    """Return a value. Raises `Unresolved` if it stands for one that is not known."""
+    if isinstance(value, Unresolved):
+        raise value
+    return value
+
+
+def text(value: Any) -> str:
+    """Convert to a text. Raises `TypeError`."""
+    if isinstance(known(value), bool):
+        return "true" if value else "false"
+    if not isinstance(value, str | int | float):
+        raise TypeError("a text is needed")
+    return value if isinstance(value, str) else str(number(value))
+
+
+def number(value: Any) -> int | float:
+    """Convert to a number. Raises `TypeError`."""
+    if isinstance(known(value), bool) or not isinstance(value, str | int | float):
+        raise TypeError("a number is needed")
+    if isinstance(value, int) and value.bit_length() < 512:  # Terraform's precision
+        return value
+    if isinstance(value, str) and _INTEGER.fullmatch(value):
+        return int(value)
+    try:
+        found = float(value)
+    except ValueError:
+        raise TypeError("a number is needed") from None
+    return int(found) if found.is_integer() else found
+
+
+def boolean(value: Any) -> bool:
+    """Convert to a boolean. Raises `TypeError`."""
+    if not isinstance(known(value), bool) and value not in ("true", "false"):
+        raise TypeError("true or false is needed")
+    return value in (True, "true")
+
+
+def pairs(collection: Any) -> list[tuple[Any, Any]]:
+    """Return the keys and values of a collection in the order in which Terraform visits them. Raises `TypeError`."""
+    if isinstance(known(collection), Mapping):
+        return [(key, collection[key]) for key in sorted(collection)]
+    if not isinstance(collection, list):
+        raise TypeError("a list, set or map is needed")
+    return (
+        [(each, each) for each in collection] if isinstance(collection, Set) else list(enumerate(collection))
+    )
