@@ -10,7 +10,7 @@ import pytest
 
 from advice.test_rules import KEY, ORDERS
 from cli.calls import error_of, output_of
-from dynamodb.server import serving
+from dynamodb.support.server import serving
 from testing.fresh_project import pytest_run, write
 
 pytestmark = pytest.mark.slow

@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from dynamodb.raw import send, target
-from dynamodb.server import Server, serving
+from dynamodb.support.raw import send, target
+from dynamodb.support.server import Server, serving
 
 MEMORY_MAX_MB = 500
 

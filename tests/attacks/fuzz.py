@@ -33,9 +33,9 @@ import trio.testing
 from attacks.both_paths import open_both_paths
 from attacks.conftest import peak_mb
 from cluster.clusters import HERE
-from dynamodb.fuzz import Fuzz, mutated_body
-from dynamodb.raw import send, target
-from dynamodb.server import serving
+from dynamodb.fuzzing.fuzz import Fuzz, mutated_body
+from dynamodb.support.raw import send, target
+from dynamodb.support.server import serving
 from gateway.http.raw_client import AUTHORIZATION, WALL_START, TrioClock, post
 from gateway.http.test_control import Recorder
 from trinamo.base import WireError

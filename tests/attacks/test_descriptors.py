@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from dynamodb.clients import connect, create_table
-from dynamodb.raw import dial, send, target
-from dynamodb.server import serving
+from dynamodb.support.clients import connect, create_table
+from dynamodb.support.raw import dial, send, target
+from dynamodb.support.server import serving
 
 DESCRIPTORS = 128
 

@@ -6,8 +6,8 @@ import socket
 import cbor2
 import pytest
 
-from dynamodb.raw import SECONDS_MAX, dial, read_to_end
-from dynamodb.server import Server
+from dynamodb.support.raw import SECONDS_MAX, dial, read_to_end
+from dynamodb.support.server import Server
 from trinamo.wire.calls import CALLS_VERSION, FROM_SERVICES, Farewell, Hello, MessageReader
 from trinamo.wire.frame import encode_frame
 from trinamo.wire.message import to_wire

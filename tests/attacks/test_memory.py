@@ -10,8 +10,8 @@ from contextlib import ExitStack
 import pytest
 
 from attacks.test_malformed import dial_calls
-from dynamodb.raw import HEADERS, dial, send, target
-from dynamodb.server import Server
+from dynamodb.support.raw import HEADERS, dial, send, target
+from dynamodb.support.server import Server
 from trinamo.wire.calls import CALLS_VERSION, Call, Hello, encode_messages
 
 pytestmark = pytest.mark.slow

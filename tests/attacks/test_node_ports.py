@@ -7,8 +7,8 @@ from pathlib import Path
 import cbor2
 import pytest
 
-from dynamodb.raw import SECONDS_MAX, read_to_end
-from dynamodb.server import Server
+from dynamodb.support.raw import SECONDS_MAX, read_to_end
+from dynamodb.support.server import Server
 from trinamo.actor.peers import PROTOCOL_VERSION
 from trinamo.node.node import CLUSTER_ID
 from trinamo.wire import encode_frame

@@ -2,8 +2,8 @@
 
 import pytest
 
-from dynamodb.raw import Answer, send, target
-from dynamodb.server import Server
+from dynamodb.support.raw import Answer, send, target
+from dynamodb.support.server import Server
 
 PORT = 8000
 

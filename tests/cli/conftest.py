@@ -5,7 +5,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from dynamodb.server import Server, serving
+from dynamodb.support.server import Server, serving
 
 
 @pytest.fixture(scope="package")

@@ -12,7 +12,7 @@ import trio
 import trio.testing
 
 from cli.calls import error_of, output_of, run_in_process
-from dynamodb.server import command, wait_until
+from dynamodb.support.server import command, wait_until
 from s3.moto_server import serving_s3
 from trinamo.cli.data import copier
 from trinamo.client.calls.caller import Caller

@@ -7,7 +7,7 @@ import click
 import pytest
 
 from cli.calls import error_of, output_of
-from dynamodb.server import serving
+from dynamodb.support.server import serving
 from trinamo.cli.common.service import Service
 from trinamo.client.aws.credentials import LOCAL_CREDENTIALS
 from trinamo.model.requests.signing import Credentials

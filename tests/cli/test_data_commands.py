@@ -23,8 +23,8 @@ from vega_datasets import local_data
 from cli.calls import error_of, output_of, run_in_process
 from cli.conftest import use_server
 from cli.test_commands import COMMAND, SECONDS_MAX, call
-from dynamodb.clients import connect, create_table, every_item
-from dynamodb.server import Server, serving
+from dynamodb.support.clients import connect, create_table, every_item
+from dynamodb.support.server import Server, serving
 
 AIRPORTS = Path(local_data.airports.filepath)
 

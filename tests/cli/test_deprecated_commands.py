@@ -1,7 +1,7 @@
 """Deprecated commands do what they did, and print nothing more."""
 
 from cli.calls import error_of, output_of
-from dynamodb.server import Server
+from dynamodb.support.server import Server
 
 
 def test_the_command_version_prints_the_version_and_is_not_listed() -> None:

@@ -14,8 +14,8 @@ from vega_datasets import local_data
 
 from cli.calls import output_of
 from cli.test_dev import running
-from dynamodb.clients import connect
-from dynamodb.server import Server
+from dynamodb.support.clients import connect
+from dynamodb.support.server import Server
 from trinamo.cli.main import trinamo
 
 ORDER = {"customer": {"S": "ada"}, "placed": {"N": "1"}, "paid": {"BOOL": True}}

@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from cli.test_commands import call
-from dynamodb.clients import connect, create_table
-from dynamodb.server import Server, serving
+from dynamodb.support.clients import connect, create_table
+from dynamodb.support.server import Server, serving
 
 
 @pytest.fixture(scope="module")

@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from dynamodb.clients import connect, create_table
-from dynamodb.server import serving
+from dynamodb.support.clients import connect, create_table
+from dynamodb.support.server import serving
 
 ROOT = Path(__file__).parents[2]
 

@@ -11,10 +11,10 @@ from typing import Any
 import pytest
 from click.testing import CliRunner
 
-from dynamodb import clients
-from dynamodb.calls import item
-from dynamodb.server import serving, wait_until
-from dynamodb.streaming import specification
+from dynamodb.support import clients
+from dynamodb.support.calls import item
+from dynamodb.support.server import serving, wait_until
+from dynamodb.support.streaming import specification
 from trinamo.cli.main import trinamo
 
 WAIT_S = 20.0

@@ -11,7 +11,7 @@ import trio
 import trio.testing
 
 from client.memory import MemoryStream
-from dynamodb.server import serving
+from dynamodb.support.server import serving
 from trinamo.client import Client, Credentials, Unreachable, connect
 from trinamo.client.environment import ByteStream, SystemEnvironment
 from trinamo.client.errors import ServerError

@@ -6,7 +6,7 @@ from contextlib import ExitStack
 import pytest
 
 from console.browser import Browser, NotStarted, browsing, missing_program
-from dynamodb.server import Server, serving
+from dynamodb.support.server import Server, serving
 
 
 @pytest.fixture(scope="package")

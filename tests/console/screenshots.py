@@ -18,7 +18,7 @@ from botocore.config import Config
 from botocore.exceptions import ClientError
 
 from console.browser import Browser, browsing
-from dynamodb.server import Server, serving
+from dynamodb.support.server import Server, serving
 
 FOLDER: Final = Path(__file__).resolve().parents[2] / "docs" / "images"
 FLAGS: Final = ("--partitions", "3", "--spread-leaders")

@@ -3,8 +3,8 @@
 import pytest
 
 from console.calls import call, make_table, put
-from dynamodb.jobs import import_request
-from dynamodb.server import serving
+from dynamodb.support.jobs import import_request
+from dynamodb.support.server import serving
 
 pytestmark = pytest.mark.slow
 

@@ -11,7 +11,7 @@ import pytest
 from console.browser import Browser
 from console.calls import call, make_table
 from console.javascript import run_javascript
-from dynamodb.server import Server, serving
+from dynamodb.support.server import Server, serving
 
 pytestmark = pytest.mark.slow
 

@@ -6,7 +6,7 @@ import pytest
 
 from console.browser import Browser
 from console.calls import make_table, put
-from dynamodb.server import Server, serving
+from dynamodb.support.server import Server, serving
 from trinamo.console.pages import ASSETS
 
 pytestmark = pytest.mark.slow

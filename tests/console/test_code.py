@@ -9,7 +9,7 @@ import pytest
 
 from console.browser import Browser
 from console.javascript import run_javascript
-from dynamodb.server import Server
+from dynamodb.support.server import Server
 
 pytestmark = pytest.mark.slow
 

@@ -6,7 +6,7 @@ import pytest
 
 from console.browser import Browser
 from console.calls import call, make_table, put
-from dynamodb.server import Server
+from dynamodb.support.server import Server
 
 pytestmark = pytest.mark.slow
 

@@ -4,7 +4,7 @@ import pytest
 
 from console.browser import Browser
 from console.calls import make_table, put
-from dynamodb.server import Server, serving
+from dynamodb.support.server import Server, serving
 from upstream.engines import as_remote
 
 

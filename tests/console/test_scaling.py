@@ -3,7 +3,7 @@
 import pytest
 
 from console.calls import call
-from dynamodb.scaling import creation, named, policy
+from dynamodb.support.scaling import creation, named, policy
 
 pytestmark = pytest.mark.slow
 

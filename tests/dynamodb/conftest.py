@@ -7,11 +7,11 @@ from typing import Any
 
 import pytest
 
-from dynamodb import clients, server
-from dynamodb.audit import Audit
-from dynamodb.calls import item
 from dynamodb.facts import held_by
-from dynamodb.kinesis import ARN, serving_kinesis
+from dynamodb.support import clients, server
+from dynamodb.support.audit import Audit
+from dynamodb.support.calls import item
+from dynamodb.support.kinesis import ARN, serving_kinesis
 
 _numbers = itertools.count(1)
 

@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from dynamodb.compatibility import every_operation, page
+from dynamodb.support.compatibility import every_operation, page
 from trinamo.gateway.operations.registry import OPERATIONS
 
 PAGE = (Path(__file__).resolve().parents[2] / "docs/compatibility.md").read_text()

@@ -27,7 +27,7 @@ from urllib.request import ProxyHandler, Request, build_opener
 
 import trio
 
-from dynamodb.kinesis import ARN, Kinesis, serving_kinesis
+from dynamodb.support.kinesis import ARN, Kinesis, serving_kinesis
 from migration.answers import (
     ABROAD,
     HOME,

@@ -10,7 +10,7 @@ import trio
 from trio.testing import MockClock
 
 from cluster.clusters import until
-from dynamodb.kinesis import serving_kinesis
+from dynamodb.support.kinesis import serving_kinesis
 from migration.answers import (
     ABROAD,
     HOME,

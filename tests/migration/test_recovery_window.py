@@ -2,7 +2,7 @@
 
 import pytest
 
-from dynamodb.backing_up import Db, refused
+from dynamodb.support.backing_up import Db, refused
 from migration.answers import HOME
 from migration.directories import opened, unpack
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from dynamodb.kinesis import serving_kinesis
+from dynamodb.support.kinesis import serving_kinesis
 from node.web_server import answering, response
 from trinamo.model.requests.signing import stamp
 from trinamo.model.streams.kinesis_records import KinesisRecord

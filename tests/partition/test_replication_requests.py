@@ -3,7 +3,7 @@
 import pytest
 import trio
 
-from dynamodb.regions import EU, INDEXED, US, global_table
+from dynamodb.support.regions import EU, INDEXED, US, global_table
 from supervisor.splits import HeldRequests
 from supervisor.test_replication import stamps, states
 from trinamo.base import WorkIsOver

@@ -10,7 +10,7 @@ from botocore.exceptions import ClientError
 
 import trinamo.client
 import trinamo.testing
-from dynamodb.clients import connect
+from dynamodb.support.clients import connect
 from permissions.requests import (
     ARN,
     DENIED,

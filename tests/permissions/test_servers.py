@@ -8,7 +8,7 @@ import pytest
 
 from cli.calls import error_of, output_of
 from cli.conftest import use_server
-from dynamodb.server import serving, wait_until
+from dynamodb.support.server import serving, wait_until
 from permissions.requests import ARN, DENIED, DOCS, allow, code, deny, get, only, policy, put, signed
 from trinamo.testing.running import ControlRefused
 

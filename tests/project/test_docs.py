@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from dynamodb.server import serving
+from dynamodb.support.server import serving
 from trinamo.faults.verbs import KNOWN
 
 DOCS = Path(__file__).resolve().parents[2] / "docs"

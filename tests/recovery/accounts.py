@@ -10,7 +10,7 @@ from typing import Any
 import attrs
 from botocore.exceptions import BotoCoreError, ClientError
 
-from dynamodb.clients import connect, create_table, load
+from dynamodb.support.clients import connect, create_table, load
 from recovery.stream_consumer import PAUSE_SECONDS
 
 TABLE = "accounts"

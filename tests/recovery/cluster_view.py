@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from dynamodb.server import Server
+from dynamodb.support.server import Server
 
 
 def alive(server: Server) -> dict[str, bool]:

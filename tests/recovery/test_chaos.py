@@ -10,8 +10,8 @@ import attrs
 import pytest
 from botocore.exceptions import BotoCoreError, ClientError
 
-from dynamodb.clients import connect, create_table, every_item
-from dynamodb.server import Server, serving, wait_until
+from dynamodb.support.clients import connect, create_table, every_item
+from dynamodb.support.server import Server, serving, wait_until
 from recovery.cluster_view import alive, stragglers
 
 pytestmark = pytest.mark.slow

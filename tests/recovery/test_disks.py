@@ -13,8 +13,8 @@ from botocore.exceptions import ClientError, ReadTimeoutError
 from structlog.testing import capture_logs
 
 from cluster.clusters import leads, until
-from dynamodb.clients import connect, create_table
-from dynamodb.server import serving, wait_until
+from dynamodb.support.clients import connect, create_table
+from dynamodb.support.server import serving, wait_until
 from trinamo.base import StorageFull
 from trinamo.model.requests.errors import ApiError
 from trinamo.partition.messages.requests import Backfill

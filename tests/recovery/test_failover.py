@@ -11,8 +11,8 @@ from collections.abc import Iterator
 import pytest
 from botocore.exceptions import ClientError
 
-from dynamodb.clients import connect, create_table
-from dynamodb.server import Server, serving, wait_until
+from dynamodb.support.clients import connect, create_table
+from dynamodb.support.server import Server, serving, wait_until
 from recovery.cluster_view import alive, leaders, stragglers
 from recovery.writers import History, broken_promises, writing
 

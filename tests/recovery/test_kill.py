@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from dynamodb.clients import connect, create_table
-from dynamodb.server import serving, wait_until
+from dynamodb.support.clients import connect, create_table
+from dynamodb.support.server import serving, wait_until
 from recovery.cluster_view import stragglers
 from recovery.writers import History, broken_promises, writing
 

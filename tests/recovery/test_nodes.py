@@ -12,8 +12,8 @@ import pytest
 import trustme
 from botocore.exceptions import BotoCoreError, ClientError
 
-from dynamodb.clients import connect, create_table
-from dynamodb.server import Server, serving, wait_until
+from dynamodb.support.clients import connect, create_table
+from dynamodb.support.server import Server, serving, wait_until
 from recovery.accounts import Worker
 from recovery.cluster_view import alive, stragglers
 from recovery.registers import Registers

@@ -10,8 +10,8 @@ from typing import Any
 
 import pytest
 
-from dynamodb.clients import connect, create_table
-from dynamodb.server import Server, serving, wait_until
+from dynamodb.support.clients import connect, create_table
+from dynamodb.support.server import Server, serving, wait_until
 from recovery.cluster_view import alive, stragglers
 from recovery.writers import History, broken_promises, writing
 

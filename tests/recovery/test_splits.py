@@ -13,9 +13,9 @@ from typing import Any
 
 import pytest
 
-from dynamodb.clients import connect, create_table, every_item, load
-from dynamodb.server import Server, serving, wait_until
-from dynamodb.streaming import specification
+from dynamodb.support.clients import connect, create_table, every_item, load
+from dynamodb.support.server import Server, serving, wait_until
+from dynamodb.support.streaming import specification
 from recovery.accounts import Accounts, Worker
 from recovery.stream_consumer import Consumer, check_history, images, working
 

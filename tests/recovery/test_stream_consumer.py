@@ -12,9 +12,9 @@ from collections import defaultdict
 import pytest
 from botocore.exceptions import BotoCoreError, ClientError
 
-from dynamodb.clients import connect, create_table, every_item
-from dynamodb.server import Server, serving, wait_until
-from dynamodb.streaming import specification
+from dynamodb.support.clients import connect, create_table, every_item
+from dynamodb.support.server import Server, serving, wait_until
+from dynamodb.support.streaming import specification
 from recovery.stream_consumer import PAUSE_SECONDS, Consumer, check_history, images, working
 
 NODES = ("n1", "n2", "n3")

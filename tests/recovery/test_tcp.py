@@ -5,8 +5,8 @@ from typing import Any
 
 import pytest
 
-from dynamodb.clients import connect, create_table, every_item, load
-from dynamodb.server import Server, serving, wait_until
+from dynamodb.support.clients import connect, create_table, every_item, load
+from dynamodb.support.server import Server, serving, wait_until
 from recovery.cluster_view import alive, stragglers
 
 pytestmark = pytest.mark.slow

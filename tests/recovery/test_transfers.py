@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
-from dynamodb.clients import connect
-from dynamodb.server import serving, wait_until
+from dynamodb.support.clients import connect
+from dynamodb.support.server import serving, wait_until
 from recovery.accounts import Accounts, Worker
 from recovery.stream_consumer import working
 

@@ -7,7 +7,7 @@ from functools import partial
 import pytest
 import trio
 
-from dynamodb.server import Server, serving
+from dynamodb.support.server import Server, serving
 from trinamo.sim.live import LIVE, play
 
 SECONDS = 1.5

@@ -21,7 +21,7 @@ from typing import Any
 import attrs
 from botocore.exceptions import BotoCoreError, ClientError
 
-from dynamodb.clients import connect, every_item
+from dynamodb.support.clients import connect, every_item
 
 REGISTER = -1
 DELETE_EVERY, DELETE_AFTER = 5, 8

@@ -6,7 +6,7 @@ from urllib.parse import urlencode
 import pytest
 import trio
 
-from dynamodb.backing_up import ARN, Db, database
+from dynamodb.support.backing_up import ARN, Db, database
 from gateway.http.raw_client import running
 from gateway.http.test_control import HERE, raw
 from supervisor.splits import HeldRequests, begin_split, names, splits_end

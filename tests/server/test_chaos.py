@@ -8,7 +8,7 @@ import boto3
 import pytest
 from botocore.config import Config as ClientConfig
 
-from dynamodb.server import command, serving, wait_until
+from dynamodb.support.server import command, serving, wait_until
 
 TABLE = {
     "TableName": "rows",

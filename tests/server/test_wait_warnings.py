@@ -3,7 +3,7 @@
 import trio
 from structlog.testing import capture_logs
 
-from dynamodb.jobs import item, json_lines, with_bucket
+from dynamodb.support.jobs import item, json_lines, with_bucket
 from supervisor.splits import HeldRequests
 from trinamo.partition.messages.history import Fill
 from trinamo.server.control.wall_clock import WallClock

@@ -11,8 +11,8 @@ import trio
 from structlog.testing import capture_logs
 
 from cluster.clusters import LIMIT_S, until
-from dynamodb.jobs import in_order, items, json_lines, with_bucket
-from dynamodb.scaling import named
+from dynamodb.support.jobs import in_order, items, json_lines, with_bucket
+from dynamodb.support.scaling import named
 from supervisor.disturbances import Failures, LostRaces, LostResponses
 from supervisor.splits import BY_G, record, splits_end
 from trinamo.cluster.records import NodeState

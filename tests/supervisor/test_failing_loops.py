@@ -6,8 +6,8 @@ import trio
 from structlog.testing import capture_logs
 
 from cluster.clusters import running, until
-from dynamodb.jobs import items, json_lines, with_bucket
-from dynamodb.scaling import creation, named
+from dynamodb.support.jobs import items, json_lines, with_bucket
+from dynamodb.support.scaling import creation, named
 from supervisor.splits import create, record
 from trinamo.base import DeadlineExceeded
 from trinamo.lsm import MemoryStorage

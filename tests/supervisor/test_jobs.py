@@ -9,8 +9,17 @@ import pytest
 import trio
 
 from cluster.clusters import crash, restart, until
-from dynamodb.jobs import ARN, INDEXED, data_folder, export_request, item, items, json_lines, with_bucket
-from dynamodb.test_bulk_puts import begin, counts, reports
+from dynamodb.backups.test_bulk_puts import begin, counts, reports
+from dynamodb.support.jobs import (
+    ARN,
+    INDEXED,
+    data_folder,
+    export_request,
+    item,
+    items,
+    json_lines,
+    with_bucket,
+)
 from supervisor.splits import HeldRequests, record, splits_end
 from trinamo.cluster import JobLedger, Router, filling
 from trinamo.cluster.records import SYSTEM_PARTITION

@@ -4,7 +4,7 @@ import pytest
 import trio
 from structlog.testing import capture_logs
 
-from dynamodb.regions import AP, EU, NAME, US, global_table, item, key
+from dynamodb.support.regions import AP, EU, NAME, US, global_table, item, key
 from trinamo.base import OperatingError, WorkIsOver
 from trinamo.cluster.catalog import Catalog
 from trinamo.model.tables.keys import encode_key_parameter

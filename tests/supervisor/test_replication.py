@@ -4,7 +4,7 @@ import pytest
 import time_machine
 import trio
 
-from dynamodb.regions import AP, EU, INDEXED, NAME, US, global_table, item, key
+from dynamodb.support.regions import AP, EU, INDEXED, NAME, US, global_table, item, key
 from trinamo.faults import InvalidFault
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.lsm.layout import Kind

@@ -4,8 +4,8 @@ import attrs
 import pytest
 import trio
 
-from dynamodb.regions import AP, EU, NAME, US, global_table, item, key
-from dynamodb.test_strong_tables import A, B, C, making, strong_table, updates
+from dynamodb.regions.test_strong_tables import A, B, C, making, strong_table, updates
+from dynamodb.support.regions import AP, EU, NAME, US, global_table, item, key
 from trinamo.base import OperatingError
 from trinamo.gateway.database import KeyRange, RangeRead
 from trinamo.model.requests.errors import ApiError

@@ -2,8 +2,8 @@
 
 import pytest
 
-from dynamodb.scaling import creation, named, policy
-from dynamodb.server import serving
+from dynamodb.support.scaling import creation, named, policy
+from dynamodb.support.server import serving
 from templates.declaring import Project
 from trinamo.testing import cluster, cluster_in_thread
 from trinamo.testing.running import RunningCluster

@@ -4,7 +4,7 @@ import socket
 
 import pytest
 
-from dynamodb.jobs import import_request, item, json_lines
+from dynamodb.support.jobs import import_request, item, json_lines
 from testing.fresh_project import pytest_run, write
 from trinamo.s3.store import Bucket, StoreFailed
 from trinamo.testing import cluster_in_thread

@@ -12,7 +12,7 @@ import orjson
 import pytest
 
 from cli.calls import error_of
-from dynamodb.server import serving
+from dynamodb.support.server import serving
 from testing.fresh_project import pytest_run, python_run, write
 from upstream.engines import as_remote, key, table
 

@@ -3,7 +3,7 @@
 import pytest
 import trio
 
-from dynamodb.regions import AP, EU, INDEXED, US, global_table, item, key
+from dynamodb.support.regions import AP, EU, INDEXED, US, global_table, item, key
 from trinamo.gateway.usage_metrics import usage_metrics
 
 

@@ -9,7 +9,7 @@ import pytest
 import trio
 
 from cluster.clusters import running
-from dynamodb.server import serving
+from dynamodb.support.server import serving
 from trinamo.cli.main import run
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.gateway.http import sigv4

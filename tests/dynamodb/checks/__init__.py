@@ -15,7 +15,7 @@ from typing import Any
 
 import attrs
 
-from dynamodb.calls import VE
+from dynamodb.support.calls import VE
 
 Request = dict[str, Any]
 Changes = Mapping[str, Any]

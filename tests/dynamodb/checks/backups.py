@@ -1,9 +1,9 @@
 """The order of checks of operations on backups, and of restores."""
 
-from dynamodb.calls import TABLE
 from dynamodb.checks import Check
 from dynamodb.checks.common import wrong_type
 from dynamodb.checks.settings import ARN, constraint, order
+from dynamodb.support.calls import TABLE
 
 BACKUP = f"{ARN}no.such/backup/01234567890123-a1b2c3d4"
 TNF = "TableNotFoundException"

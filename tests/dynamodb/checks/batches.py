@@ -1,8 +1,8 @@
 """The order of checks of BatchGetItem and BatchWriteItem."""
 
-from dynamodb.calls import EMPTY_VALUE, MISMATCH, MIXED, NOT_FOUND, RNF, TABLE, E, item
 from dynamodb.checks import Check, Order
 from dynamodb.checks.common import BAD_CAPACITY, LARGE, wrong_type
+from dynamodb.support.calls import EMPTY_VALUE, MISMATCH, MIXED, NOT_FOUND, RNF, TABLE, E, item
 
 TABLES = "RequestItems"
 BATCH_GET = [

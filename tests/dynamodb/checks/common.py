@@ -1,7 +1,7 @@
 """Checks that several operations on items make: constraints, expressions and their placeholders."""
 
-from dynamodb.calls import EMPTY_VALUE, MIXED, NOT_FOUND, RNF, E
 from dynamodb.checks import Check, Request
+from dynamodb.support.calls import EMPTY_VALUE, MIXED, NOT_FOUND, RNF, E
 
 # In the order in which the service lists them.
 LEGACY = (

@@ -1,6 +1,5 @@
 """The order of checks of PutItem, GetItem, DeleteItem and UpdateItem."""
 
-from dynamodb.calls import EMPTY_KEY, EMPTY_VALUE, MISMATCH, TABLE, P, item
 from dynamodb.checks import Check, Order
 from dynamodb.checks.common import (
     BAD_CAPACITY,
@@ -15,6 +14,7 @@ from dynamodb.checks.common import (
     values,
     wrong_type,
 )
+from dynamodb.support.calls import EMPTY_KEY, EMPTY_VALUE, MISMATCH, TABLE, P, item
 
 OLD_OR_NONE = "ReturnValues can only be ALL_OLD or NONE"
 LONG_KEY = f"{P}Size of hashkey has exceeded the maximum size limit of2048 bytes"

@@ -1,6 +1,5 @@
 """The order of checks of Query and Scan."""
 
-from dynamodb.calls import EMPTY_KEY, EMPTY_VALUE, MISMATCH, TABLE, E, P
 from dynamodb.checks import Check, Order
 from dynamodb.checks.common import (
     BAD_TABLE_NAME,
@@ -13,6 +12,7 @@ from dynamodb.checks.common import (
     values,
     wrong_type,
 )
+from dynamodb.support.calls import EMPTY_KEY, EMPTY_VALUE, MISMATCH, TABLE, E, P
 
 TYPES = wrong_type("ConsistentRead", "Boolean")
 NO_KEY_CONDITION = {"KeyConditionExpression": None, "ExpressionAttributeValues": None}

@@ -1,8 +1,8 @@
 """The order of checks of SearchVectors, for the index `vectors` with the HASH attribute h."""
 
-from dynamodb.calls import NOT_FOUND, RNF, TABLE
 from dynamodb.checks import Check, Order, joined
 from dynamodb.checks.common import BAD_TABLE_NAME
+from dynamodb.support.calls import NOT_FOUND, RNF, TABLE
 
 CONDITION = "SearchConditionExpression"
 NOT_SEARCHED = f"{CONDITION} must not contain any attributes that is not in SearchSchema. Invalid attribute: "

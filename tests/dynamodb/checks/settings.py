@@ -5,9 +5,9 @@ They have the general order: JSON types, constraints, other rules of the request
 
 from typing import Any
 
-from dynamodb.calls import RNF, TABLE, E, P
 from dynamodb.checks import Check, Order, Request
 from dynamodb.checks.common import wrong_type
+from dynamodb.support.calls import RNF, TABLE, E, P
 
 ARN = "arn:aws:dynamodb:us-east-1:000000000000:table/"
 KINESIS = "arn:aws:kinesis:us-east-1:000000000000:stream/orders"

@@ -1,8 +1,8 @@
 """The order of checks of ExecuteStatement, BatchExecuteStatement and ExecuteTransaction."""
 
-from dynamodb.calls import EMPTY_VALUE, NOT_FOUND, RNF, TABLE, E
 from dynamodb.checks import Check, Order, joined
 from dynamodb.checks.common import BAD_CAPACITY, wrong_type
+from dynamodb.support.calls import EMPTY_VALUE, NOT_FOUND, RNF, TABLE, E
 
 OVERFLOW = (
     "Number overflow. Attempting to store a number with magnitude larger than supported range under root"

@@ -5,9 +5,9 @@ Some errors have the next one too, if both change the same place.
 
 from typing import Any
 
-from dynamodb.calls import RNF, TABLE, E, P
 from dynamodb.checks import Check, Order
 from dynamodb.checks.common import wrong_type
+from dynamodb.support.calls import RNF, TABLE, E, P
 
 IN_USE = "ResourceInUseException"
 LIMIT = "LimitExceededException"

@@ -5,7 +5,6 @@ The actions are checked one after the other, each with the checks of the single 
 
 from typing import Any
 
-from dynamodb.calls import EMPTY_KEY, EMPTY_VALUE, NOT_FOUND, RNF, TABLE, E, item
 from dynamodb.checks import Check, Order, within
 from dynamodb.checks.common import (
     BAD_CAPACITY,
@@ -18,6 +17,7 @@ from dynamodb.checks.common import (
     wrong_type,
 )
 from dynamodb.checks.items import BOTH_TEXTS, CONDITION, CONDITION_TEXTS, PROJECTION
+from dynamodb.support.calls import EMPTY_KEY, EMPTY_VALUE, NOT_FOUND, RNF, TABLE, E, item
 
 FIRST, SECOND, THIRD = (f"TransactItems.{position}" for position in range(3))
 TWICE = "Transaction request cannot include multiple operations on one item"

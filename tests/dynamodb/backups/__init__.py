@@ -1,0 +1,1 @@
+"""Backups, PITR, snapshots, exports, imports and bulk puts."""

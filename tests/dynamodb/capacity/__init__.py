@@ -1,0 +1,1 @@
+"""Consumed capacity, throttling, auto scaling and prices."""

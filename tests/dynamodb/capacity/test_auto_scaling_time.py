@@ -1,0 +1,265 @@
+"""Capacity follows load and schedules on the cluster's clock. The clusters run in virtual time."""
+
+from contextlib import suppress
+
+import pytest
+import trio
+
+from dynamodb.facts import fact
+from dynamodb.support.scaling import creation, named, policy
+from trinamo.model.requests.errors import ApiError
+from trinamo.testing import cluster
+
+TABLE = "scaled"
+
+
+class Scaled:
+    """A table with 5 units, whose writes are tracked at 50 %: 30 units of load in a minute need one of capacity."""
+
+    def __init__(self, running):
+        self.cluster = running
+        self.ask = running.request
+        self.advance = running.clock.advance
+
+    def scaling(self, operation, request):
+        return self.ask(f"application-autoscaling:{operation}", request)
+
+    async def track(self, index=None, **more):
+        await self.scaling(
+            "RegisterScalableTarget", named(TABLE, index) | {"MinCapacity": 2, "MaxCapacity": 12}
+        )
+        await self.scaling("PutScalingPolicy", policy(TABLE, index, **more))
+
+    async def minutes(self, *loads):
+        """Write an item of so many units in each minute, also into the index."""
+        for units in loads:
+            item = {
+                "pk": {"S": f"{trio.current_time()}{units}"},
+                "g": {"S": "g"},
+                "v": {"S": "x" * (units * 1024 - 99)},
+            }
+            await self.ask("PutItem", {"TableName": TABLE, "Item": item})
+            await trio.sleep(0.001)
+            await self.advance("1m")
+
+    async def set(self, units):
+        throughput = {"ReadCapacityUnits": 5, "WriteCapacityUnits": units}
+        await self.ask("UpdateTable", {"TableName": TABLE, "ProvisionedThroughput": throughput})
+        await self.units()
+
+    async def units(self, index=None):
+        table = (await self.ask("DescribeTable", {"TableName": TABLE}))["Table"]
+        [found] = [each for each in table["GlobalSecondaryIndexes"] if each["IndexName"] == index] or [table]
+        return found["ProvisionedThroughput"]["WriteCapacityUnits"]
+
+    async def activities(self):
+        found = (await self.scaling("DescribeScalingActivities", named(TABLE)))["ScalingActivities"]
+        return [each["StatusMessage"] for each in reversed(found)]
+
+    async def policies(self):
+        return len((await self.scaling("DescribeScalingPolicies", named(TABLE)))["ScalingPolicies"])
+
+
+@pytest.fixture
+async def table():
+    async with cluster() as running:
+        scaled = Scaled(running)
+        created = (await running.request("CreateTable", creation(TABLE)))["TableDescription"]
+        await running.clock.advance(86_400 - created["CreationDateTime"] % 86_400 + 1)  # to 00:00:01 UTC
+        await scaled.track()
+        yield scaled
+
+
+@fact("scaling.13", "scaling.14")
+async def test_capacity_grows_after_two_minutes_and_shrinks_after_fifteen(table, autojump_clock):
+    await table.track("idx", percent=90)
+    await table.minutes(390, 150, 200)  # 150 is the target, not above it
+    assert await table.units() == 5
+    await table.minutes(181)
+    assert (await table.units(), await table.units("idx")) == (7, 5)
+    await table.minutes(390, 390)
+    assert (await table.units(), await table.units("idx")) == (12, 8)
+    await table.minutes(100)
+    await table.advance("13m")
+    assert await table.units() == 12
+    await table.advance("1m")
+    assert await table.units() == 4
+    await table.advance("1m")
+    assert await table.units() == 2
+
+
+async def test_a_long_advance_decides_each_minute_and_a_new_leader_continues(table, autojump_clock):
+    await table.minutes(300)
+    await table.cluster.faults.crash(node="n1")
+    await trio.sleep(5)
+    await table.ask("PutItem", {"TableName": TABLE, "Item": {"pk": {"S": "a"}, "v": {"S": "x" * 299 * 1024}}})
+    await table.advance("400d")
+    assert [each.split(".")[0] for each in await table.activities()] == [
+        f"Successfully set write capacity units to {units}" for units in (10, 2)
+    ]
+
+
+async def test_the_load_still_counts_when_the_usage_was_cleared(table, autojump_clock):
+    await table.minutes(300, 300)
+    await table.advance("12m")
+    await table.minutes(240)
+    for _ in range(2):
+        await table.cluster._cluster.routes["DELETE", "usage"]({})
+        await table.minutes(30)
+    assert (await table.units(), table.cluster.usage().write_units) == (8, 2 * 30)
+    await table.advance("13m")
+    assert await table.units() == 2
+
+
+async def test_without_an_advance_the_minutes_pass_by_themselves(table, autojump_clock):
+    await trio.sleep(16 * 60)
+    assert await table.units() == 2
+
+
+async def test_cooldowns_and_suspensions_hold_the_capacity(table, autojump_clock):
+    await table.track(ScaleOutCooldown=180, DisableScaleIn=True)
+    await table.minutes(180, 180, 240, 240)
+    assert await table.units() == 6
+    await table.minutes(240)
+    await table.advance("1h")
+    suspended = {"SuspendedState": {"DynamicScalingOutSuspended": True}}
+    await table.scaling("RegisterScalableTarget", named(TABLE) | suspended)
+    await table.minutes(390, 390)
+    assert await table.units() == 8
+
+
+async def test_scaling_in_waits_for_its_cooldown_and_for_the_end_of_a_suspension(table, autojump_clock):
+    async def suspend(value):
+        state = {"SuspendedState": {"DynamicScalingInSuspended": value}}
+        await table.scaling("RegisterScalableTarget", named(TABLE) | state)
+
+    await table.track(ScaleInCooldown=600)
+    await suspend(True)
+    await table.advance("20m")
+    assert await table.units() == 5
+    await suspend(False)
+    await table.advance("1m")
+    assert await table.units() == 2
+    await table.set(9)
+    await table.advance("9m")
+    assert await table.units() == 9
+    await table.advance("1m")
+    assert await table.units() == 2
+
+
+async def test_a_schedule_does_nothing_while_it_is_suspended_or_after_its_end(table, autojump_clock):
+    async def minimum_after(by, *, suspended):
+        state = {"SuspendedState": {"ScheduledScalingSuspended": suspended}}
+        await table.scaling("RegisterScalableTarget", named(TABLE) | state | {"MinCapacity": 2})
+        await table.advance(by)
+        return (await table.scaling("DescribeScalableTargets", {"ServiceNamespace": "dynamodb"}))[
+            "ScalableTargets"
+        ][0]["MinCapacity"]
+
+    end = table.cluster._cluster.wall_clock.now() + 2.5 * 3600
+    action = {"ScheduledActionName": "a", "Schedule": "rate(1 hour)", "EndTime": end}
+    await table.scaling(
+        "PutScheduledAction", named(TABLE) | action | {"ScalableTargetAction": {"MinCapacity": 7}}
+    )
+    assert await minimum_after("70m", suspended=True) == 2
+    assert await minimum_after("10m", suspended=False) == 2, "what was due meanwhile is not made up for"
+    assert await minimum_after("50m", suspended=False) == 7
+    assert await minimum_after("5h", suspended=False) == 2
+
+
+async def test_targets_survive_a_restart(autojump_clock):
+    async with cluster(nodes=1) as running:
+        table = Scaled(running)
+        await running.load(creation(TABLE))
+        await table.track()
+        await running.faults.crash("n1")
+        await running.faults.restart("n1")
+        await table.minutes(*[390] * 4)  # a real minute may end in between
+        assert await table.units() == 12
+
+
+@fact("scaling.15", "scaling.16", "scaling.17")
+async def test_a_capacity_set_by_hand_stays_until_the_policy_acts_within_the_quota(table, autojump_clock):
+    await table.set(1)
+    await table.advance("20m")
+    assert await table.units() == 1
+    for _ in range(3):
+        await table.set(9)
+        await table.advance("1m")
+        assert await table.units() == 2
+    await table.set(9)
+    await table.advance("50m")
+    assert await table.units() == 9
+    [refused] = (await table.activities())[3:]
+    assert refused.startswith("Failed to set write capacity units to 2. Reason: Subscriber limit exceeded")
+    await table.advance("11m")
+    assert await table.units() == 2
+
+
+@fact("scaling.12")
+async def test_a_target_outlives_its_table_but_not_a_reset(table, autojump_clock):
+    snapshot = await table.cluster.snapshot()
+    await table.ask("UpdateTable", {"TableName": TABLE, "BillingMode": "PAY_PER_REQUEST"})
+    await table.advance("20m")
+    await table.ask("DeleteTable", {"TableName": TABLE})
+    await table.ask("CreateTable", creation(TABLE))
+    await table.minutes(300, 300)
+    assert (await table.policies(), await table.units(), await table.activities()) == (1, 5, [])
+    await table.cluster.reset(snapshot)
+    await table.advance("20m")
+    assert await table.units() == 2
+    await table.cluster.reset()
+    assert await table.policies() == 0
+
+
+async def test_a_throttled_table_takes_more_once_it_has_scaled(autojump_clock):
+    async with cluster(throttling=True, nodes=1) as running:
+        table, taken = Scaled(running), []
+        await running.load(creation(TABLE))
+        await table.track()
+        item = {"pk": {"S": "a"}, "v": {"S": "x" * 59 * 1024}}  # a minute of one unit
+        for _ in range(8):
+            taken.append(0)
+            with suppress(ApiError):
+                for _ in range(50):
+                    await table.ask("PutItem", {"TableName": TABLE, "Item": item})
+                    taken[-1] += 1
+            await table.advance("1m")
+        assert taken[1] <= 6 < 11 <= taken[-1] <= 13, taken
+
+
+@fact("scaling.18")
+async def test_an_index_scales_once_it_is_filled(autojump_clock):
+    async with cluster(mode="realistic") as running:
+        table, request = Scaled(running), creation(TABLE)
+        await running.load(request)
+        index = request["GlobalSecondaryIndexes"][0] | {"IndexName": "new"}
+        update = {name: request[name] for name in ("TableName", "AttributeDefinitions")}
+        await table.ask("UpdateTable", update | {"GlobalSecondaryIndexUpdates": [{"Create": index}]})
+        await table.scaling(
+            "RegisterScalableTarget", named(TABLE, "new") | {"MinCapacity": 8, "MaxCapacity": 9}
+        )
+        seen = set()
+        for _ in range(100):
+            described = (await table.ask("DescribeTable", {"TableName": TABLE}))["Table"]
+            [new] = [each for each in described["GlobalSecondaryIndexes"] if each["IndexName"] == "new"]
+            seen.add((new["IndexStatus"], new["ProvisionedThroughput"]["WriteCapacityUnits"]))
+            await trio.sleep(0.1)
+        assert seen == {("CREATING", 5), ("UPDATING", 5), ("ACTIVE", 8)}
+
+
+@fact("scaling.19")
+async def test_scheduled_actions_set_the_limits_in_their_time_zone(table, autojump_clock):
+    for name, schedule, minimum in (
+        ("morning", "cron(0 17 * * ? *)", 10),
+        ("evening", "cron(0 23 * * ? *)", 3),
+    ):
+        action = {
+            "ScheduledActionName": name,
+            "Schedule": schedule,
+            "ScalableTargetAction": {"MinCapacity": minimum},
+        }
+        await table.scaling("PutScheduledAction", named(TABLE) | action | {"Timezone": "Etc/GMT-9"})
+    for by, units in (("7h59m", 2), ("1m", 10), ("5h59m", 10), ("1m", 3), ("30d18h", 10)):
+        await table.advance(by)
+        assert await table.units() == units

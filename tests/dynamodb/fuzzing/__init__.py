@@ -1,0 +1,1 @@
+"""Fuzzers of requests, and the cost of hostile requests."""

@@ -1,0 +1,1 @@
+"""The protocol, the order of checks, errors and injected faults."""

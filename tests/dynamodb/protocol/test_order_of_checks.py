@@ -1,0 +1,131 @@
+"""Of two errors in a request, the one that the operation checks first is reported. The orders are in `dynamodb.checks`."""
+
+from collections.abc import Iterator
+from typing import Any
+
+import pytest
+
+from dynamodb.checks import (
+    Check,
+    Order,
+    backups,
+    batches,
+    items,
+    reading,
+    searches,
+    settings,
+    statements,
+    tables,
+    transactions,
+)
+from dynamodb.facts import fact
+from dynamodb.support.calls import TABLE, code_and_text, for_table, refusal
+from dynamodb.support.compatibility import BULK_OPERATIONS
+from trinamo.gateway.operations.registry import OPERATIONS
+
+ORDERS = tuple(
+    order
+    for module in (items, reading, searches, batches, transactions, statements, tables, settings, backups)
+    for order in module.ORDERS
+)
+
+
+@pytest.fixture(scope="module")
+def indexed(client: Any) -> Iterator[str]:
+    """A table like `standing` with the global index `gsi`, which has x as its key and projects y."""
+    name = "checks.indexed"
+    keys = [("pk", "HASH", "S"), ("sk", "RANGE", "N"), ("x", "HASH", "S")]
+    client.create_table(
+        TableName=name,
+        KeySchema=[{"AttributeName": key, "KeyType": role} for key, role, _ in keys[:2]],
+        AttributeDefinitions=[{"AttributeName": key, "AttributeType": code} for key, _, code in keys],
+        GlobalSecondaryIndexes=[
+            {
+                "IndexName": "gsi",
+                "KeySchema": [{"AttributeName": "x", "KeyType": "HASH"}],
+                "Projection": {"ProjectionType": "INCLUDE", "NonKeyAttributes": ["y"]},
+            }
+        ],
+        BillingMode="PAY_PER_REQUEST",
+    )
+    yield name
+    client.delete_table(TableName=name)
+
+
+@pytest.fixture(scope="module")
+def searched(client: Any) -> Iterator[str]:
+    """A table with the vector index `vectors`, whose HASH attribute is h."""
+    name = "checks.searched"
+    client.create_table(
+        TableName=name,
+        KeySchema=[{"AttributeName": "pk", "KeyType": "HASH"}],
+        AttributeDefinitions=[{"AttributeName": each, "AttributeType": "S"} for each in ("pk", "h")],
+        VectorIndexes=[
+            {
+                "IndexName": "vectors",
+                "VectorAttribute": {"AttributeName": "v"},
+                "SearchSchema": [{"AttributeName": "h", "SearchSchemaElementType": "HASH"}],
+                "Projection": {"ProjectionType": "ALL"},
+                "Dimensions": 2,
+                "DistanceFunction": "EUCLIDEAN",
+            }
+        ],
+        BillingMode="PAY_PER_REQUEST",
+    )
+    yield name
+    client.delete_table(TableName=name)
+
+
+@pytest.fixture(scope="module")
+def provisioned(client: Any) -> Iterator[str]:
+    """A table with the partition key pk, and 5 units of both capacities."""
+    name = "checks.provisioned"
+    client.create_table(
+        TableName=name,
+        KeySchema=[{"AttributeName": "pk", "KeyType": "HASH"}],
+        AttributeDefinitions=[{"AttributeName": "pk", "AttributeType": "S"}],
+        ProvisionedThroughput={"ReadCapacityUnits": 5, "WriteCapacityUnits": 5},
+    )
+    yield name
+    client.delete_table(TableName=name)
+
+
+def rows() -> list[Any]:
+    return [
+        pytest.param(
+            order,
+            check,
+            marks=fact(*order.facts, *([check.fact] if check.fact else [])),
+            id=f"{order.operation}-{order.table}-{check.name}",
+        )
+        for order in ORDERS
+        for check in order.checks
+    ]
+
+
+@pytest.mark.parametrize(("order", "check"), rows())
+def test_the_error_of_the_earlier_check_is_reported(
+    client: Any, request: pytest.FixtureRequest, order: Order, check: Check
+) -> None:
+    table: str = request.getfixturevalue(order.table)
+    reported, expected = {}, {}
+    for name, invalid in order.requests(check).items():
+        invalid = for_table(table, invalid)
+        reported[name] = code_and_text(refusal(client, order.operation, invalid))
+        text = check.expected_text(invalid)
+        expected[name] = check.code, reported[name][1] if text is None else text.replace(TABLE, table)
+    assert reported == expected
+
+
+def test_every_operation_that_changes_something_has_an_order() -> None:
+    """The others check their constraints, and then only whether the table or another resource exists."""
+    changing = {name for name in OPERATIONS if not name.startswith(("Describe", "Get", "List"))}
+    without = {"CreateGlobalTable", "DeleteTable", "UpdateGlobalTable", "UpdateGlobalTableSettings"}
+    assert changing - {order.operation for order in ORDERS} - BULK_OPERATIONS == without
+
+
+def test_most_pairs_of_checks_can_be_combined() -> None:
+    """The others change the same place, such as the text of an expression."""
+    pairs = sum(len(order.checks) * (len(order.checks) - 1) // 2 for order in ORDERS)
+    combined = sum(len(order.requests(check)) - 1 for order in ORDERS for check in order.checks)
+    assert combined > 0.75 * pairs

@@ -1,0 +1,1 @@
+"""Query, Scan and indexes."""

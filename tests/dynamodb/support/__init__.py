@@ -1,0 +1,1 @@
+"""Clients, servers and requests that the tests of the API share."""
