@@ -10,7 +10,7 @@ from trinamo.client.errors import DynamoError
 from trinamo.copying.definitions import find_table
 from trinamo.copying.items import Pace
 from trinamo.copying.progress import CopyFailed
-from trinamo.copying.table_copy import Plan, TableCopy
+from trinamo.copying.table_copy import CopyPlan, TableCopy
 from upstream.engines import key, puts, table
 from upstream.relay import relayed
 
@@ -28,7 +28,7 @@ class Copier:
         self.warnings, self.progress = [], {}
 
     async def open(self, *, follow=False, rate=None):
-        plan = Plan(self._client, Pace(self._client.environment, rate), 1, follow, self.warnings.append)
+        plan = CopyPlan(self._client, Pace(self._client.environment, rate), 1, follow, self.warnings.append)
         return await TableCopy.open(await find_table(self._client, "orders"), "copy", plan, self.progress)
 
     async def described(self):

@@ -13,7 +13,7 @@ from trinamo.client.retries import Policy
 from trinamo.copying.definitions import find_table
 from trinamo.copying.items import Pace
 from trinamo.copying.progress import CopyFailed
-from trinamo.copying.table_copy import Plan, TableCopy
+from trinamo.copying.table_copy import CopyPlan, TableCopy
 from upstream.engines import key, table
 
 STREAM = {"StreamSpecification": {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}}
@@ -41,7 +41,7 @@ class Line:
 
     async def open(self):
         caller = Caller(self, self.client.environment, Policy(pause_s=0.0))
-        plan = Plan(caller, Pace(caller.environment), 1, True, self.warnings.append)
+        plan = CopyPlan(caller, Pace(caller.environment), 1, True, self.warnings.append)
         return await TableCopy.open(await find_table(caller, "orders"), "copy", plan, {})
 
 

@@ -7,7 +7,7 @@ from cluster.clusters import HERE, node, running, until
 from cluster.interleaving import Interleaving, is_a
 from supervisor.splits import create, key_of, names, record
 from trinamo.cluster import JobLedger
-from trinamo.cluster.catalog import Catalog, Change
+from trinamo.cluster.catalog import Catalog, CatalogChange
 from trinamo.cluster.records import COUNTERS_KEY, SYSTEM_PARTITION
 from trinamo.cluster.view import CatalogView
 from trinamo.model.backups.jobs import Job
@@ -193,7 +193,7 @@ async def test_a_job_and_its_change_of_the_catalog_commit_once_after_a_lost_swap
     autojump_clock, monkeypatch, changed
 ):
     def decide(counters, _tables, jobs):
-        return Change([], [], 0, counters.clock_offset_us + 1_000_000), adding("second")(jobs)
+        return CatalogChange([], [], 0, counters.clock_offset_us + 1_000_000), adding("second")(jobs)
 
     async with running(nodes=1) as cluster:
         one = cluster.nodes[0]

@@ -7,7 +7,7 @@ from trio.testing import MockClock
 
 from cluster.clusters import HERE, crash, leads, node, running, spec, until
 from trinamo.cluster import TableRecord
-from trinamo.cluster.catalog import Change
+from trinamo.cluster.catalog import CatalogChange
 from trinamo.gateway.database import ChangeSettings
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.keys import KeyAttribute
@@ -105,7 +105,7 @@ async def declare(cluster: Cluster, count: int, status: TableStatus) -> None:
         TableRecord(HERE.account, HERE.region, f"id-{number}", spec(f"t{number:04}"), status, 0.0, ())
         for number in range(count)
     ]
-    await node(cluster, "n1").catalog.change(lambda _counters, _tables: Change(records, []))
+    await node(cluster, "n1").catalog.change(lambda _counters, _tables: CatalogChange(records, []))
 
 
 async def test_an_account_has_at_most_2500_tables_in_a_region(autojump_clock: MockClock) -> None:

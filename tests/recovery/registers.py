@@ -6,7 +6,7 @@ from typing import Any
 import attrs
 
 from trinamo.sim.checks.checker import violations
-from trinamo.sim.checks.history import History, Kind
+from trinamo.sim.checks.history import Kind, OperationHistory
 
 OPERATIONS_PER_KEY = 1_000  # then all clients continue with the next key, which keeps each search small
 PUT_EVERY = 3
@@ -17,7 +17,7 @@ class Registers:
     """One history of all clients. An operation that raises an error stays in it, with an unknown outcome."""
 
     table: str
-    _history: History = attrs.field(factory=History)
+    _history: OperationHistory = attrs.field(factory=OperationHistory)
     _lock: threading.Lock = attrs.field(factory=threading.Lock)
 
     def use(self, client: Any, _: int) -> None:
@@ -43,4 +43,4 @@ class Registers:
         operations = self._history.operations
         seen = {each.seen for each in operations}
         needed = [each for each in operations if each.returned is not None or each.value in seen]
-        return [str(violation) for violation in violations(History(needed))]
+        return [str(violation) for violation in violations(OperationHistory(needed))]

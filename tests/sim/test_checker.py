@@ -5,14 +5,14 @@ import random
 import pytest
 
 from trinamo.sim.checks.checker import check_key, violations
-from trinamo.sim.checks.history import History, Kind, Operation
+from trinamo.sim.checks.history import Kind, Operation, OperationHistory
 
 
 class Script:
     """Writes a history of key k: `a = s.put("1")` begins, `s.done(a)` ends."""
 
     def __init__(self) -> None:
-        self.history = History()
+        self.history = OperationHistory()
 
     def begin(self, kind: Kind, value: str | None = None) -> Operation:
         return self.history.invoke("c", kind, "k", value)
@@ -185,15 +185,15 @@ def test_violation_names_what_could_not_come_next(s: Script) -> None:
 
 
 def test_keys_are_independent() -> None:
-    history = History()
+    history = OperationHistory()
     history.complete(history.invoke("c", Kind.PUT, "a", "1"))
     history.complete(history.invoke("c", Kind.GET, "b"), seen=None)
     assert not violations(history)
 
 
-def played(seed: int, clients: int = 5, rounds: int = 120) -> History:
+def played(seed: int, clients: int = 5, rounds: int = 120) -> OperationHistory:
     """A register under concurrent clients; each operation takes effect somewhere between call and return."""
-    rng, history = random.Random(seed), History()
+    rng, history = random.Random(seed), OperationHistory()
     value: str | None = None
     waiting: dict[int, Operation] = {}
     effective: dict[int, Operation] = {}

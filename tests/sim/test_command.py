@@ -11,7 +11,7 @@ from click.testing import CliRunner, Result
 from sim.planted import PLANTED
 from trinamo.sim.batch import differing_event, run_many, run_one
 from trinamo.sim.command import sim
-from trinamo.sim.run import Settings
+from trinamo.sim.run import RunSettings
 from trinamo.sim.world.network import Hub
 
 BUG = "a GSI never deletes entries"  # found in nearly every seed of the index workload
@@ -76,7 +76,7 @@ def test_one_of_many_fails() -> None:
 
 @pytest.mark.slow
 def test_processes_find_the_same() -> None:
-    every = [Settings(seed, chaos_s=1.0) for seed in range(3)]
+    every = [RunSettings(seed, chaos_s=1.0) for seed in range(3)]
     assert [report.digest for report in run_many(every, 2)] == [run_one(each).digest for each in every]
 
 
@@ -115,7 +115,7 @@ def test_what_does_not_replay_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
 
     with monkeypatch.context() as patch:
         patch.setattr(Hub, "__init__", other_random_numbers)
-        difference = differing_event(run_one(Settings(0, chaos_s=3.0, workload="register")))
+        difference = differing_event(run_one(RunSettings(0, chaos_s=3.0, workload="register")))
     assert difference is not None
     assert re.fullmatch(r"event \d+ is '.*', and under PYTHONHASHSEED=\d+ '.*'", difference)
 

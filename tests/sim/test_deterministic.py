@@ -11,7 +11,7 @@ from trio.testing import MockClock
 
 from sim.group import SimulatedGroup
 from trinamo.sim.cluster import SimulatedCluster
-from trinamo.sim.run import Settings, run_seed
+from trinamo.sim.run import RunSettings, run_seed
 from trinamo.sim.world.deterministic import run_deterministically
 
 
@@ -69,7 +69,7 @@ def test_a_trio_in_another_thread_changes_nothing() -> None:
 
 @pytest.mark.slow
 def test_what_other_threads_log_is_no_part_of_it() -> None:
-    settings, log = Settings(3, chaos_s=1.0, workload="register"), structlog.get_logger("elsewhere")
+    settings, log = RunSettings(3, chaos_s=1.0, workload="register"), structlog.get_logger("elsewhere")
     stop = threading.Event()
     expected, told = run_seed(settings, SimulatedGroup), []
 
@@ -97,7 +97,7 @@ def test_what_other_threads_log_is_no_part_of_it() -> None:
 
 @pytest.mark.slow
 def test_how_logging_is_configured_makes_no_difference() -> None:
-    settings = Settings(0, chaos_s=1.0)
+    settings = RunSettings(0, chaos_s=1.0)
     expected = run_seed(settings, SimulatedCluster)
     before = structlog.get_config()["wrapper_class"]
     structlog.configure(wrapper_class=structlog.make_filtering_bound_logger(logging.CRITICAL))

@@ -15,7 +15,7 @@ from trinamo.raft import HardState, RaftCore
 from trinamo.raft.messages import AppendAck, VoteReply
 from trinamo.sim.checks.invariants import Committed, InvariantChecker, Member
 from trinamo.sim.cluster import SimulatedCluster
-from trinamo.sim.run import Settings, run_seed
+from trinamo.sim.run import RunSettings, run_seed
 from trinamo.sim.world.deterministic import run_deterministically
 from trinamo.sim.world.machine import Machine
 from trinamo.sim.world.network import Hub
@@ -212,7 +212,7 @@ def test_a_state_is_not_what_its_log_makes() -> None:
 
 @pytest.mark.slow
 def test_whoever_is_watched_does_not_notice(monkeypatch: pytest.MonkeyPatch) -> None:
-    settings = Settings(11, chaos_s=3.0)
+    settings = RunSettings(11, chaos_s=3.0)
     watched = run_seed(settings, SimulatedCluster)
     monkeypatch.setattr(InvariantChecker, "before_io_wait", lambda self, timeout: None)
     monkeypatch.setattr(InvariantChecker, "check_at_end", lambda self: [])

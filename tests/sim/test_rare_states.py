@@ -5,7 +5,7 @@ import pytest
 from trinamo.sim.checks.rare_states import RARE_STATES
 from trinamo.sim.cluster import SimulatedCluster
 from trinamo.sim.mix import draw_workloads
-from trinamo.sim.run import WHOLE_S, Settings, run_seed
+from trinamo.sim.run import WHOLE_S, RunSettings, run_seed
 from trinamo.sim.workloads.registry import WORKLOADS
 
 SEEDS = 100
@@ -17,7 +17,7 @@ RICH = (12, 9)
 def test_every_rare_state_is_reached_within_the_first_seeds():
     missing = set(RARE_STATES)
     for seed in dict.fromkeys((*RICH, *range(SEEDS))):
-        missing -= run_seed(Settings(seed, chaos_s=WHOLE_S), SimulatedCluster).reached.keys()
+        missing -= run_seed(RunSettings(seed, chaos_s=WHOLE_S), SimulatedCluster).reached.keys()
         if not missing:
             break
     assert missing == set()

@@ -14,7 +14,7 @@ import pytest
 from sim.group import SimulatedGroup
 from trinamo.sim.cluster import SimulatedCluster
 from trinamo.sim.faults.chaos import JOINS_AND_LEAVES
-from trinamo.sim.run import Build, Settings, run_seed
+from trinamo.sim.run import Build, RunSettings, run_seed
 from trinamo.sim.workloads.registry import WORKLOADS
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -22,26 +22,26 @@ SEEDS = 1  # for each workload
 
 DISK_FAULTS = ("disk error", "disk error", "disk full", "crash", "restart all")
 
-FOUND: list[tuple[Build, Settings]] = [
+FOUND: list[tuple[Build, RunSettings]] = [
     # A duplicated frame ran its requests twice: a delete came again behind a later put.
-    (SimulatedGroup, Settings(10, workload="register", chaos_s=10.0, clients=8, think_mean_s=0.05)),
+    (SimulatedGroup, RunSettings(10, workload="register", chaos_s=10.0, clients=8, think_mean_s=0.05)),
     # After a disk error a replica started again, and acknowledged an entry that was never synced.
-    (SimulatedCluster, Settings(57, workload="eventual")),
+    (SimulatedCluster, RunSettings(57, workload="eventual")),
     # One partition had no space, and BatchWriteItem denied what another one had accepted.
     (
         SimulatedCluster,
-        Settings(47, nodes=3, workload="batch", chaos_s=5.0, pause_mean_s=0.5, faults=DISK_FAULTS),
+        RunSettings(47, nodes=3, workload="batch", chaos_s=5.0, pause_mean_s=0.5, faults=DISK_FAULTS),
     ),
     # A replica that had lost its disk got a heartbeat from before, and failed because it lacked the entries.
-    (SimulatedCluster, Settings(17, chaos_s=8.0)),
+    (SimulatedCluster, RunSettings(17, chaos_s=8.0)),
     # A restore whose node had crashed cleaned up without a time limit, so the run never ended.
-    (SimulatedCluster, Settings(681, chaos_s=0.133333 * 60)),
+    (SimulatedCluster, RunSettings(681, chaos_s=0.133333 * 60)),
 ]
 
 
 def check(seeds: range, build: Build, workload: str) -> None:
     for seed in seeds:
-        report = run_seed(Settings(seed, workload=workload), build)
+        report = run_seed(RunSettings(seed, workload=workload), build)
         assert not report.failures, "\n".join([str(report), *report.failures, report.reproducing])
         assert report.metrics.operations > 30, "a seed in which nothing happens shows nothing"
 
@@ -62,14 +62,14 @@ def test_a_partition_keeps_its_promises() -> None:
 def test_damaged_stores_are_rebuilt_while_nodes_crash() -> None:
     """This fault is not among the usual ones."""
     faults = ("damaged block", "damaged block", "crash", "isolate", "restart all")
-    report = run_seed(Settings(11, nodes=3, chaos_s=8.0, faults=faults), SimulatedCluster)
+    report = run_seed(RunSettings(11, nodes=3, chaos_s=8.0, faults=faults), SimulatedCluster)
     assert not report.failures, "\n".join([str(report), *report.failures])
 
 
 @pytest.mark.slow
 def test_replicas_move_while_nodes_join_leave_and_crash() -> None:
     faults = (*JOINS_AND_LEAVES, "node leaves", "crash", "crash during catch-up", "isolate", "heal", "heal")
-    report = run_seed(Settings(1, nodes=4, pause_mean_s=0.5, faults=faults), SimulatedCluster)
+    report = run_seed(RunSettings(1, nodes=4, pause_mean_s=0.5, faults=faults), SimulatedCluster)
     assert not report.failures, "\n".join([str(report), *report.failures])
     assert report.faults["node joins"]
     assert report.faults["node leaves"]
@@ -79,7 +79,7 @@ def test_replicas_move_while_nodes_join_leave_and_crash() -> None:
 @pytest.mark.parametrize("seed", range(20))
 def test_leaders_that_missed_a_move_do_not_undo_it(seed: int) -> None:
     """This fault is not among the usual ones."""
-    settings = Settings(seed, nodes=3, workload="append", think_mean_s=0.2, faults=("stale assignments",))
+    settings = RunSettings(seed, nodes=3, workload="append", think_mean_s=0.2, faults=("stale assignments",))
     report = run_seed(settings, SimulatedCluster)
     assert not report.failures, "\n".join([str(report), *report.failures])
 
@@ -87,7 +87,7 @@ def test_leaders_that_missed_a_move_do_not_undo_it(seed: int) -> None:
 @pytest.mark.slow
 def test_a_seed_is_the_same_run_in_a_worker_process() -> None:
     """A worker gets a copy of the settings. In this seed nodes stay dead, which depends on them."""
-    settings = Settings(5, chaos_s=2.0, pause_mean_s=0.2)
+    settings = RunSettings(5, chaos_s=2.0, pause_mean_s=0.2)
     here = run_seed(settings, SimulatedCluster)
     there = run_seed(pickle.loads(pickle.dumps(settings)), SimulatedCluster)
     assert here.faults["nodes stay dead"]
@@ -96,7 +96,7 @@ def test_a_seed_is_the_same_run_in_a_worker_process() -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("build", "settings"), FOUND)
-def test_seeds_that_found_a_bug_pass(build: Build, settings: Settings) -> None:
+def test_seeds_that_found_a_bug_pass(build: Build, settings: RunSettings) -> None:
     report = run_seed(settings, build)
     assert not report.failures, "\n".join(report.failures)
 

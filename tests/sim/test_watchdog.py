@@ -9,7 +9,7 @@ import trio
 
 from sim.group import SimulatedGroup
 from trinamo.sim.cluster import SimulatedCluster
-from trinamo.sim.run import Settings, run_seed
+from trinamo.sim.run import RunSettings, run_seed
 from trinamo.sim.watchdog import Watchdog
 from trinamo.sim.world.deterministic import run_deterministically
 from trinamo.supervisor.splits.split_by_size import SplitBySize
@@ -81,11 +81,11 @@ def test_a_block_that_ends_in_time_has_no_failure() -> None:
 
 def test_the_time_of_the_faults_does_not_count(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("trinamo.sim.run.HANG_S", 20.0)
-    settings = Settings(0, chaos_s=25.0, clients=1, faults=("heal",), workload="register")
+    settings = RunSettings(0, chaos_s=25.0, clients=1, faults=("heal",), workload="register")
     assert run_seed(settings, SimulatedGroup).failures == ()
 
 
 def test_a_seed_fails_if_a_task_of_a_node_never_ends(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(SplitBySize, "run", wait_shielded)
-    report = run_seed(Settings(0, nodes=3, chaos_s=1.0), SimulatedCluster)
+    report = run_seed(RunSettings(0, nodes=3, chaos_s=1.0), SimulatedCluster)
     assert "wait_shielded" in report.failures[-1]

@@ -6,7 +6,7 @@ from trinamo.partition.evaluation.registry import EVALUATORS
 from trinamo.partition.messages.requests import Write
 from trinamo.partition.reads.reads import Reads
 from trinamo.sim.cluster import SimulatedCluster
-from trinamo.sim.run import Settings, run_seed
+from trinamo.sim.run import RunSettings, run_seed
 from trinamo.sim.world.failpoints import FailpointPlan
 
 
@@ -33,7 +33,7 @@ def test_puts_share_messages_and_the_feed_is_read_in_pages(monkeypatch):
 
     monkeypatch.setitem(EVALUATORS, Write, count_writes)
     monkeypatch.setattr(Reads, "feed", note_end)
-    settings = Settings(2, nodes=3, chaos_s=3.0, faults=("heal",), workload="index")
+    settings = RunSettings(2, nodes=3, chaos_s=3.0, faults=("heal",), workload="index")
     assert run_seed(settings, SimulatedCluster).failures == ()
     assert max(writes) > 1
     assert any(ends), "no page of the feed has ended within a log entry"

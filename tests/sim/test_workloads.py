@@ -13,7 +13,7 @@ import pytest
 from trinamo.base import NodeId
 from trinamo.sim.cluster import SimulatedCluster
 from trinamo.sim.knobs import Knobs
-from trinamo.sim.run import Report, Settings, run_seed
+from trinamo.sim.run import Report, RunSettings, run_seed
 from trinamo.sim.workloads.registry import WORKLOADS
 from trinamo.sim.workloads.requests import REGION
 from trinamo.sim.world.machine import Machine
@@ -53,7 +53,7 @@ def play(workload: str, lie: Lie, seed: int = 1) -> tuple[Report, int]:
         liars.append(Liar(machines, lie, knobs))
         return liars[0]
 
-    settings = Settings(seed, nodes=3, chaos_s=3.0, faults=("heal",), workload=workload)
+    settings = RunSettings(seed, nodes=3, chaos_s=3.0, faults=("heal",), workload=workload)
     return run_seed(settings, build), liars[0].told
 
 

@@ -30,7 +30,7 @@ from trinamo.server.control.snapshots import FILLING_MAX_S, HOLD_S, requests_hel
 from trinamo.server.control.splits import split_table
 from trinamo.server.service.cluster import Cluster
 from trinamo.supervisor.tables.catalog_cleanup import ABANDONED_AFTER_S
-from trinamo.supervisor.tables.table_snapshots import TableCopy, restore_snapshot, take_snapshot
+from trinamo.supervisor.tables.table_snapshots import SavedTable, restore_snapshot, take_snapshot
 from trinamo.wire import Message
 from trinamo.world.spool import Spool
 
@@ -88,13 +88,13 @@ async def take(
     cluster: Cluster,
     on_progress: Callable[[], Awaitable[None]] = trio.lowlevel.checkpoint,
     router: Router | None = None,
-) -> list[TableCopy]:
+) -> list[SavedTable]:
     one = node(cluster, "n1")
     router = router or one.router
     return await take_snapshot(one.catalog, router, lambda _: True, one.world.clock, Spool(), on_progress)
 
 
-async def copied(cluster: Cluster, table: TableSpec | None = None) -> list[TableCopy]:
+async def copied(cluster: Cluster, table: TableSpec | None = None) -> list[SavedTable]:
     """Make a table with the item `before`, copy it, and put `after` beside it."""
     one = node(cluster, "n1")
     await one.database.tables.create(HERE, table or spec())
@@ -104,7 +104,7 @@ async def copied(cluster: Cluster, table: TableSpec | None = None) -> list[Table
     return copies
 
 
-async def restore(cluster: Cluster, copies: list[TableCopy], router: Router | None = None) -> None:
+async def restore(cluster: Cluster, copies: list[SavedTable], router: Router | None = None) -> None:
     one = node(cluster, "n1")
     router = router or one.router
     catalog = Catalog(one.system, router, one.view, one.catalog.placement)

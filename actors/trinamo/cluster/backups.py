@@ -8,7 +8,7 @@ from typing import Final
 
 import attrs
 
-from trinamo.cluster.catalog import Change, Tables
+from trinamo.cluster.catalog import CatalogChange, Tables
 from trinamo.cluster.records import BACKUP, Counters, Filling, Hold, TableRecord
 from trinamo.cluster.table_placement import TablePlacement
 from trinamo.cluster.transitions import retire
@@ -28,7 +28,7 @@ def begin_backup(
     name: str,
     now: float,
     kind: BackupType = BackupType.USER,
-) -> Change:
+) -> CatalogChange:
     """Return the change that adds a backup of a table as it is now. The backup is its first record."""
     id_, spec = placement.draw_id(), source.spec
     arn = backup_arn(source.address.arn, now, id_)
@@ -55,7 +55,7 @@ def begin_restore(
     moment: float | None,
     now: float,
     moment_us: int | None = None,
-) -> Change:
+) -> CatalogChange:
     """Return the change that adds a table with the items of a backup, or of a table at a moment. It is the first record.
 
     The moment None is the present: it includes every write that was acknowledged. `moment_us` is the timestamp of the
@@ -85,12 +85,12 @@ def _begin_copy(
     bare: TableRecord,
     source: TableRecord,
     moment_us: int | None,
-) -> Change:
+) -> CatalogChange:
     assert source.keeps_replicas, "the source still has its items"
     assert source.filling is None, "the source has all its items"
     placed, used = placement.place_table(bare, counters.partition)
     held = attrs.evolve(source, holds=(*source.holds, Hold(bare.table_id, moment_us)))
-    return Change([placed, held], [], used)
+    return CatalogChange([placed, held], [], used)
 
 
 def without_hold(table: TableRecord, name: str) -> TableRecord:
@@ -100,7 +100,7 @@ def without_hold(table: TableRecord, name: str) -> TableRecord:
 
 def end_deletion(
     placement: TablePlacement, counters: Counters, tables: Tables, table_id: str, now: float
-) -> Change | None:
+) -> CatalogChange | None:
     """Return the change that removes a table in DELETING.
 
     It is retired instead while its streams can be read, or its items are copied. With point-in-time recovery they are, into a
@@ -124,7 +124,7 @@ def end_deletion(
         others = [each for each in tables.values() if each.is_retired and each.streams]
         others.sort(key=lambda each: max(stream.disabled_at or 0 for stream in each.streams))
         removed += _surplus(others, RETIRED_MAX)
-    return Change(added, [each.catalog_key for each in removed], used)
+    return CatalogChange(added, [each.catalog_key for each in removed], used)
 
 
 def _surplus(oldest_first: list[TableRecord], count_max: int) -> list[TableRecord]:

@@ -45,7 +45,7 @@ CATALOG_FOLLOWER: Final = "catalog follower"
 _ROWS_MAX: Final = 1 << 30
 
 
-class Change(NamedTuple):
+class CatalogChange(NamedTuple):
     """One change: records to write and keys to remove.
 
     `partitions` is the number of new partition ids. `clock_offset_us` is the new offset of the wall clock, and `topology` the
@@ -63,7 +63,7 @@ class Change(NamedTuple):
 
 
 Tables = dict[TableAddress, TableRecord]
-Decide = Callable[[Counters, Tables], Change | None]
+Decide = Callable[[Counters, Tables], CatalogChange | None]
 
 
 class Catalog:
@@ -159,7 +159,7 @@ class Catalog:
 
     # -- changing ---------------------------------------------------------------------------------------------
 
-    async def change(self, decide: Decide) -> Change | None:
+    async def change(self, decide: Decide) -> CatalogChange | None:
         """Commit the change that `decide` returns for the current catalog, and send it to every node.
 
         `decide` is called again if another change is committed first. It returns None for no change, and may raise an
@@ -203,7 +203,7 @@ class Catalog:
                 return change
             await self.refresh()
 
-    def _publish(self, old: Counters, new: Counters, change: Change) -> None:
+    def _publish(self, old: Counters, new: Counters, change: CatalogChange) -> None:
         message = CatalogChanged(
             old.version, new, tuple(change.tables), tuple(change.removed), tuple(change.targets)
         )
@@ -221,10 +221,10 @@ class Catalog:
         table_id, declared = self.placement.draw_id(), with_creation_time(spec, now)
         bare = TableRecord(account, region, table_id, declared, TableStatus.CREATING, now, ())
 
-        def decide(counters: Counters, tables: Tables) -> Change:
+        def decide(counters: Counters, tables: Tables) -> CatalogChange:
             admit(tables)
             placed, used = self.placement.place_table(update_streams(bare, now), counters.partition)
-            return Change([placed], [], used)
+            return CatalogChange([placed], [], used)
 
         change = await self.change(decide)
         assert change is not None, "a table was added"
@@ -234,14 +234,14 @@ class Catalog:
         """Add copies of these tables with new ids and partitions, in one log entry."""
         new = [attrs.evolve(record, table_id=self.placement.draw_id()) for record in records]
 
-        def decide(counters: Counters, _: Tables) -> Change:
+        def decide(counters: Counters, _: Tables) -> CatalogChange:
             added: list[TableRecord] = []
             partitions = 0
             for record in new:
                 placed, used = self.placement.place_table(record, counters.partition + partitions)
                 added.append(placed)
                 partitions += used
-            return Change(added, [], partitions)
+            return CatalogChange(added, [], partitions)
 
         change = await self.change(decide)
         assert change is not None, "tables were added"
@@ -256,7 +256,7 @@ class Catalog:
         """
         new = PartitionId(0)
 
-        def decide(counters: Counters, tables: Tables) -> Change | None:
+        def decide(counters: Counters, tables: Tables) -> CatalogChange | None:
             nonlocal new
             record = next((each for each in tables.values() if each.table_id == table_id), None)
             if record is None or not record.is_visible or record.filling is not None:
@@ -275,11 +275,11 @@ class Catalog:
             new = PartitionId(counters.partition)
             splits = (*owner.splits, self.placement.place_split(source, start, new, existing))
             if isinstance(owner, TableRecord):
-                return Change([attrs.evolve(owner, splits=splits)], [], 1)
+                return CatalogChange([attrs.evolve(owner, splits=splits)], [], 1)
             indexes = [
                 attrs.evolve(each, splits=splits) if each == owner else each for each in record.indexes
             ]
-            return Change([attrs.evolve(record, indexes=tuple(indexes))], [], 1)
+            return CatalogChange([attrs.evolve(record, indexes=tuple(indexes))], [], 1)
 
         await self.change(decide)
         return new
@@ -287,7 +287,7 @@ class Catalog:
     async def end_split(self, table_id: str, name: str, *, again: bool) -> bool:
         """Remove a split with its new partition. With `again`, begin it anew. Returns False if it was over already."""
 
-        def decide(counters: Counters, _: Tables) -> Change | None:
+        def decide(counters: Counters, _: Tables) -> CatalogChange | None:
             routes = self.view.routes.get(table_id)
             splits = () if routes is None else routes.record.all_splits
             old = next((each for each in splits if each.consumer == name), None)
@@ -302,7 +302,7 @@ class Catalog:
                 new = self.placement.place_split(
                     source, old.partition.start, PartitionId(counters.partition), others
                 )
-            return Change([replace_split(record, old, new)], [], int(again))
+            return CatalogChange([replace_split(record, old, new)], [], int(again))
 
         return await self.change(decide) is not None
 
@@ -313,7 +313,7 @@ class Catalog:
         """
         altered: TableRecord | None = None
 
-        def decide(counters: Counters, tables: Tables) -> Change | None:
+        def decide(counters: Counters, tables: Tables) -> CatalogChange | None:
             nonlocal altered
             new, placed, used = alter(tables), list[TableRecord](), 0
             for record in spread_settings(tables[new.address], new, tables):
@@ -322,7 +322,11 @@ class Catalog:
             altered = placed[0]
             now = round(self._system.world.clock.wall(), 3)
             targets = list(targets_of_new_indexes(placed, self.view, self.placement.draw_id, now))
-            return None if altered == tables[altered.address] else Change(placed, [], used, targets=targets)
+            return (
+                None
+                if altered == tables[altered.address]
+                else CatalogChange(placed, [], used, targets=targets)
+            )
 
         await self.change(decide)
         assert altered is not None, "`decide` was called"
@@ -331,10 +335,10 @@ class Catalog:
     async def update(self, table_id: str, change: Callable[[TableRecord], TableRecord]) -> None:
         """Replace the record of a table by the result of `change`, if the table still exists."""
 
-        def decide(_: Counters, tables: Tables) -> Change | None:
+        def decide(_: Counters, tables: Tables) -> CatalogChange | None:
             for record in tables.values():
                 if record.table_id == table_id and (changed := change(record)) != record:
-                    return Change([changed], [])
+                    return CatalogChange([changed], [])
             return None
 
         await self.change(decide)
@@ -346,19 +350,19 @@ class Catalog:
     async def remove(self, chosen: Callable[[TableRecord], bool]) -> None:
         """Remove the tables for which `chosen` returns True, in one log entry."""
 
-        def decide(_: Counters, tables: Tables) -> Change | None:
+        def decide(_: Counters, tables: Tables) -> CatalogChange | None:
             removed = [record.catalog_key for record in tables.values() if chosen(record)]
-            return Change([], removed) if removed else None
+            return CatalogChange([], removed) if removed else None
 
         await self.change(decide)
 
     async def reset(self) -> None:
         """Remove all tables and scalable targets, and set the clock offset to 0, in one log entry."""
 
-        def decide(counters: Counters, tables: Tables) -> Change | None:
+        def decide(counters: Counters, tables: Tables) -> CatalogChange | None:
             removed = [record.catalog_key for record in tables.values()]
             removed += map(target_key, self.view.targets)
-            return Change([], removed, 0, 0) if removed or counters.clock_offset_us else None
+            return CatalogChange([], removed, 0, 0) if removed or counters.clock_offset_us else None
 
         await self.change(decide)
 
@@ -366,11 +370,11 @@ class Catalog:
         """Commit the topology that `alter` returns, and return it. `alter` may raise an error."""
         altered = self.view.topology
 
-        def decide(counters: Counters, _: Tables) -> Change | None:
+        def decide(counters: Counters, _: Tables) -> CatalogChange | None:
             nonlocal altered
             assert counters.topology is not None, "it was read"
             altered = alter(counters.topology)
-            return None if altered == counters.topology else Change([], [], topology=altered)
+            return None if altered == counters.topology else CatalogChange([], [], topology=altered)
 
         await self.change(decide)
         return altered
@@ -380,7 +384,7 @@ class Catalog:
     ) -> None:
         """Replace the old record of each of these partitions by the new one, unless it has changed meanwhile."""
 
-        def decide(counters: Counters, tables: Tables) -> Change | None:
+        def decide(counters: Counters, tables: Tables) -> CatalogChange | None:
             changed = [
                 new for record in tables.values() if (new := replace_partitions(record, replaced)) != record
             ]
@@ -388,15 +392,15 @@ class Catalog:
             system = counters.topology.system
             old, new_system = replaced.get(SYSTEM_PARTITION, (None, system))
             topology = attrs.evolve(counters.topology, system=new_system) if old == system else None
-            return Change(changed, [], topology=topology) if changed or topology is not None else None
+            return CatalogChange(changed, [], topology=topology) if changed or topology is not None else None
 
         await self.change(decide)
 
     async def advance_clock(self, seconds: float) -> int:
         """Advance the wall clock of every node. Returns the new offset in microseconds."""
 
-        def decide(counters: Counters, _: Tables) -> Change:
-            return Change([], [], 0, counters.clock_offset_us + round(seconds * 1e6))
+        def decide(counters: Counters, _: Tables) -> CatalogChange:
+            return CatalogChange([], [], 0, counters.clock_offset_us + round(seconds * 1e6))
 
         change = await self.change(decide)
         assert change is not None

@@ -10,7 +10,7 @@ from typing import Final
 
 import attrs
 
-from trinamo.cluster.catalog import Catalog, Change, Tables
+from trinamo.cluster.catalog import Catalog, CatalogChange, Tables
 from trinamo.cluster.records import SYSTEM_EPOCH, Counters, decode_record, encode_record
 from trinamo.cluster.router import Router
 from trinamo.model.backups.jobs import Job
@@ -22,7 +22,7 @@ from trinamo.wire import Message
 _PREFIX: Final = b"z"
 _END: Final = b"{"
 
-DecideJobs = Callable[[Counters, Tables, Sequence[Job]], tuple[Change, Sequence[Job]] | None]
+DecideJobs = Callable[[Counters, Tables, Sequence[Job]], tuple[CatalogChange, Sequence[Job]] | None]
 
 
 @attrs.frozen
@@ -76,7 +76,7 @@ class JobLedger:
         value = (await self._router.call(self._router.system_route, Get(SYSTEM_EPOCH, (key,)))).values[0]
         jobs, attempts = _jobs(value), 0
 
-        def decide_once(counters: Counters, tables: Tables) -> Change | None:
+        def decide_once(counters: Counters, tables: Tables) -> CatalogChange | None:
             nonlocal jobs, attempts
             attempts += 1
             decided = decide(counters, tables, jobs) if attempts == 1 else None  # later the list may be old

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 
 import attrs
 
-from trinamo.cluster.catalog import Catalog, Change, Tables
+from trinamo.cluster.catalog import Catalog, CatalogChange, Tables
 from trinamo.cluster.records import Counters, target_key
 from trinamo.cluster.view import CatalogView
 from trinamo.model.scaling.targets import ScalableTarget
@@ -28,7 +28,7 @@ async def replace_targets(
 ) -> None:
     """Replace targets by copies, which act on the tables that have their names now. Raises operating errors."""
 
-    def decide(_: Counters, tables: Tables) -> Change | None:
+    def decide(_: Counters, tables: Tables) -> CatalogChange | None:
         new = {
             each.key: attrs.evolve(
                 _not_after(each, now), table_id=table.table_id if table and each.table_id else ""
@@ -38,7 +38,7 @@ async def replace_targets(
         }
         old = copy_targets(catalog.view, account, region)
         removed = [target_key(each.key) for each in old if each.key not in new]
-        return Change([], removed, targets=list(new.values())) if new or removed else None
+        return CatalogChange([], removed, targets=list(new.values())) if new or removed else None
 
     if copies or catalog.view.targets:  # the caller has just read the catalog
         await catalog.change(decide)

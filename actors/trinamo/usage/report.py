@@ -32,7 +32,7 @@ class Capacity(NamedTuple):
     write: int | None
 
 
-class Settings(NamedTuple):
+class BillingSettings(NamedTuple):
     """What the catalog says about a table or global index. The last of the `capacities` is the present one."""
 
     table_class: str | None
@@ -42,7 +42,7 @@ class Settings(NamedTuple):
     partitions: Sequence[int]
 
 
-def report_of(snapshot: Snapshot, settings: Mapping[Resource, Settings], now: float) -> Tree:
+def report_of(snapshot: Snapshot, settings: Mapping[Resource, BillingSettings], now: float) -> Tree:
     """Return the report. A table that was deleted has no settings."""
     seconds = 0 if snapshot.span is None else snapshot.span[1] - snapshot.span[0] + 1
     resources = sorted({*settings, *(key[0] for key in snapshot.counts)})
@@ -71,13 +71,13 @@ def report_of(snapshot: Snapshot, settings: Mapping[Resource, Settings], now: fl
     }
 
 
-def add_series(report: Tree, snapshot: Snapshot, settings: Mapping[Resource, Settings]) -> None:
+def add_series(report: Tree, snapshot: Snapshot, settings: Mapping[Resource, BillingSettings]) -> None:
     """Add the load over time to each table and global index of a report. Each point is a time and the numbers of `Units`."""
     seconds, minutes = by_time(snapshot.seconds), snapshot.by_minute()
     heat: dict[Resource, dict[int, list[list[float]]]] = {}
     for (resource, partition, second), units in group_units(snapshot.heat, tuple).items():
         heat.setdefault(resource, {}).setdefault(partition, []).append([second, *units])
-    unknown = Settings(None, (), None, None, ())  # the table was deleted, or is that of another engine
+    unknown = BillingSettings(None, (), None, None, ())  # the table was deleted, or is that of another engine
     named = {(*resource.table, resource.index or None): resource for resource in (*settings, *minutes)}
     for table in report["tables"]:
         resource = named.get((table["account"], table["region"], table["table"], table["index"]))
@@ -97,7 +97,7 @@ def _names(resource: Resource) -> Tree:
     return {"account": account, "region": region, "table": table, "index": resource.index or None}
 
 
-def _resource_tree(resource: Resource, settings: Settings | None) -> Tree:
+def _resource_tree(resource: Resource, settings: BillingSettings | None) -> Tree:
     tree = _names(resource) | {"totals": dict.fromkeys(_ALWAYS_SHOWN, 0), "operations": {}, "details": {}}
     if settings is not None:
         _, read, write = settings.capacities[-1]

@@ -17,7 +17,7 @@ from sim.group import SimulatedGroup
 from sim.planted.bug import CRASH, DoesNotFit
 from trinamo.server.service import cluster
 from trinamo.sim.cluster import SimulatedCluster
-from trinamo.sim.run import Build, Settings, run_seed
+from trinamo.sim.run import Build, RunSettings, run_seed
 from trinamo.sim.workloads.registry import WORKLOADS
 
 SEEDS = 12
@@ -31,7 +31,7 @@ class Simulation:
     """Short runs of the simulator, with a workload and faults in which the bug is common."""
 
     build: Build
-    settings: Settings
+    settings: RunSettings
 
     def check_fit(self) -> None:
         if self.settings.workload not in WORKLOADS:
@@ -42,7 +42,7 @@ class Simulation:
             yield run_seed(attrs.evolve(self.settings, seed=seed), self.build).failures
 
 
-_SHORT = Settings(0, nodes=3, chaos_s=1.0, think_mean_s=0.03, pause_mean_s=0.3, faults=("heal",))
+_SHORT = RunSettings(0, nodes=3, chaos_s=1.0, think_mean_s=0.03, pause_mean_s=0.3, faults=("heal",))
 
 
 def whole_cluster(workload: str, **settings) -> Simulation:

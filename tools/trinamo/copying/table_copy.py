@@ -30,7 +30,7 @@ _AGAIN: Final = "delete the table in the target, and copy it again"
 
 
 @attrs.frozen
-class Plan:
+class CopyPlan:
     """What all tables of a copy share."""
 
     target: Caller
@@ -40,7 +40,7 @@ class Plan:
     warn: Warn
 
 
-async def check_target(source: Table, name: str, plan: Plan, progress: Progress) -> Table | None:
+async def check_target(source: Table, name: str, plan: CopyPlan, progress: Progress) -> Table | None:
     """Return the table in the target, None if it is to be created. Changes nothing. Raises `CopyFailed`."""
     target, known = await find_table(plan.target, name), progress.get(name)
     if plan.follow and not source.has_stream:
@@ -76,12 +76,12 @@ class TableCopy:
 
     source: Table
     target: Table
-    plan: Plan
+    plan: CopyPlan
     progress: TableProgress
     expiry: str | None
 
     @classmethod
-    async def open(cls, source: Table, name: str, plan: Plan, progress: Progress) -> "TableCopy":
+    async def open(cls, source: Table, name: str, plan: CopyPlan, progress: Progress) -> "TableCopy":
         """Begin or resume a copy. The caller must save `progress` before it calls `scan`."""
         target = await check_target(source, name, plan, progress)
         if target is None:

@@ -20,24 +20,24 @@ import attrs
 
 from trinamo.sim.checks.rare_states import RARE_STATES
 from trinamo.sim.cluster import SimulatedCluster
-from trinamo.sim.run import Report, Settings, run_seed
+from trinamo.sim.run import Report, RunSettings, run_seed
 from trinamo.sim.workloads.metrics import Metrics
 
 SEEDS_A_TASK: Final = 2  # that a process gets at once
 
 
-def run_one(settings: Settings) -> Report:
+def run_one(settings: RunSettings) -> Report:
     """Run one seed of the whole cluster."""
     return run_seed(settings, SimulatedCluster)
 
 
-def write_trace(settings: Settings, path: Path) -> Report:
+def write_trace(settings: RunSettings, path: Path) -> Report:
     """Run one seed, and write all its events to a file."""
     with path.open("w") as file:
         return run_seed(settings, SimulatedCluster, file)
 
 
-def fails(settings: Settings) -> Report | None:
+def fails(settings: RunSettings) -> Report | None:
     """Run one seed, and return its report if it fails."""
     report = run_one(settings)
     return report if report.failures else None
@@ -63,7 +63,7 @@ def differing_event(report: Report) -> str | None:
         return f"two runs here have different traces, {report.digest} and another"
 
 
-def run_many(every: Sequence[Settings], jobs: int) -> Iterator[Report]:
+def run_many(every: Sequence[RunSettings], jobs: int) -> Iterator[Report]:
     """Run all seeds in this many processes."""
     if jobs == 1 or len(every) == 1:
         yield from map(run_one, every)

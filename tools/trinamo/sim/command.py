@@ -12,7 +12,7 @@ from rich.progress import track
 
 from trinamo.cli.common.examples import examples
 from trinamo.sim.batch import Summary, differing_event, fails, run_many, write_trace
-from trinamo.sim.run import OPERATIONS_MAX, WHOLE_S, Report, Settings
+from trinamo.sim.run import OPERATIONS_MAX, WHOLE_S, Report, RunSettings
 from trinamo.sim.shrinking import Shrinker
 from trinamo.sim.workloads.registry import WORKLOADS
 
@@ -113,7 +113,7 @@ def sim(
     Meanwhile clients write, read, change tables and follow streams. At the end all faults are repaired, and all answers
     must have been correct. A seed that fails prints the command that reproduces it.
     """
-    settings = Settings(
+    settings = RunSettings(
         seed or 0,
         chaos_s=minutes * 60,
         workload=workload,
@@ -134,7 +134,7 @@ def sim(
         sys.exit(1)
 
 
-def _one(settings: Settings, twice: float, path: Path | None, *, shrink: bool) -> bool:
+def _one(settings: RunSettings, twice: float, path: Path | None, *, shrink: bool) -> bool:
     report = next(run_many([settings], 1)) if path is None else write_trace(settings, path)
     click.echo(str(report))
     differs = bool(twice) and _differs(report)
@@ -147,7 +147,7 @@ def _one(settings: Settings, twice: float, path: Path | None, *, shrink: bool) -
     return bool(report.failures) or differs
 
 
-def _many(every: list[Settings], jobs: int, twice: float) -> bool:
+def _many(every: list[RunSettings], jobs: int, twice: float) -> bool:
     if not every:
         raise click.UsageError("there is no seed between A and B")
     summary = Summary()

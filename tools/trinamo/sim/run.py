@@ -27,7 +27,7 @@ from trinamo.sim.checks.partition_invariants import PartitionInvariants
 from trinamo.sim.checks.quiescence import frames_when_idle, locked, undecided, unfinished, violations
 from trinamo.sim.checks.rare_states import RareStates
 from trinamo.sim.cluster import SimulatedCluster
-from trinamo.sim.faults.chaos import FAULTS, PAUSE_MEAN_S, Chaos, CrashableCluster
+from trinamo.sim.faults.chaos import FAULTS, PAUSE_MEAN_S, CrashableCluster, MachineChaos
 from trinamo.sim.faults.cluster_chaos import STAY_DEAD, ClusterChaos, Lateness
 from trinamo.sim.knobs import Knobs
 from trinamo.sim.logs import logs_to
@@ -65,7 +65,7 @@ DRIFT_MAX: Final = 0.05  # RaftConfig.drift_max, the bound that leases count on
 
 
 @attrs.frozen
-class Settings:
+class RunSettings:
     """The size of a run. A whole seed has 60 virtual seconds and up to 2,000 operations (docs/design/simulation.md, rule 9)."""
 
     seed: int
@@ -102,7 +102,7 @@ class Report:
     """The last events of the trace."""
     virtual_s: float = 0.0
     elections: int = 0
-    settings: Settings = Settings(0)
+    settings: RunSettings = RunSettings(0)
     injected: tuple[str, ...] = ()
     """All faults in order, those left out included."""
     nodes: int = 3
@@ -167,7 +167,7 @@ DIRECT_RATE: Final = 0.25
 Build = Callable[[Sequence[Machine], Knobs], SystemUnderTest]
 
 
-def run_seed(settings: Settings, build: Build, written: TextIO | None = None) -> Report:
+def run_seed(settings: RunSettings, build: Build, written: TextIO | None = None) -> Report:
     """Run one seed. Its trace is written to `written`, one event per line."""
     pause_collector()  # it would take a tenth of the time
     try:
@@ -179,7 +179,7 @@ def run_seed(settings: Settings, build: Build, written: TextIO | None = None) ->
 class _Run:
     """One run, with all its parts."""
 
-    def __init__(self, settings: Settings, build: Build, trace: Trace) -> None:
+    def __init__(self, settings: RunSettings, build: Build, trace: Trace) -> None:
         self._settings = settings
         seed = f"trinamo/{settings.seed}"
         traits = random.Random(f"{seed}/traits")
@@ -237,7 +237,7 @@ class _Run:
         }
         observers: Sequence[Observer] = ()
         if self._whole is None:
-            self._chaos = Chaos(cluster=cluster, faults=settings.faults or FAULTS, **chaos)
+            self._chaos = MachineChaos(cluster=cluster, faults=settings.faults or FAULTS, **chaos)
         else:
             self._chaos = ClusterChaos(
                 cluster=self._whole,

@@ -10,10 +10,10 @@ from typing import Final, TypeVar
 
 import attrs
 
-from trinamo.sim.run import Report, Settings
+from trinamo.sim.run import Report, RunSettings
 
 T = TypeVar("T")
-Fails = Callable[[Settings], Report | None]
+Fails = Callable[[RunSettings], Report | None]
 """Runs a seed, and returns its report if it fails."""
 
 RUNS_MAX: Final = 150
@@ -25,7 +25,7 @@ class Shrinker:
 
     fails: Fails
     best: Report
-    settings: Settings
+    settings: RunSettings
     runs: int = 0
     runs_max: int = RUNS_MAX
 
@@ -36,7 +36,7 @@ class Shrinker:
         yield from self._clients()
         yield from self._operations()
 
-    def _attempt(self, settings: Settings) -> bool:
+    def _attempt(self, settings: RunSettings) -> bool:
         if settings == self.settings or self.runs >= self.runs_max:
             return False
         self.runs += 1
@@ -55,7 +55,7 @@ class Shrinker:
     def _injected(self) -> Iterator[Report]:
         before = self.settings.without
 
-        def without(dropped: Sequence[int]) -> Settings:
+        def without(dropped: Sequence[int]) -> RunSettings:
             return attrs.evolve(self.settings, without=before | frozenset(dropped))
 
         yield from self._drop(sorted(set(range(len(self.best.injected))) - before), without)
@@ -64,7 +64,7 @@ class Shrinker:
         before = self.settings.muted
         clients = sorted(set(range(self.settings.clients)) - before)
 
-        def without(dropped: Sequence[int]) -> Settings:
+        def without(dropped: Sequence[int]) -> RunSettings:
             return attrs.evolve(self.settings, muted=before | frozenset(dropped))
 
         yield from self._drop(clients, without)
@@ -73,7 +73,7 @@ class Shrinker:
         while self._attempt(attrs.evolve(self.settings, operations_max=self.best.metrics.operations // 2)):
             yield self.best
 
-    def _drop(self, parts: Sequence[T], without: Callable[[Sequence[T]], Settings]) -> Iterator[Report]:
+    def _drop(self, parts: Sequence[T], without: Callable[[Sequence[T]], RunSettings]) -> Iterator[Report]:
         """Leave out as many parts as possible, large pieces first."""
         dropped: list[T] = []
         size = max(1, len(parts))

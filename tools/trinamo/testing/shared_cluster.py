@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING, Any, cast
 from trinamo.testing import environment
 from trinamo.testing.options import Kind, Options
 from trinamo.testing.routing.patches import installed
-from trinamo.testing.routing.router import Router
+from trinamo.testing.routing.router import SdkRouter
 
 if TYPE_CHECKING:
     from trinamo.server.service.cluster import Cluster
@@ -57,7 +57,7 @@ class SharedCluster:
             self._socket.bind(("127.0.0.1", 0))
             endpoint = f"http://127.0.0.1:{self._socket.getsockname()[1]}"
         self.url = endpoint
-        self.router = Router(endpoint, self._cluster_for_request, in_process=self._socket is not None)
+        self.router = SdkRouter(endpoint, self._cluster_for_request, in_process=self._socket is not None)
         self.router.account = defaults.account if self._socket is None else None
         self._resources.enter_context(installed(self.router))
         self._variables = self._resources.enter_context(ExitStack())

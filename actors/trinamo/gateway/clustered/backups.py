@@ -13,7 +13,7 @@ import attrs
 from trinamo.base import OperatingError
 from trinamo.cluster import Catalog, Router, TableRecord
 from trinamo.cluster.backups import begin_backup, begin_restore
-from trinamo.cluster.catalog import Change, Tables
+from trinamo.cluster.catalog import CatalogChange, Tables
 from trinamo.cluster.past import HistoryBounds, moment_of, read_bounds, window_of
 from trinamo.cluster.records import Counters
 from trinamo.gateway.clustered.errors import translate_errors
@@ -39,7 +39,7 @@ from trinamo.world import Clock
 UNAVAILABLE_S: Final = 3.0
 """In realistic mode a table cannot be backed up for so long after CreateTable: a second more than it can be CREATING."""
 
-Decide = Callable[[Counters, Tables, float], Change]
+Decide = Callable[[Counters, Tables, float], CatalogChange]
 """Returns a change whose first record is the one that the request is about. The last argument is the present time."""
 
 
@@ -66,7 +66,7 @@ class ClusterBackups:
     # -- backups ----------------------------------------------------------------------------------------------
 
     async def create(self, table: TableAddress, name: str) -> KnownBackup:
-        def decide(counters: Counters, _: Tables, now: float) -> Change:
+        def decide(counters: Counters, _: Tables, now: float) -> CatalogChange:
             source = self._source(table)
             if not self._records.settled and 0 <= now - source.created_at < UNAVAILABLE_S:
                 raise errors.backups_unavailable(table.name)
@@ -102,7 +102,7 @@ class ClusterBackups:
         async def attempt(_: float) -> TableRecord:
             found: list[TableRecord] = []
 
-            def decide(*_: object) -> Change:
+            def decide(*_: object) -> CatalogChange:
                 record = self._find_complete(address)
                 backup = _known(record).backup
                 if backup.type is BackupType.SYSTEM:
@@ -110,7 +110,7 @@ class ClusterBackups:
                 if record.holds:
                     raise Conflict(errors.backup_in_use(address.arn, "table"), temporary=True)
                 found.append(record)
-                return Change([], [record.catalog_key])
+                return CatalogChange([], [record.catalog_key])
 
             await self._catalog.change(decide)
             return found[-1]
@@ -186,7 +186,7 @@ class ClusterBackups:
     # -- restores ---------------------------------------------------------------------------------------------
 
     async def restore(self, source: BackupAddress, target: TableAddress, spec: RestoredSpec) -> Table:
-        def decide(counters: Counters, tables: Tables, now: float) -> Change:
+        def decide(counters: Counters, tables: Tables, now: float) -> CatalogChange:
             record = self._find_complete(source)
             change = self._begin_restore(
                 counters, record, target, spec(_known(record).backup.spec), None, now
@@ -207,7 +207,7 @@ class ClusterBackups:
         if known is not None and not self._records.is_gone(known):
             bounds = await translate_errors(read_bounds(self._router, await self._with_history(known)))
 
-        def decide(counters: Counters, _: Tables, now: float) -> Change:
+        def decide(counters: Counters, _: Tables, now: float) -> CatalogChange:
             record, settled = self._source(source), self._records.settled
             window = window_of(record, bounds, self._timeline, settled=settled)
             if window is None:
@@ -235,7 +235,7 @@ class ClusterBackups:
         moment: float | None,
         now: float,
         moment_us: int | None = None,
-    ) -> Change:
+    ) -> CatalogChange:
         target, tables = self._records.resolve(target), self._view.tables
         existing = tables.get(target)
         if existing is not None and existing.filling is not None and existing.filling.source:

@@ -6,7 +6,7 @@ from typing import Final
 import attrs
 
 from trinamo.cluster import Catalog, JobLedger, Router, TableRecord
-from trinamo.cluster.catalog import Change
+from trinamo.cluster.catalog import CatalogChange
 from trinamo.cluster.jobs import end_orphans, with_running
 from trinamo.cluster.past import HistoryBounds, moment_of, read_bounds, window_of
 from trinamo.cluster.records import Counters, Filling, Hold
@@ -31,7 +31,7 @@ from trinamo.world import Clock
 
 BEGIN_WAIT_MAX_S: Final = 5.0  # in settled mode. The request waits, since the next one may go to S3
 
-Begin = Callable[[Counters, str, float], tuple[Job, Change]]
+Begin = Callable[[Counters, str, float], tuple[Job, CatalogChange]]
 """Returns a new job, and the change of its table. It gets a new id and the present time. The view is current."""
 
 
@@ -62,7 +62,7 @@ class ClusterJobs:
             ending = self._ledger.commit(
                 self._catalog,
                 *owner,
-                lambda _, tables, jobs: (Change([], []), end_orphans(jobs, tables, now)),
+                lambda _, tables, jobs: (CatalogChange([], []), end_orphans(jobs, tables, now)),
             )
             jobs = await translate_errors(ending)
         return [each for each in jobs if each.is_running or now < each.began_at + KEPT_S]
@@ -74,7 +74,7 @@ class ClusterJobs:
         if known is not None and known.status is not TableStatus.DELETING:
             bounds = await translate_errors(read_bounds(self._router, known))
 
-        def begin(_: Counters, id_: str, now: float) -> tuple[Job, Change]:
+        def begin(_: Counters, id_: str, now: float) -> tuple[Job, CatalogChange]:
             record = self._records.known(table)
             if record is None or record.status is TableStatus.DELETING:
                 raise backed_up_table_not_found(table.arn)
@@ -87,7 +87,9 @@ class ClusterJobs:
             described = new._replace(description={**new.description, **times})
             job = described.begin(f"{arn}/", id_, now, TableArn=arn, TableId=record.table_id)
             hold = Hold(job.arn, moment_us)
-            return job, Change([attrs.evolve(with_running(record, job), holds=(*record.holds, hold))], [])
+            return job, CatalogChange(
+                [attrs.evolve(with_running(record, job), holds=(*record.holds, hold))], []
+            )
 
         job = await self._begin(table, new, begin)
         tables = self._view.routes.values
@@ -100,7 +102,7 @@ class ClusterJobs:
     async def begin_import(self, table: TableAddress, new: NewJob, spec: TableSpec) -> Job:
         address = self._records.resolve(table)
 
-        def begin(counters: Counters, id_: str, now: float) -> tuple[Job, Change]:
+        def begin(counters: Counters, id_: str, now: float) -> tuple[Job, CatalogChange]:
             existing = self._view.tables.get(address)
             if existing is not None:
                 raise Conflict(table_exists(address.name), temporary=existing.status is TableStatus.DELETING)
@@ -110,7 +112,7 @@ class ClusterJobs:
             declared, filling = with_creation_time(spec, now), Filling("", job.arn, now)
             bare = TableRecord(*address[:2], id_, declared, TableStatus.CREATING, now, (), filling=filling)
             placed, used = self._catalog.placement.place_table(with_running(bare, job), counters.partition)
-            return job, Change([placed], [], used)
+            return job, CatalogChange([placed], [], used)
 
         job = await self._begin(table, new, begin)
         if not job.is_running and address in self._view.tables:
@@ -118,7 +120,7 @@ class ClusterJobs:
         return job
 
     async def begin_bulk_put(self, table: TableAddress, new: NewJob) -> Job:
-        def begin(_: Counters, id_: str, now: float) -> tuple[Job, Change]:
+        def begin(_: Counters, id_: str, now: float) -> tuple[Job, CatalogChange]:
             record = self._records.known(table)
             if record is None or self._records.is_gone(record):
                 raise table_not_found(table.name)
@@ -127,7 +129,7 @@ class ClusterJobs:
                 raise Conflict(error, temporary=record.status is not TableStatus.DELETING)
             details = [{"TableName": record.address.arn, "TableId": record.table_id}]
             job = new.begin(record.address.arn.partition("table/")[0], id_, now, TableDetails=details)
-            return job, Change([with_running(record, job)], [])
+            return job, CatalogChange([with_running(record, job)], [])
 
         return await self._begin(table, new, begin)
 
@@ -145,7 +147,7 @@ class ClusterJobs:
         async def attempt(now: float) -> None:
             def decide(
                 counters: Counters, _: object, jobs: Sequence[Job]
-            ) -> tuple[Change, Sequence[Job]] | None:
+            ) -> tuple[CatalogChange, Sequence[Job]] | None:
                 jobs = end_orphans(jobs, self._view.tables, now)
                 if (repeated := find_repeated(jobs, new, now)) is not None:
                     found.append(repeated)

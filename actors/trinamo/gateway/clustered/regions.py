@@ -8,7 +8,7 @@ from collections.abc import Callable, Mapping, Sequence
 import attrs
 
 from trinamo.cluster import Catalog, TableRecord, Tables
-from trinamo.cluster.catalog import Change
+from trinamo.cluster.catalog import CatalogChange
 from trinamo.cluster.global_tables import begin_deletion, peers_of, witness_of
 from trinamo.cluster.records import Counters, GlobalMember, SharedReplica
 from trinamo.cluster.replica_scaling import targets_of_new_replica
@@ -36,7 +36,7 @@ from trinamo.model.scaling.targets import WRITE, ScalableTarget, is_auto_scaled
 from trinamo.model.tables.specs import BillingMode, TableAddress, TableSpec, TableStatus
 from trinamo.partition.state.settings import Replication
 
-Decide = Callable[[TableRecord, Counters, float], Change]
+Decide = Callable[[TableRecord, Counters, float], CatalogChange]
 """Returns the change for a table that is stable, at the present time. May raise `ApiError` or `Conflict`."""
 
 
@@ -59,7 +59,7 @@ class ClusterRegions:
     async def create_replica(self, address: TableAddress, action: Request) -> Table:
         new = address._replace(region=action["RegionName"])
 
-        def decide(table: TableRecord, counters: Counters, now: float) -> Change:
+        def decide(table: TableRecord, counters: Counters, now: float) -> CatalogChange:
             if table.journal:
                 raise strong.no_further_replica()
             self._check_new(table, new.region)
@@ -69,7 +69,7 @@ class ClusterRegions:
             if not self._shared:
                 return self._add_members(source, {new.region: spec}, counters, now)
             replicas = table.shared_replicas or (SharedReplica(address.region, source.target_spec),)
-            return Change(
+            return CatalogChange(
                 [attrs.evolve(source, shared_replicas=(*replicas, SharedReplica(new.region, spec)))], []
             )
 
@@ -102,7 +102,7 @@ class ClusterRegions:
 
     def _add_members(
         self, source: TableRecord, specs: Mapping[str, TableSpec], counters: Counters, now: float
-    ) -> Change:
+    ) -> CatalogChange:
         """Return the change that adds tables to the group of `source`, by their Regions. The catalog makes the members peers."""
         placement, first = self._catalog.placement, source.member
         if first is None or not first.group:
@@ -129,23 +129,23 @@ class ClusterRegions:
             added, used = [*added, placed], used + more
             if not placed.is_journal:
                 targets += targets_of_new_replica(source, placed, self._view, placement.draw_id)
-        return Change([attrs.evolve(source, member=first), *added], [], used, targets=targets)
+        return CatalogChange([attrs.evolve(source, member=first), *added], [], used, targets=targets)
 
     # -- changing and removing --------------------------------------------------------------------------------
 
     async def update_replicas(self, address: TableAddress, actions: Sequence[Request]) -> Table:
         by_region = {action["RegionName"]: action for action in actions}
 
-        def decide(table: TableRecord, _: Counters, now: float) -> Change:
+        def decide(table: TableRecord, _: Counters, now: float) -> CatalogChange:
             if self._shared:
                 for region, action in by_region.items():
                     old = _require_shared(table, region)
                     new = attrs.evolve(old, spec=updated_replica(old.spec, action, now))
                     (table,) = _replace_shared(table, old, new).tables
-                return Change([table], [])
+                return CatalogChange([table], [])
             members = [self._require_member(table, region) for region in by_region]
             specs = [updated_replica(each.spec, by_region[each.region], now) for each in members]
-            return Change(list(map(_updating, members, specs)), [])
+            return CatalogChange(list(map(_updating, members, specs)), [])
 
         table = await self._change(address, decide, shows_old=True)
         await self._wait_until_active(*(address._replace(region=region) for region in by_region))
@@ -154,7 +154,7 @@ class ClusterRegions:
     async def delete_replica(self, address: TableAddress, region: str) -> Table:
         deleted = address._replace(region=region)
 
-        def decide(table: TableRecord, _: Counters, now: float) -> Change:
+        def decide(table: TableRecord, _: Counters, now: float) -> CatalogChange:
             if table.journal:  # a valid request deletes more, and goes to `end_strong`
                 updates = strong.MemberUpdates("Delete", [{"RegionName": region}], None)
                 strong.check_ending(updates, self._other_regions(table, address), witness_of(table))
@@ -164,7 +164,7 @@ class ClusterRegions:
             self._members.check_may_leave(member, now)
             if member.spec.deletion_protection:
                 raise deletion_protected()
-            return Change([begin_deletion(member, now)], [])
+            return CatalogChange([begin_deletion(member, now)], [])
 
         await self._replicas.receive(self._records.known(deleted))  # for its stream and its last backup
         table = await self._change(address, decide, shows_old=True)
@@ -179,19 +179,19 @@ class ClusterRegions:
         )
 
     async def protect(self, address: TableAddress, *, protected: bool) -> Table:
-        def decide(table: TableRecord, _counters: Counters, _now: float) -> Change:
+        def decide(table: TableRecord, _counters: Counters, _now: float) -> CatalogChange:
             if self._shared:
                 old = _require_shared(table, address.region)
                 return _replace_shared(table, old, attrs.evolve(old, protected=protected))
             member = self._require_member(table, table.region).member
-            return Change(
+            return CatalogChange(
                 [attrs.evolve(table, member=member and attrs.evolve(member, protected=protected))], []
             )
 
         return await self._change(address, decide)
 
     async def disassociate(self, address: TableAddress) -> Table:
-        def decide(table: TableRecord, _: Counters, now: float) -> Change:
+        def decide(table: TableRecord, _: Counters, now: float) -> CatalogChange:
             if table.journal:
                 raise errors.not_disassociated("the table has strong consistency")
             if self._shared:
@@ -206,7 +206,7 @@ class ClusterRegions:
                 if self._replicas.faults.cut(table.region, peer.region):
                     raise errors.not_disassociated(f"the replica in {peer.region} is not reachable")
             leaving = attrs.evolve(member, leaving=True)
-            return Change([attrs.evolve(table, status=TableStatus.UPDATING, member=leaving)], [])
+            return CatalogChange([attrs.evolve(table, status=TableStatus.UPDATING, member=leaving)], [])
 
         await self._replicas.receive(self._records.known(address))
         table = await self._change(address, decide)
@@ -237,7 +237,7 @@ class ClusterRegions:
             return record
 
         async def attempt(now: float) -> TableRecord:
-            def decide_now(counters: Counters, tables: Tables) -> Change:
+            def decide_now(counters: Counters, tables: Tables) -> CatalogChange:
                 table = tables.get(resolved)
                 if table is None or self._records.is_gone(table):
                     raise table_not_found(address.name)
@@ -298,7 +298,7 @@ def _require_shared(table: TableRecord, region: str) -> SharedReplica:
     return found
 
 
-def _replace_shared(table: TableRecord, old: SharedReplica, new: SharedReplica | None) -> Change:
+def _replace_shared(table: TableRecord, old: SharedReplica, new: SharedReplica | None) -> CatalogChange:
     replaced = (new if each is old else each for each in table.shared_replicas)
     kept = tuple(each for each in replaced if each is not None)
-    return Change([attrs.evolve(table, shared_replicas=kept if len(kept) > 1 else ())], [])
+    return CatalogChange([attrs.evolve(table, shared_replicas=kept if len(kept) > 1 else ())], [])

@@ -6,7 +6,7 @@ from typing import Final
 import attrs
 
 from trinamo.cluster import Catalog, Tables
-from trinamo.cluster.catalog import Change
+from trinamo.cluster.catalog import CatalogChange
 from trinamo.cluster.global_tables import peers_of
 from trinamo.cluster.records import Counters, target_key
 from trinamo.cluster.replica_scaling import copy_of
@@ -47,13 +47,13 @@ class ClusterScaling:
     async def change(self, caller: Caller, edits: Sequence[Edit]) -> Sequence[ScalableTarget | None]:
         results: list[ScalableTarget | None] = []
 
-        def decide(_counters: Counters, _tables: Tables) -> Change | None:
+        def decide(_counters: Counters, _tables: Tables) -> CatalogChange | None:
             old = self._view.targets
             new: dict[TargetKey, ScalableTarget | None] = {}
             results[:] = [self._edit(caller, edit, new) for edit in edits]
             written = [target for key, target in new.items() if target is not None and target != old.get(key)]
             removed = [target_key(key) for key, target in new.items() if target is None and key in old]
-            return Change([], removed, targets=written) if written or removed else None
+            return CatalogChange([], removed, targets=written) if written or removed else None
 
         change = await translate_errors(self._catalog.change(decide))
         if change is not None and self._records.settled:

@@ -3,7 +3,7 @@
 import attrs
 
 from trinamo.cluster import Catalog, Router, TableRecord
-from trinamo.cluster.catalog import Change
+from trinamo.cluster.catalog import CatalogChange
 from trinamo.cluster.global_tables import peers_of, witness_of
 from trinamo.cluster.records import Counters, SharedReplica
 from trinamo.cluster.transitions import update_streams
@@ -37,7 +37,7 @@ class StrongRegions(ClusterRegions):
         journal = journal_region([address.region, *updates.regions, *witnesses])
         has_items = await self._has_items(address)
 
-        def decide(table: TableRecord, counters: Counters, now: float) -> Change:
+        def decide(table: TableRecord, counters: Counters, now: float) -> CatalogChange:
             self._check_may_be_strong(table)
             for action in updates.actions:
                 self._check_new(table, action["RegionName"])
@@ -55,7 +55,7 @@ class StrongRegions(ClusterRegions):
             if self._shared:
                 specs = {address.region: table.spec} | specs
                 replicas = tuple(SharedReplica(*each, journal=journal) for each in specs.items())
-                return Change([attrs.evolve(table, shared_replicas=replicas)], [])
+                return CatalogChange([attrs.evolve(table, shared_replicas=replicas)], [])
             keys = table.spec.keys
             specs[journal] = TableSpec(address.name, keys.attributes, keys, BillingMode.PAY_PER_REQUEST)
             return self._add_members(attrs.evolve(table, status=TableStatus.UPDATING), specs, counters, now)
@@ -90,7 +90,7 @@ class StrongRegions(ClusterRegions):
             raise strong.too_many_strong_tables()
 
     async def end_strong(self, address: TableAddress, updates: MemberUpdates) -> Table:
-        def decide(table: TableRecord, _: Counters, now: float) -> Change:
+        def decide(table: TableRecord, _: Counters, now: float) -> CatalogChange:
             if not table.journal and len(updates.actions) > 1:
                 raise one_at_a_time()
             peers = peers_of(table, self._view.tables)
@@ -100,9 +100,9 @@ class StrongRegions(ClusterRegions):
                 if peer.spec.deletion_protection:
                     raise deletion_protected()
             if self._shared:
-                return Change([attrs.evolve(table, shared_replicas=())], [])
+                return CatalogChange([attrs.evolve(table, shared_replicas=())], [])
             deleted = [attrs.evolve(peer, status=TableStatus.DELETING) for peer in peers]
-            return Change([update_streams(each, now) for each in deleted], [])
+            return CatalogChange([update_streams(each, now) for each in deleted], [])
 
         def has_ended() -> bool:
             record = self._records.known(address)

@@ -13,7 +13,7 @@ from trinamo.server.control.snapshots import Snapshots
 from trinamo.server.service.cluster import Cluster
 from trinamo.server.service.status import cluster_status
 from trinamo.server.upstream.engine import open_engine
-from trinamo.server.upstream.history import History
+from trinamo.server.upstream.history import WriteLog
 from trinamo.server.upstream.names import Tree
 from trinamo.world import Clock
 
@@ -77,7 +77,7 @@ class _MirroredSnapshots(Snapshots):
     def __init__(self, cluster: ComparedCluster) -> None:
         super().__init__(cluster)
         self._compared = cluster
-        self._states: dict[str, tuple[History, dict[str, str]]] = {}
+        self._states: dict[str, tuple[WriteLog, dict[str, str]]] = {}
 
     async def take(self, account: str | None = None, region: str | None = None) -> str:
         if account is not None or region is not None:

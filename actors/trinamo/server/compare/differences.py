@@ -15,7 +15,7 @@ import orjson
 
 from trinamo.base.text import printable
 from trinamo.server.compare.answers import Mismatch, Rule
-from trinamo.server.upstream.history import History
+from trinamo.server.upstream.history import WriteLog
 from trinamo.server.upstream.names import Tree
 
 FORMAT: Final = "trinamo difference 1"
@@ -56,7 +56,7 @@ class Differences:
     def is_known(self, operation: str, found: Sequence[Mismatch]) -> bool:
         return _kind(operation, found) in self._kinds
 
-    def add(self, compared: Compared, found: Sequence[Mismatch], history: History) -> None:
+    def add(self, compared: Compared, found: Sequence[Mismatch], history: WriteLog) -> None:
         """Record a difference. `history` has the writes before its request."""
         kind = _kind(compared.operation, found)
         if kind in self._kinds:
@@ -80,7 +80,7 @@ class Differences:
             self._files_size += len(file)
             shown["file"] = True
 
-    def _render(self, compared: Compared, shown: list[Tree], history: History) -> bytes:
+    def _render(self, compared: Compared, shown: list[Tree], history: WriteLog) -> bytes:
         writes = history.leading_to(compared.tables) if compared.tables else history.writes
         requests = [{"operation": each.operation, "parameters": orjson.loads(each.body)} for each in writes]
         file = {

@@ -10,7 +10,7 @@ import orjson
 from trinamo.base.log import Logger
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.upstream.engine import RemoteEngine
-from trinamo.server.upstream.history import CHANGE_STATUS, History, Write, perform_fully
+from trinamo.server.upstream.history import CHANGE_STATUS, Write, WriteLog, perform_fully
 from trinamo.server.upstream.names import ARN, Tree, with_tables
 from trinamo.world import Clock
 
@@ -24,7 +24,7 @@ class Mirror:
 
     def __init__(self, engine: RemoteEngine, clock: Clock) -> None:
         self.engine = engine
-        self.history = History()
+        self.history = WriteLog()
         self.aside: dict[str, str] = {}
         """Why a table is set aside. The name "" stands for all tables."""
         self.sort_keys: dict[tuple[str, str], list[str]] = {}
@@ -102,11 +102,11 @@ class Mirror:
 
     async def reset(self) -> None:
         """Remove all tables. Those that stay are removed later, and no longer seen meanwhile."""
-        self.history, self.aside, self.sort_keys, self._expiring = History(), {}, {}, {}
+        self.history, self.aside, self.sort_keys, self._expiring = WriteLog(), {}, {}, {}
         for line in await self.engine.reset():
             _log.warning("table of the comparison is left", reason=line)
 
-    async def restore(self, history: History, aside: dict[str, str]) -> None:
+    async def restore(self, history: WriteLog, aside: dict[str, str]) -> None:
         """Return to the state of a snapshot."""
         await self.reset()
         self.aside = dict(aside)

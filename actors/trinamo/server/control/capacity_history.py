@@ -9,7 +9,7 @@ from trinamo.cluster.records import TableRecord
 from trinamo.model.tables.specs import BillingMode, IndexSpec, TableSpec, Throughput
 from trinamo.node.node import Node
 from trinamo.usage.charges import Resource
-from trinamo.usage.report import Capacity, Settings
+from trinamo.usage.report import BillingSettings, Capacity
 
 CHANGES_KEPT: Final = 100  # of each; DynamoDB allows 27 decreases a day
 
@@ -44,7 +44,7 @@ class CapacityHistory:
         self._tables[record.table_id] = record.version, after
         return after
 
-    def settings(self, record: TableRecord, now: float) -> Iterator[tuple[Resource, Settings]]:
+    def settings(self, record: TableRecord, now: float) -> Iterator[tuple[Resource, BillingSettings]]:
         """Yield the settings of a table and of its global indexes."""
         capacities = self._note(record, now)
         for index, _, limit in _throughputs(record):
@@ -53,7 +53,9 @@ class CapacityHistory:
                 partitions = [each.partition for each in owner.partitions]
                 yield (
                     Resource(record.address, index),
-                    Settings(record.spec.table_class, capacities[index], limit.read, limit.write, partitions),
+                    BillingSettings(
+                        record.spec.table_class, capacities[index], limit.read, limit.write, partitions
+                    ),
                 )
 
 

@@ -23,7 +23,7 @@ from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.model.scaling.targets import ScalableTarget
 from trinamo.server.control.live_cluster import LiveCluster, elsewhere, everywhere, live_node
 from trinamo.supervisor.tables.table_snapshots import (
-    TableCopy,
+    SavedTable,
     restore_snapshot,
     take_snapshot,
     wait_until_filled,
@@ -85,7 +85,7 @@ class _Snapshot:
     account: str | None
     region: str | None
     spool: Spool
-    copies: list[TableCopy]
+    copies: list[SavedTable]
     targets: list[ScalableTarget]
 
 
@@ -168,11 +168,11 @@ class Snapshots:
         spool = Spool(self._directory)
         while spool.end < found["end"]:
             spool.append(await processes.call(found["node"], "read snapshot", id=id_, position=spool.end))
-        copies: list[TableCopy] = []
+        copies: list[SavedTable] = []
         for encoded, start, end in found["tables"]:
             record = decode_record(encoded)
             assert isinstance(record, TableRecord)
-            copies.append(TableCopy(record, spool, start, end))
+            copies.append(SavedTable(record, spool, start, end))
         targets = [each for each in map(decode_record, found["targets"]) if isinstance(each, ScalableTarget)]
         return _Snapshot(found["account"], found["region"], spool, copies, targets)
 

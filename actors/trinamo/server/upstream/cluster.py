@@ -30,7 +30,7 @@ from trinamo.server.service.cluster import Cluster
 from trinamo.server.upstream.engine import RemoteEngine, open_engine
 from trinamo.server.upstream.faults import send_with_faults
 from trinamo.server.upstream.forwarder import json_of, tree_of
-from trinamo.server.upstream.history import History, Write
+from trinamo.server.upstream.history import Write, WriteLog
 from trinamo.server.upstream.metering import asking_capacity, without_capacity
 from trinamo.server.upstream.names import Effect, Tree, effect_of, name_of, tables_in
 from trinamo.usage.answers import count_answer
@@ -61,7 +61,7 @@ class UpstreamCluster(Cluster):
         }
         self._engine: RemoteEngine
         self._billing: dict[str, Billing] = {}
-        self._history = History()
+        self._history = WriteLog()
         self.snapshots = self._baselines = _Baselines(self, self._replay)
 
     def _deploy(self, *_: object) -> Deployment:
@@ -139,11 +139,11 @@ class UpstreamCluster(Cluster):
     async def _remove_tables(self, account: str | None, region: str | None) -> None:
         if account is not None or region is not None:
             raise BadControlRequest("with an upstream all accounts and Regions have the same tables")
-        self._history = History()
+        self._history = WriteLog()
         if problems := await self._engine.reset():
             raise BadControlRequest(f"the reset failed: {'; '.join(problems)}")
 
-    async def _replay(self, history: History) -> None:
+    async def _replay(self, history: WriteLog) -> None:
         self._history = history.copy()
         try:
             await history.replay(self._engine, self.clock)
@@ -177,12 +177,12 @@ async def _refuse(what: str, _: Tree) -> NoReturn:
 class _Baselines(Snapshots):
     """Users can take no snapshots. What the fixtures of pytest have written is kept as a history, and written again."""
 
-    def __init__(self, cluster: LiveCluster, replay: Callable[[History], Awaitable[None]]) -> None:
+    def __init__(self, cluster: LiveCluster, replay: Callable[[WriteLog], Awaitable[None]]) -> None:
         super().__init__(cluster)
         self._replay = replay
-        self._histories: dict[str, History] = {}
+        self._histories: dict[str, WriteLog] = {}
 
-    def keep(self, history: History) -> str:
+    def keep(self, history: WriteLog) -> str:
         if not history.is_complete:
             raise needs_nodes("so much data of a fixture")
         self._taken += 1

@@ -34,7 +34,7 @@ class Write(NamedTuple):
         return len(self.body) + _ENTRY_SIZE
 
 
-class History:
+class WriteLog:
     """Writes in order. Beyond `SIZE_MAX` it drops them all, and is no longer complete."""
 
     def __init__(self) -> None:
@@ -53,8 +53,8 @@ class History:
         else:
             self.writes.clear()
 
-    def copy(self) -> "History":
-        other = History()
+    def copy(self) -> "WriteLog":
+        other = WriteLog()
         other.writes, other.is_complete, other._size = list(self.writes), self.is_complete, self._size
         return other
 

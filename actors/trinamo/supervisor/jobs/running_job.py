@@ -15,7 +15,7 @@ import trio
 
 from trinamo.base import OperatingError
 from trinamo.base.log import Logger
-from trinamo.cluster.catalog import Change, Tables
+from trinamo.cluster.catalog import CatalogChange, Tables
 from trinamo.cluster.job_ledger import JobLedger
 from trinamo.cluster.jobs import without_running
 from trinamo.cluster.records import Counters, TableRecord
@@ -158,9 +158,9 @@ class RunningJob:
         """Give the job its final status, and release its table."""
         ended_at = round(self.context.clock.wall(), 3) if now is None else now
 
-        def decide(_: Counters, __: Tables, jobs: Sequence[Job]) -> tuple[Change, Sequence[Job]]:
+        def decide(_: Counters, __: Tables, jobs: Sequence[Job]) -> tuple[CatalogChange, Sequence[Job]]:
             ended = self._own(jobs).ended(status, result, ended_at)
-            return _release(self.context, self._table_id, self.arn) or Change([], []), replace_job(
+            return _release(self.context, self._table_id, self.arn) or CatalogChange([], []), replace_job(
                 jobs, ended
             )
 
@@ -180,14 +180,14 @@ class RunningJob:
         raise Superseded(f"{self.arn} has changed")
 
 
-def _release(context: ControlContext, table_id: str, arn: str) -> Change | None:
+def _release(context: ControlContext, table_id: str, arn: str) -> CatalogChange | None:
     """Return the change of a table whose job is over. The view is current."""
     routes = context.view.routes.get(table_id)
     if routes is None or arn not in routes.record.jobs:
         return None
     table = routes.record
     return (
-        Change([without_running(table, arn)], [])
+        CatalogChange([without_running(table, arn)], [])
         if table.filling is None
-        else Change([], [table.catalog_key])
+        else CatalogChange([], [table.catalog_key])
     )

@@ -17,7 +17,7 @@ from itertools import chain
 from typing import Final
 
 from trinamo.base import NodeId, PartitionId
-from trinamo.cluster.catalog import Change
+from trinamo.cluster.catalog import CatalogChange
 from trinamo.cluster.records import (
     SYSTEM_PARTITION,
     Counters,
@@ -83,7 +83,7 @@ def _decide(
     avoided: Sequence[NodeId],
     counters: Counters,
     tables: dict[TableAddress, TableRecord],
-) -> Change | None:
+) -> CatalogChange | None:
     assert counters.topology is not None, "it was read"
     return next_change(counters.topology, tables.values(), silent, lost, leaderless, avoided)
 
@@ -95,7 +95,7 @@ def next_change(
     lost: Collection[NodeId],
     leaderless: Collection[PartitionId] = (),
     avoided: Sequence[NodeId] = (),
-) -> Change | None:
+) -> CatalogChange | None:
     """Return the next change of the catalog on the way to the wanted placement, None if there is nothing to do now.
 
     Nodes in `silent` do not answer at present, and those in `lost` have not answered for long. The moves of partitions
@@ -137,7 +137,7 @@ def next_change(
                 pass
     if not changed and new_topology == topology:
         return None
-    return Change(changed, [], topology=None if new_topology == topology else new_topology)
+    return CatalogChange(changed, [], topology=None if new_topology == topology else new_topology)
 
 
 def _moves(

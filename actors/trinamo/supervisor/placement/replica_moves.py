@@ -19,7 +19,7 @@ import attrs
 
 from trinamo.base import NodeId, PartitionId
 from trinamo.base.log import Logger
-from trinamo.cluster.catalog import Change, Tables
+from trinamo.cluster.catalog import CatalogChange, Tables
 from trinamo.cluster.records import SYSTEM_PARTITION, Counters, PartitionRecord, ReplicaMove
 from trinamo.cluster.topology import with_system_route
 from trinamo.cluster.transitions import complete_move, replace_partitions
@@ -60,7 +60,7 @@ class ReplicaMoves(ControlLoop):
             await context.clock.sleep_until(context.clock.monotonic() + CHECK_S)
         self._progress.clear()
 
-    def _decide(self, counters: Counters, tables: Tables) -> Change | None:
+    def _decide(self, counters: Counters, tables: Tables) -> CatalogChange | None:
         assert counters.version == self.context.view.version, "a move ends by the catalog that is replaced"
         assert counters.topology is not None, "it was read"
         replaced = self._next_records()
@@ -73,7 +73,7 @@ class ReplicaMoves(ControlLoop):
         ]
         system = replaced.get(SYSTEM_PARTITION)
         topology = None if system is None else with_system_route(counters.topology, system[1])
-        return Change(changed, [], topology=topology) if replaced else None
+        return CatalogChange(changed, [], topology=topology) if replaced else None
 
     def _next_records(self) -> dict[PartitionId, tuple[PartitionRecord, PartitionRecord]]:
         """Return the old and the new record of each partition whose move is complete or has stalled."""

@@ -2,7 +2,7 @@
 
 import attrs
 
-from trinamo.cluster.catalog import Change, Tables
+from trinamo.cluster.catalog import CatalogChange, Tables
 from trinamo.cluster.global_tables import peers_of
 from trinamo.cluster.records import Counters, TableRecord
 from trinamo.cluster.replication import wait_replicated
@@ -20,12 +20,12 @@ async def end_journal(context: ControlContext, journal: TableRecord) -> None:
     await announce(context)  # no node may go on reading from the journal
     context.failpoints.crash_point("strong: journal delivered, not removed")
 
-    def decide(_: Counters, tables: Tables) -> Change | None:
+    def decide(_: Counters, tables: Tables) -> CatalogChange | None:
         if tables.get(journal.address) != journal:
             return None
         # An update gives the partitions of the replica the settings by which they take writes again.
         active = [each for each in peers_of(journal, tables) if each.status is TableStatus.ACTIVE]
-        return Change(
+        return CatalogChange(
             [attrs.evolve(each, status=TableStatus.UPDATING) for each in active], [journal.catalog_key]
         )
 

@@ -8,7 +8,7 @@ from collections.abc import Iterable, Sequence
 from itertools import permutations
 from typing import Final
 
-from trinamo.cluster.catalog import Change, Tables
+from trinamo.cluster.catalog import CatalogChange, Tables
 from trinamo.cluster.global_tables import find_peer, with_stable_time
 from trinamo.cluster.records import Counters, TableRecord
 from trinamo.cluster.replication import wait_replicated
@@ -87,12 +87,12 @@ async def advance_stable_time(context: ControlContext, table: TableRecord, time_
         await wait_replicated(context.router, sender, receiver.member.name)
     context.failpoints.crash_point("regions: stable, not in the catalog")
 
-    def decide(_: Counters, tables: Tables) -> Change | None:
+    def decide(_: Counters, tables: Tables) -> CatalogChange | None:
         now = _members(tables[table.address], tables) if table.address in tables else []
         if _identities(now) != _identities(members):
             return None
         is_later = all(each.member and each.member.replication.stable_us < time_us for each in now)
-        return Change(list(with_stable_time(now, time_us)), []) if is_later else None
+        return CatalogChange(list(with_stable_time(now, time_us)), []) if is_later else None
 
     await context.catalog.change(decide)
 

@@ -15,7 +15,7 @@ import trio
 
 from trinamo.base import OperatingError
 from trinamo.base.log import Logger
-from trinamo.cluster.catalog import Change, Tables
+from trinamo.cluster.catalog import CatalogChange, Tables
 from trinamo.cluster.global_tables import peers_of
 from trinamo.cluster.records import SYSTEM_PARTITION, Counters, TableRecord
 from trinamo.cluster.replica_scaling import copy_of, scaled_replicas
@@ -139,7 +139,7 @@ class AutoScaler(ControlLoop):
         now: float,
         _counters: Counters,
         tables: Tables,
-    ) -> Change | None:
+    ) -> CatalogChange | None:
         from trinamo.model.scaling.tracking import MINUTE_S, Scaled, follow
 
         view, table = self.context.view, self._idle_table(table_id)
@@ -165,4 +165,4 @@ class AutoScaler(ControlLoop):
             if each.capacity == WRITE
             for peer in peers
         ]
-        return Change(scaled_replicas(table, spec, view), [], targets=changed) if changed else None
+        return CatalogChange(scaled_replicas(table, spec, view), [], targets=changed) if changed else None

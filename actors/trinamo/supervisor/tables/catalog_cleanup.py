@@ -9,7 +9,7 @@ from typing import Final
 
 import attrs
 
-from trinamo.cluster.catalog import Change, Tables
+from trinamo.cluster.catalog import CatalogChange, Tables
 from trinamo.cluster.records import SYSTEM_PARTITION, TableRecord
 from trinamo.cluster.transitions import remove_ended_streams
 from trinamo.model.tables.specs import TableStatus
@@ -39,7 +39,7 @@ class CatalogCleanup(ControlLoop):
         if self._find_outdated(self.context.view.tables) is not None:
             await catalog.change(lambda _, tables: self._find_outdated(tables))
 
-    def _find_outdated(self, tables: Tables) -> Change | None:
+    def _find_outdated(self, tables: Tables) -> CatalogChange | None:
         now, routes = self.context.clock.wall(), self.context.view.routes
         changed: list[TableRecord] = []
         removed: list[bytes] = []
@@ -53,7 +53,7 @@ class CatalogCleanup(ControlLoop):
                 removed.append(table.catalog_key)
             elif kept != table and table.status is TableStatus.ACTIVE:
                 changed.append(kept)
-        return Change(changed, removed) if changed or removed else None
+        return CatalogChange(changed, removed) if changed or removed else None
 
 
 class AbandonedRestores:

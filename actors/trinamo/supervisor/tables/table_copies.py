@@ -10,7 +10,7 @@ import attrs
 
 from trinamo.base.log import Logger
 from trinamo.cluster.backups import without_hold
-from trinamo.cluster.catalog import Change, Tables
+from trinamo.cluster.catalog import CatalogChange, Tables
 from trinamo.cluster.filling import NoSpace, end_filling, fill, last_key
 from trinamo.cluster.past import Past, PastIsGone, read_history_states
 from trinamo.cluster.records import Counters, TableRecord
@@ -87,15 +87,15 @@ async def find_past(context: ControlContext, source_id: str, name: str) -> Past:
 async def _end(context: ControlContext, target: TableRecord, counts: tuple[int, int] | None) -> bool:
     """Record that a copy is filled, or remove it if it has no `counts`. Returns False if it was over already."""
 
-    def decide(_: Counters, tables: Tables) -> Change | None:
+    def decide(_: Counters, tables: Tables) -> CatalogChange | None:
         record = tables.get(target.address)
         if record is None or record.table_id != target.table_id or record.filling is None:
             return None
         source = context.view.routes.get(record.filling.source)
         released = [] if source is None else [without_hold(source.record, record.table_id)]
         if counts is None:
-            return Change(released, [record.catalog_key])
+            return CatalogChange(released, [record.catalog_key])
         backup = record.backup and attrs.evolve(record.backup, items=counts[0], size=counts[1])
-        return Change([complete(attrs.evolve(record, filling=None, backup=backup)), *released], [])
+        return CatalogChange([complete(attrs.evolve(record, filling=None, backup=backup)), *released], [])
 
     return await context.catalog.change(decide) is not None

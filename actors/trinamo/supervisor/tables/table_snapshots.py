@@ -26,7 +26,7 @@ import trio
 
 from trinamo.base import DeadlineExceeded, OperatingError, OutcomeUnknown, WorkIsOver, WrongEpoch
 from trinamo.base.log import Logger
-from trinamo.cluster.catalog import Catalog, Change, Tables
+from trinamo.cluster.catalog import Catalog, CatalogChange, Tables
 from trinamo.cluster.filling import end_filling, fill, wait_for_index
 from trinamo.cluster.records import RESTORING, Counters, PartitionRecord, TableRecord
 from trinamo.cluster.router import Router
@@ -62,7 +62,7 @@ class CopiedRow(NamedTuple):
 
 
 @attrs.frozen
-class TableCopy:
+class SavedTable:
     """A table as it was at one moment. Its rows are in a spool, between the positions `start` and `end`."""
 
     record: TableRecord
@@ -89,14 +89,14 @@ async def take_snapshot(
     clock: Clock,
     spool: Spool,
     on_progress: Callable[[], Awaitable[None]],
-) -> list[TableCopy]:
+) -> list[SavedTable]:
     """Copy the chosen tables and backups into a spool, without those that are being deleted. Raises operating errors.
 
     A transaction whose coordinator has failed may be committed in some partitions only. So all transactions are finished
     first. One in a single partition may still be on its way although its client has given up. If it arrives during the copy,
     the table is copied again. `on_progress` is called after each slice of rows.
     """
-    copies: list[TableCopy] = []
+    copies: list[SavedTable] = []
     for record in await _tables_without_transactions(catalog, router, chosen, clock):
         is_whole = False
         while not is_whole:
@@ -109,13 +109,13 @@ async def take_snapshot(
                 now.last_executed <= (before[partition].applied if partition in before else 0)
                 for partition, now in (await _read_prepared(catalog, router, record)).items()
             )
-        copies.append(TableCopy(record, spool, position, spool.end))
+        copies.append(SavedTable(record, spool, position, spool.end))
     if await _has_lost_stamps(catalog, copies):
         return await take_snapshot(catalog, router, chosen, clock, spool, on_progress)
     return copies
 
 
-async def _has_lost_stamps(catalog: Catalog, copies: Sequence[TableCopy]) -> bool:
+async def _has_lost_stamps(catalog: Catalog, copies: Sequence[SavedTable]) -> bool:
     """Whether the stable time of a global table has moved. A write may then lack in one copy, and have no stamp in another."""
     members = [copy.record for copy in copies if copy.record.peers]
     if members:
@@ -210,7 +210,7 @@ async def _copy_slice(
 async def restore_snapshot(
     catalog: Catalog,
     router: Router,
-    copies: Sequence[TableCopy],
+    copies: Sequence[SavedTable],
     chosen: Callable[[TableRecord], bool],
     clock: Clock,
 ) -> None:
@@ -228,7 +228,7 @@ class _Restore:
         self,
         catalog: Catalog,
         router: Router,
-        copies: Sequence[TableCopy],
+        copies: Sequence[SavedTable],
         chosen: Callable[[TableRecord], bool],
         clock: Clock,
     ) -> None:
@@ -239,7 +239,7 @@ class _Restore:
         self._clock = clock
         self._now = clock.wall()
         self._id = catalog.placement.draw_id()
-        members: dict[str, list[TableCopy]] = {}
+        members: dict[str, list[SavedTable]] = {}
         for copy in copies:
             if copy.record.member and copy.record.peers:
                 members.setdefault(copy.record.member.group, []).append(copy)
@@ -301,11 +301,11 @@ class _Restore:
         while True:
             await self._clock.sleep_until(self._clock.monotonic() + RENEW_S)
             try:
-                await self._catalog.change(lambda _, tables: Change(self._find_hidden(tables), []))
+                await self._catalog.change(lambda _, tables: CatalogChange(self._find_hidden(tables), []))
             except OperatingError as error:
                 _log.info("hidden tables of a restore not renewed", reason=str(error))
 
-    async def _fill_table(self, pair: tuple[TableRecord, TableCopy]) -> None:
+    async def _fill_table(self, pair: tuple[TableRecord, SavedTable]) -> None:
         record, copy = pair
         await configure_all(self._router, record)
         routes, old = Routes(record), record.member and copy.record.member
@@ -337,9 +337,9 @@ class _Restore:
             spec = attrs.evolve(record.spec, destinations=wanted.destinations, recovery=wanted.recovery)
             return update_streams(attrs.evolve(record, spec=spec), self._now)
 
-        def decide(_: Counters, tables: Tables) -> Change | None:
+        def decide(_: Counters, tables: Tables) -> CatalogChange | None:
             begun = [new for record in self._find_hidden(tables) if (new := begin(record)) != record]
-            return Change(begun, []) if begun else None
+            return CatalogChange(begun, []) if begun else None
 
         change = await self._catalog.change(decide)
         if change is not None:
@@ -354,7 +354,7 @@ class _Restore:
             await view.wait_change_until(self._clock, deadline)
 
     async def _exchange(self, ids: set[str]) -> None:
-        def decide(_: Counters, tables: Tables) -> Change | None:
+        def decide(_: Counters, tables: Tables) -> CatalogChange | None:
             hidden = self._find_hidden(tables)
             if not hidden and any(record.table_id in ids for record in tables.values()):
                 return None  # the attempt whose answer was lost was committed
@@ -367,7 +367,7 @@ class _Restore:
                 if self._chosen(record) and not record.is_restoring
             }
             removed |= {record.catalog_key for record in hidden}
-            return Change(restored, sorted(removed - {record.catalog_key for record in restored}))
+            return CatalogChange(restored, sorted(removed - {record.catalog_key for record in restored}))
 
         try:
             await self._catalog.change(decide)

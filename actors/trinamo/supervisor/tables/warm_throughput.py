@@ -8,7 +8,7 @@ from typing import TypeVar
 
 import attrs
 
-from trinamo.cluster.catalog import Change, Tables
+from trinamo.cluster.catalog import CatalogChange, Tables
 from trinamo.cluster.records import Counters, TableRecord
 from trinamo.model.settings.throughput import warm_units
 from trinamo.model.tables.specs import BillingMode, IndexSpec, TableSpec, TableStatus, Throughput
@@ -30,9 +30,11 @@ class WarmThroughput(ControlLoop):
             if self._grown(table_id, limits) is not None:
                 await context.catalog.change(partial(self._decide, table_id, limits))
 
-    def _decide(self, table_id: str, limits: TableLimits, _counters: Counters, _: Tables) -> Change | None:
+    def _decide(
+        self, table_id: str, limits: TableLimits, _counters: Counters, _: Tables
+    ) -> CatalogChange | None:
         grown = self._grown(table_id, limits)
-        return None if grown is None else Change([grown], [])
+        return None if grown is None else CatalogChange([grown], [])
 
     def _grown(self, table_id: str, limits: TableLimits) -> TableRecord | None:
         """Return the record with the grown throughput, None if it has that, or must not be changed now."""

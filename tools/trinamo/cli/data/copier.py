@@ -25,7 +25,7 @@ from trinamo.client.retries import Policy
 from trinamo.copying.definitions import Table, find_table
 from trinamo.copying.items import Pace
 from trinamo.copying.progress import CopyFailed, Progress, locked, read_progress, write_progress
-from trinamo.copying.table_copy import Plan, TableCopy, check_target
+from trinamo.copying.table_copy import CopyPlan, TableCopy, check_target
 
 SAVE_S: Final = 1.0
 FOLLOWING: Final = "trinamo: following the source; stop its writers, then press Ctrl-C to finish and verify"
@@ -135,7 +135,7 @@ class Copier:
             stack.enter_context(locked(path))
             self._progress = read_progress(path, between)
             save = partial(self._save, path, between)
-            plan = Plan(target, Pace(target.environment, self.rate), self.segments, self.follow, warn)
+            plan = CopyPlan(target, Pace(target.environment, self.rate), self.segments, self.follow, warn)
             sources = await self._find_sources(source)
             for name, table in sources.items():  # before anything is written
                 await check_target(table, name, plan, self._progress)
@@ -165,7 +165,7 @@ class Copier:
             found[name] = table
         return found
 
-    async def _copy(self, sources: dict[str, Table], plan: Plan, save: Callable[[], None]) -> None:
+    async def _copy(self, sources: dict[str, Table], plan: CopyPlan, save: Callable[[], None]) -> None:
         copies: list[TableCopy] = []
         for name, table in sources.items():
             copy = await TableCopy.open(table, name, plan, self._progress)

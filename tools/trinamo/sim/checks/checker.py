@@ -13,7 +13,7 @@ from collections.abc import Iterable, Iterator, Sequence
 
 import attrs
 
-from trinamo.sim.checks.history import History, Kind, Operation
+from trinamo.sim.checks.history import Kind, Operation, OperationHistory
 
 
 @attrs.frozen
@@ -34,7 +34,7 @@ class Violation:
         )
 
 
-def violations(history: History) -> list[Violation]:
+def violations(history: OperationHistory) -> list[Violation]:
     """The keys that are not linearizable."""
     found = [check_key(key, operations) for key, operations in history.by_key().items()]
     return [violation for violation in found if violation is not None]

@@ -56,7 +56,7 @@ class Operation:
 
 
 @attrs.define(eq=False)
-class History:
+class OperationHistory:
     """Operations in the order of their invocation."""
 
     operations: list[Operation] = attrs.Factory(list)

@@ -88,7 +88,7 @@ class CrashableCluster(Protocol):
 
 
 @attrs.define(eq=False)
-class Chaos:
+class MachineChaos:
     """Injects faults into one cluster."""
 
     cluster: CrashableCluster

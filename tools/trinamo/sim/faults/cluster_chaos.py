@@ -31,7 +31,7 @@ from trinamo.partition.messages.requests import ApplyIndexChanges, CompareAndSwa
 from trinamo.raft.messages import Append
 from trinamo.sim.checks.quiescence import unfinished
 from trinamo.sim.cluster import SimulatedCluster
-from trinamo.sim.faults.chaos import ALONE_MEAN_S, Chaos
+from trinamo.sim.faults.chaos import ALONE_MEAN_S, MachineChaos
 from trinamo.sim.world.delays import Delay, Rule, Sent
 from trinamo.supervisor.splits.split_points import find_split_key
 
@@ -71,7 +71,7 @@ class Lateness(enum.Enum):
 
 
 @attrs.define(eq=False, kw_only=True)
-class ClusterChaos(Chaos):
+class ClusterChaos(MachineChaos):
     """Injects faults into a whole cluster. `failed` is called if it does not survive nodes that stay dead."""
 
     cluster: SimulatedCluster

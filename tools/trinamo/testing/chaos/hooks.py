@@ -16,7 +16,7 @@ from trinamo.server.service.cluster import Cluster
 from trinamo.testing.chaos.attempts import TIMEOUT, Attempts, NotRepeatable, Outcome
 from trinamo.testing.chaos.report import Summary, explain
 from trinamo.testing.chaos.search import Finding, Run, Search
-from trinamo.testing.chaos.trial import Plan, Trial
+from trinamo.testing.chaos.trial import Trial, TrialPlan
 from trinamo.testing.senders import Calls
 from trinamo.testing.shared_cluster import SharedCluster
 from trinamo.testing.stacks import Line
@@ -165,7 +165,7 @@ class ChaosHooks:
             return "counts"
         return "shared data" if in_block or fresh_blocks == self._shared.fresh_blocks else None
 
-    def _repeat(self, attempts: Attempts, usual: Trial, plans: Collection[Plan], is_last: bool) -> Run:
+    def _repeat(self, attempts: Attempts, usual: Trial, plans: Collection[TrialPlan], is_last: bool) -> Run:
         self._calls.repeating = True
         attempts.begin_again()
         trial = Trial(self._calls, plans, skips_back_off=not is_last)

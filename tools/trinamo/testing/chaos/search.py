@@ -14,7 +14,7 @@ from typing import Final, NamedTuple
 from trinamo.server.layers.chaos.behaviours import BATCHES, LAGS, Behaviour
 from trinamo.testing.chaos.attempts import NotRepeatable, Outcome
 from trinamo.testing.chaos.excuses import is_excused
-from trinamo.testing.chaos.trial import Disturbance, Plan, Trial
+from trinamo.testing.chaos.trial import Disturbance, Trial, TrialPlan
 from trinamo.testing.stacks import Line
 
 ROUNDS_MAX: Final = 3
@@ -56,7 +56,7 @@ class Finding(NamedTuple):
         return (sent.place if is_delivery and sent is not None else self.disturbance.plan.place).lines
 
 
-Repeat = Callable[[Collection[Plan], bool], Run]
+Repeat = Callable[[Collection[TrialPlan], bool], Run]
 """Runs the test again, by some plans, and as the last run or not: only that has real sleeps and a traceback. Raises `NotRepeatable`."""
 
 
@@ -77,7 +77,7 @@ class Search:
         known = [plan for plan in plans if (plan.behaviour, plan.place.lines[0]) in self._proven]
         return self._find_among([plan for plan in plans if plan not in known]) or self._find_among(known)
 
-    def _find_among(self, plans: list[Plan]) -> Finding | None:
+    def _find_among(self, plans: list[TrialPlan]) -> Finding | None:
         met = [each for each in Behaviour if any(plan.behaviour is each for plan in plans)]
         sharing = _SHARING if len(met) > SEPARATE_MAX else ()
         groups = dict.fromkeys(
@@ -86,7 +86,7 @@ class Search:
         )
         return next(filter(None, (self._find(group, plans) for group in groups)), None)
 
-    def _find(self, behaviours: frozenset[Behaviour], candidates: list[Plan]) -> Finding | None:
+    def _find(self, behaviours: frozenset[Behaviour], candidates: list[TrialPlan]) -> Finding | None:
         functions, lags = self._usual.candidates, behaviours <= LAGS
         writers = {visit.function for visit in self._usual.visits.values() if visit.written}
         left = [plan for plan in candidates if plan.behaviour in behaviours]

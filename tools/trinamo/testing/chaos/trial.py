@@ -44,7 +44,7 @@ class Place(NamedTuple):
     lines: tuple[Line, ...]
 
 
-class Plan(NamedTuple):
+class TrialPlan(NamedTuple):
     """To show a behaviour in a place."""
 
     behaviour: Behaviour
@@ -76,7 +76,7 @@ class Sent:
 class Disturbance:
     """`sent` is None for a delivery of records. `missed` is the write that a stale read did not see."""
 
-    plan: Plan
+    plan: TrialPlan
     text: str
     sent: Sent | None = None
     missed: Sent | None = None
@@ -88,15 +88,15 @@ class Trial:
     def __init__(
         self,
         calls: Calls,
-        plans: Collection[Plan] = (),
+        plans: Collection[TrialPlan] = (),
         *,
         numbered: tuple[Behaviour, int] | None = None,
         skips_back_off: bool = False,
     ) -> None:
         self.behaviours = {plan.behaviour for plan in plans} if numbered is None else {numbered[0]}
-        self.candidates: dict[Plan, CodeType | None] = {}
+        self.candidates: dict[TrialPlan, CodeType | None] = {}
         """The plans that could have an effect, each with the function that the test has called."""
-        self.numbers: dict[Plan, int] = {}
+        self.numbers: dict[TrialPlan, int] = {}
         """Counts the places that the behaviours fit, from 1."""
         self.sent: list[Sent] = []
         self.disturbances: list[Disturbance] = []
@@ -113,10 +113,10 @@ class Trial:
         self._visited: Counter[Hashable] = Counter()
         self._recent: dict[str, list[tuple[Part, str]]] = {}  # the tested code's writes, with their Regions
         self._lost: dict[Hashable, bytes] = {}
-        self._paged: dict[Visit, Plan] = {}
+        self._paged: dict[Visit, TrialPlan] = {}
         self._cut: Counter[Hashable] = Counter()
 
-    def _is_chosen(self, plan: Plan) -> bool:
+    def _is_chosen(self, plan: TrialPlan) -> bool:
         if plan.behaviour not in self.behaviours:
             return False
         return self.numbers.setdefault(plan, len(self.numbers) + 1) == self._number or plan in self._plans
@@ -166,14 +166,14 @@ class Trial:
             self.visits[entry] = Visit(entry.f_code, (name, self._visited[name]))
         return self.visits[entry]
 
-    def _plan_for(self, behaviour: Behaviour, sent: Sent) -> Plan | None:
+    def _plan_for(self, behaviour: Behaviour, sent: Sent) -> TrialPlan | None:
         """Return the plan by which a request meets a behaviour. Later pages follow that of the first."""
         if behaviour in PAGES and self._cut[_page_of(sent)] >= _SAME_PAGE_MAX:
             return None
         first = self._paged.get(sent.visit)
         if first is not None and first.behaviour is behaviour and is_later_page(sent.call.parameters):
             return first
-        plan = Plan(behaviour, sent.place)
+        plan = TrialPlan(behaviour, sent.place)
         if not self._is_chosen(plan):
             return None
         return None if behaviour in _ONCE and any(each.plan == plan for each in self.disturbances) else plan
@@ -203,7 +203,7 @@ class Trial:
         if not self.behaviours:
             for each in fits:
                 if self._could_change(each, sent, answer):
-                    self.candidates[Plan(each, sent.place)] = sent.visit.function
+                    self.candidates[TrialPlan(each, sent.place)] = sent.visit.function
 
     def _could_change(self, behaviour: Behaviour, sent: Sent, answer: bytes | ApiError) -> bool:
         call = sent.call
@@ -229,7 +229,7 @@ class Trial:
         sent = [each for each in self.sent[before:] if each.call.stack.in_trigger]
         if defined is None or (defined.in_test and not sent) or reports_failures(reply):
             return reply
-        plan = Plan(Behaviour.DUPLICATE_RECORDS, Place(_DELIVERY, (defined,)))
+        plan = TrialPlan(Behaviour.DUPLICATE_RECORDS, Place(_DELIVERY, (defined,)))
         lines = [defined, *(line for each in sent for line in each.place.lines)]
         if any(Behaviour.DUPLICATE_RECORDS in line.accepted for line in lines):
             return reply

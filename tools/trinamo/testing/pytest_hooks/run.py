@@ -28,7 +28,7 @@ from trinamo.testing.pytest_hooks.marks import (
     uses_cluster,
     wants_reset,
 )
-from trinamo.testing.pytest_hooks.settings import Settings
+from trinamo.testing.pytest_hooks.settings import ProjectSettings
 from trinamo.testing.shared_cluster import WrongOptions, end_faults, shared_cluster
 
 if TYPE_CHECKING:
@@ -45,7 +45,7 @@ _Routing = Literal["always", "last", "never"]
 class Run:
     """`project` is given if none of its modules has been imported yet."""
 
-    def __init__(self, settings: Settings, project: Project | None) -> None:
+    def __init__(self, settings: ProjectSettings, project: Project | None) -> None:
         self._settings = settings
         self._resources = ExitStack()
         self.shared = shared_cluster(settings.defaults, settings.endpoint)

@@ -21,7 +21,7 @@ _STRINGS: Final = {
 }
 
 
-class Settings(NamedTuple):
+class ProjectSettings(NamedTuple):
     """`given` says whether the project has any of them."""
 
     given: bool
@@ -45,7 +45,7 @@ def declare_settings(parser: pytest.Parser) -> None:
         parser.addini(name, text)
 
 
-def read_settings(config: pytest.Config) -> Settings:
+def read_settings(config: pytest.Config) -> ProjectSettings:
     """Raises `pytest.UsageError`."""
     try:
         values = {name: config.getini(name) for name in _LISTS | _STRINGS}
@@ -70,7 +70,7 @@ def read_settings(config: pytest.Config) -> Settings:
         raise pytest.UsageError("dynamodb_mode cannot change a running server: start that with --mode")
     if endpoint is not None and defaults.s3 is not None:
         raise pytest.UsageError("dynamodb_s3 cannot change a running server: start that with --s3")
-    return Settings(any(values.values()), defaults, endpoint, others)
+    return ProjectSettings(any(values.values()), defaults, endpoint, others)
 
 
 def read_remote(config: pytest.Config) -> GivenRemote | None:

@@ -1,4 +1,4 @@
-"""Patches botocore and aiobotocore, so that a `Router` sees their requests for DynamoDB.
+"""Patches botocore and aiobotocore, so that a `SdkRouter` sees their requests for DynamoDB.
 
 botocore copies its event handlers into a client when that is made, so a handler would miss older clients. Therefore the
 method through which every client sends is wrapped, when its module is imported. Nothing here imports botocore.
@@ -13,12 +13,12 @@ from typing import Any, Final
 
 from trinamo.testing import environment
 from trinamo.testing.routing.import_hooks import Patch, when_imported
-from trinamo.testing.routing.router import Router
+from trinamo.testing.routing.router import SdkRouter
 
 _SERVICES: Final = ("dynamodb", "dynamodbstreams")
 _AUTO_SCALING: Final = "application-autoscaling"
 
-_router: Router | None = None
+_router: SdkRouter | None = None
 
 
 class CannotRoute(RuntimeError):
@@ -33,7 +33,7 @@ class CannotRoute(RuntimeError):
 
 
 @contextmanager
-def installed(router: Router) -> Iterator[None]:
+def installed(router: SdkRouter) -> Iterator[None]:
     """Let a router decide in this block. Raises `CannotRoute`."""
     global _router
     _patch_libraries()

@@ -32,7 +32,7 @@ _ABOUT_DYNAMODB: Final = re.compile(
 )  # our ARNs begin so
 
 
-class Router:
+class SdkRouter:
     """Routes requests to the cluster at `url`. `cluster` returns it, started."""
 
     def __init__(self, url: str, cluster: Callable[[], "ThreadCluster"], *, in_process: bool) -> None:

@@ -14,7 +14,7 @@ from trinamo.gateway.batch_parts import add_unprocessed, parts_of, split_batch
 from trinamo.gateway.operations.items import batch_write_item
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.requests.shapes import read_request
-from trinamo.server.layers.chaos.engine import Engine, Result, Tree, copied
+from trinamo.server.layers.chaos.engine import Downstream, Result, Tree, copied
 from trinamo.server.layers.chaos.memory import Memory
 from trinamo.server.layers.chaos.schemas import Schema
 
@@ -29,7 +29,7 @@ class Batches:
     def __init__(self) -> None:
         self._held = Memory()
 
-    async def write(self, engine: Engine, schema_of: SchemaOf) -> Result | None:
+    async def write(self, engine: Downstream, schema_of: SchemaOf) -> Result | None:
         """Perform a part of a BatchWriteItem, or nothing. Raises `ApiError` only if nothing was done."""
         parameters = engine.request.parameters
         batch_write_item.check(read_request(batch_write_item.SHAPE, copied(parameters)))
@@ -56,7 +56,7 @@ class Batches:
             orjson.dumps(tree), f"{len(parts) - 1} of {len(parts)} writes came back as UnprocessedItems"
         )
 
-    async def read(self, engine: Engine, schema_of: SchemaOf) -> Result | None:
+    async def read(self, engine: Downstream, schema_of: SchemaOf) -> Result | None:
         """Return a part of a BatchGetItem that has succeeded. Raises `ApiError`."""
         parameters = engine.request.parameters
         parts = parts_of(parameters)

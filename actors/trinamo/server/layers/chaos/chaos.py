@@ -21,7 +21,7 @@ from trinamo.model.tables.specs import TableAddress
 from trinamo.server.layers.chaos import pages
 from trinamo.server.layers.chaos.batches import Batches
 from trinamo.server.layers.chaos.behaviours import LAGS, PAGES, Behaviour, reads_of, writes
-from trinamo.server.layers.chaos.engine import Engine, Result, Tree
+from trinamo.server.layers.chaos.engine import Downstream, Result, Tree
 from trinamo.server.layers.chaos.memory import Memory
 from trinamo.server.layers.chaos.recent_writes import RecentWrites, Write
 from trinamo.server.layers.chaos.schemas import Schema, Schemas
@@ -68,7 +68,7 @@ class Chaos:
 
         A write with an `author` may be missed by later reads, once for each `reader`.
         """
-        engine = Engine(handle, request)
+        engine = Downstream(handle, request)
         if request.large:
             behaviour = author = None  # copies of it would hold up the event loop
         result = await self._refusal(engine, behaviour)
@@ -84,10 +84,10 @@ class Chaos:
             request.notes += (f"chaos {behaviour}: {result.disturbance}",)
         return result
 
-    async def _schema(self, engine: Engine, table: str) -> Schema:
+    async def _schema(self, engine: Downstream, table: str) -> Schema:
         return await self._schemas.of(engine, table, self._now())
 
-    async def _refusal(self, engine: Engine, behaviour: Behaviour | None) -> Result | None:
+    async def _refusal(self, engine: Downstream, behaviour: Behaviour | None) -> Result | None:
         request = engine.request
         token = request.parameters.get("ClientRequestToken")
         if isinstance(token, str):
@@ -101,7 +101,7 @@ class Chaos:
                 return await self._throttle(engine)
         return None
 
-    async def _throttle(self, engine: Engine) -> Result | None:
+    async def _throttle(self, engine: Downstream) -> Result | None:
         target = target_of(engine.request.operation, engine.request.parameters)
         if not target.parts:
             return None
@@ -117,7 +117,7 @@ class Chaos:
 
     # -- writes -----------------------------------------------------------------------------------------------
 
-    async def _write(self, engine: Engine, behaviour: Behaviour | None, author: object) -> Result:
+    async def _write(self, engine: Downstream, behaviour: Behaviour | None, author: object) -> Result:
         tables = {part.table for part in target_of(engine.request.operation, engine.request.parameters).parts}
         recorded = [] if author is None else await self._before(engine, author)
         result = None
@@ -140,7 +140,7 @@ class Chaos:
             )
         return result
 
-    async def _before(self, engine: Engine, author: object) -> list[Write]:
+    async def _before(self, engine: Downstream, author: object) -> list[Write]:
         """Return the items that a write will replace, or nothing if they cannot be known."""
         parts = target_of(engine.request.operation, engine.request.parameters).parts
         if len(parts) > TRANSACTION_ITEMS_MAX or not all(part.table for part in parts):
@@ -166,7 +166,7 @@ class Chaos:
 
     # -- reads ------------------------------------------------------------------------------------------------
 
-    async def _read(self, engine: Engine, behaviour: Behaviour, reader: Hashable) -> Result:
+    async def _read(self, engine: Downstream, behaviour: Behaviour, reader: Hashable) -> Result:
         answer = await engine.perform()
         if isinstance(answer, ApiError):
             return Result(answer)
@@ -185,7 +185,7 @@ class Chaos:
         return result or Result(answer)
 
     async def _lag(
-        self, engine: Engine, behaviour: Behaviour, answer: Tree, reader: Hashable
+        self, engine: Downstream, behaviour: Behaviour, answer: Tree, reader: Hashable
     ) -> Result | None:
         request = engine.request
         for table, asked in reads_of(request.operation, request.parameters).items():

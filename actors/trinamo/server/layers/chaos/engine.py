@@ -25,7 +25,7 @@ class Result(NamedTuple):
     """That of the write which a stale answer does not have."""
 
 
-class Engine:
+class Downstream:
     """Sends the client's request, and others in the client's name."""
 
     def __init__(self, handle: Handle, request: ApiRequest) -> None:

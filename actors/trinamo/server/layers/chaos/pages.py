@@ -7,7 +7,7 @@ from collections.abc import Callable
 
 import orjson
 
-from trinamo.server.layers.chaos.engine import Engine, Result, Tree
+from trinamo.server.layers.chaos.engine import Downstream, Result, Tree
 
 
 def can_be_short(answer: Tree) -> bool:
@@ -18,7 +18,7 @@ def can_be_empty(answer: Tree) -> bool:
     return 0 < _count(answer) < int(answer.get("ScannedCount", 0))
 
 
-async def short_page(engine: Engine, answer: Tree) -> Result | None:
+async def short_page(engine: Downstream, answer: Tree) -> Result | None:
     """Return about half of a page. Raises `ApiError`."""
     if not can_be_short(answer):
         return None
@@ -30,7 +30,7 @@ async def short_page(engine: Engine, answer: Tree) -> Result | None:
     return Result(orjson.dumps(page), f"the page had {_count(page)} of {count} items, and a {token}")
 
 
-async def empty_page(engine: Engine, answer: Tree) -> Result | None:
+async def empty_page(engine: Downstream, answer: Tree) -> Result | None:
     """Return the part of a page before its first match or, if there is none, before its first item that does not match.
 
     Raises `ApiError`.
@@ -45,7 +45,7 @@ async def empty_page(engine: Engine, answer: Tree) -> Result | None:
     return Result(orjson.dumps(page), "the page ended before an item that the filter drops")
 
 
-async def _longest(engine: Engine, answer: Tree, fits: Callable[[Tree], bool]) -> Tree | None:
+async def _longest(engine: Downstream, answer: Tree, fits: Callable[[Tree], bool]) -> Tree | None:
     """Return the longest beginning of a page that fits, by bisection. All shorter ones must fit as well."""
     request, found = engine.request, None
     low, high = 1, answer.get("ScannedCount", _count(answer)) - 1

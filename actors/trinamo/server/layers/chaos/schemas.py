@@ -9,7 +9,7 @@ from trinamo.model.requests.errors import validation
 from trinamo.model.tables.specs import TableAddress
 from trinamo.model.values.items import Item
 from trinamo.model.values.validation import read_attributes
-from trinamo.server.layers.chaos.engine import Engine, Tree, copied
+from trinamo.server.layers.chaos.engine import Downstream, Tree, copied
 
 KEPT_S: Final = 10.0  # others may change the tables of an upstream
 TABLES_MAX: Final = 1_000
@@ -57,7 +57,7 @@ class Schemas:
     def clear(self) -> None:
         self._known.clear()
 
-    async def of(self, engine: Engine, table: str, now: float) -> Schema:
+    async def of(self, engine: Downstream, table: str, now: float) -> Schema:
         """Raises `ApiError`."""
         address = engine.address(table)
         known = self._known.get(address)

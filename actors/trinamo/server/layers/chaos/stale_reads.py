@@ -13,7 +13,7 @@ from trinamo.expressions import FILTER, KEY_CONDITION, PROJECTION, Condition, Pr
 from trinamo.expressions.plans import condition_plan, projection_plan
 from trinamo.model.values.items import Item, order
 from trinamo.model.values.validation import read_attributes
-from trinamo.server.layers.chaos.engine import Engine, Tree, copied
+from trinamo.server.layers.chaos.engine import Downstream, Tree, copied
 from trinamo.server.layers.chaos.recent_writes import Write
 from trinamo.server.layers.chaos.schemas import Schema, key_names
 
@@ -33,7 +33,7 @@ Rows = dict[bytes, Item]
 
 
 async def stale_read(
-    engine: Engine,
+    engine: Downstream,
     table: str,
     asked: Mapping[str, Any],
     schema: Schema,
@@ -86,7 +86,7 @@ class _Read:
         text = asked.get(PROJECTION)
         self._projection = Projection(projection_plan(text, names)) if text else None
 
-    async def present_rows(self, engine: Engine, table: str) -> Rows | None:
+    async def present_rows(self, engine: Downstream, table: str) -> Rows | None:
         """Return the whole items that the read covers, None if they are more than a page."""
         asked = self._asked
         plain: Tree = {"ConsistentRead": True} if self._index is None else {"IndexName": asked["IndexName"]}

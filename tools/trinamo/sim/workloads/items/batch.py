@@ -10,7 +10,7 @@ from typing import Any, ClassVar, Final
 
 from trinamo.base import NodeId
 from trinamo.sim.checks.checker import violations
-from trinamo.sim.checks.history import History, Kind, Operation
+from trinamo.sim.checks.history import Kind, Operation, OperationHistory
 from trinamo.sim.workloads.keys import Keys
 from trinamo.sim.workloads.requests import Done, Unknown, WorkloadContext
 from trinamo.sim.workloads.workload import Workload, declare
@@ -28,7 +28,7 @@ class Batch(Workload):
 
     def __init__(self, context: WorkloadContext) -> None:
         super().__init__(context)
-        self.history = History()
+        self.history = OperationHistory()
         self.keys = {table: Keys(f"{table}/k", KEYS_A_TABLE) for table in TABLES}
         self._values = 0
 

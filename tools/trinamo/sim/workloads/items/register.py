@@ -10,7 +10,7 @@ from typing import Any, ClassVar, Final
 
 from trinamo.base import NodeId
 from trinamo.sim.checks.checker import violations
-from trinamo.sim.checks.history import History, Kind, Operation
+from trinamo.sim.checks.history import Kind, Operation, OperationHistory
 from trinamo.sim.workloads.keys import Keys
 from trinamo.sim.workloads.requests import (
     PATIENCES_S,
@@ -45,7 +45,7 @@ class Register(Workload):
 
     def __init__(self, context: WorkloadContext) -> None:
         super().__init__(context)
-        self.history = History()
+        self.history = OperationHistory()
         self.keys = Keys("k", context.keys)
         self.written: set[tuple[str, str]] = set()
         """All keys and values that some request wrote."""

@@ -21,7 +21,7 @@ from trinamo.client.retries import Policy
 from trinamo.copying.definitions import find_table
 from trinamo.copying.items import Pace
 from trinamo.copying.progress import CopyFailed, Progress
-from trinamo.copying.table_copy import Plan, TableCopy
+from trinamo.copying.table_copy import CopyPlan, TableCopy
 from trinamo.model.requests.errors import ApiError
 from trinamo.sim.workloads.requests import PATIENCES_S, POLL_S, Done, WorkloadContext
 from trinamo.sim.workloads.workload import Workload, declare
@@ -114,7 +114,7 @@ class Copy(Workload):
     async def _run_once(self, *, finish: bool) -> int | None:
         """Do what the command does, from the saved progress. Return how many items differ, None after an error."""
         progress = copy.deepcopy(self._saved)
-        plan = Plan(self._caller, Pace(self._caller.environment, RATE), 2, True, lambda _: None)
+        plan = CopyPlan(self._caller, Pace(self._caller.environment, RATE), 2, True, lambda _: None)
 
         async def keep_saving() -> None:
             while True:
