@@ -24,7 +24,7 @@ ROOT = Path(__file__).resolve().parents[2]
 SOURCE_ROOTS = ("runtime", "actors", "client", "tools")
 
 RUNTIME = {"base", "wire", "world", "lsm", "raft", "actor"}
-PURE_ACTORS = {"model", "expressions", "partiql", "ring", "faults", "triggers"}
+PURE_ACTORS = {"model", "expressions", "partiql", "access", "ring", "faults", "triggers"}
 TOOLS = {"cli", "sim", "bench", "testing", "copying", "templates"}
 MAY_IMPORT: dict[str, set[str]] = {
     "base": set(),
@@ -36,12 +36,13 @@ MAY_IMPORT: dict[str, set[str]] = {
     "model": {"base", "wire"},
     "expressions": {"base", "wire", "model"},
     "partiql": {"base", "wire", "model", "expressions"},
-    "permissions": {"base", "wire", "model", "expressions", "partiql"},
+    "access": {"base", "wire", "model", "expressions", "partiql"},
+    "permissions": {"base", "wire", "model", "expressions", "partiql", "access"},
     "ring": {"base", "wire"},
-    "faults": {"base", "wire", "model"},
+    "faults": {"base", "wire", "model", "access"},
     "triggers": {"base"},
-    "usage": {"base", "wire", "model"},
-    "advice": {"base", "wire", "model", "expressions", "usage"},
+    "usage": {"base", "wire", "model", "access"},
+    "advice": {"base", "wire", "model", "expressions", "access", "usage"},
     "formats": {"base", "wire", "model"},
     "s3": {"base", "wire", "world"},
     "partition": RUNTIME | PURE_ACTORS,

@@ -1,6 +1,6 @@
 """Injected faults: their verbs and fields, what they select, and how often they fire. Other packages apply them.
 
-It may import `base`, `wire` and `model`.
+It may import `access`, `base`, `wire` and `model`.
 """
 
 from trinamo.faults.fault import Fault

@@ -25,6 +25,7 @@ from weakref import WeakSet
 import attrs
 import orjson
 
+from trinamo.access.accesses import Access, Call, accesses
 from trinamo.base.collector import pause_collector, resume_collector
 from trinamo.gateway import large_requests
 from trinamo.gateway.caller import DEFAULT_ACCOUNT, Caller
@@ -100,6 +101,14 @@ class ApiRequest:
     """Whether the console, a trigger or `--init` sent it by itself, so that it is neither counted nor throttled."""
     notes: tuple[str, ...] = ()
     """What layers did to the request, for the request log (`trinamo.server.layers.chain`)."""
+    _accesses: Sequence[Access] | None = attrs.field(default=None, init=False, repr=False)
+
+    @property
+    def accesses(self) -> Sequence[Access]:
+        """What it touches, read on first use. A layer that changes the parts passes on a copy (`attrs.evolve`)."""
+        if self._accesses is None:
+            self._accesses = accesses(Call(self.operation, self.parameters, self.account, self.region))
+        return self._accesses
 
 
 @attrs.define(eq=False)

@@ -13,9 +13,9 @@ from typing import Final, NamedTuple
 import orjson
 import trio
 
+from trinamo.access.batches import processed_request
 from trinamo.base.log import Logger
 from trinamo.faults import Fault
-from trinamo.gateway.batch_parts import processed_request
 from trinamo.gateway.http.protocol import ApiRequest, Handle, ReplyDropped
 from trinamo.model.requests.errors import ApiError, is_safe_to_retry
 from trinamo.server.compare.answers import ANY, Mismatch, Rule, error_tree, mismatches

@@ -6,11 +6,11 @@ from typing import Any, Final, NoReturn
 
 import trio
 
+from trinamo.access.batches import processed_request
 from trinamo.base import NodeId
 from trinamo.cluster.records import Topology
 from trinamo.faults import Fault, Kind
 from trinamo.faults.verbs import read_verb
-from trinamo.gateway.batch_parts import processed_request
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.gateway.http.protocol import ApiRequest

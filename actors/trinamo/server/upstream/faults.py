@@ -5,8 +5,8 @@ from typing import Final
 
 import orjson
 
+from trinamo.access.batches import add_unprocessed, split_batch
 from trinamo.faults import Faults
-from trinamo.gateway.batch_parts import add_unprocessed, split_batch
 from trinamo.gateway.http.protocol import ApiRequest, ReplyDropped
 from trinamo.gateway.request_faults import Billing, Effects, choose_effects
 from trinamo.model.requests.errors import transaction_canceled

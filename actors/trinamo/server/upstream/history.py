@@ -4,8 +4,8 @@ from typing import Final, NamedTuple
 
 import orjson
 
+from trinamo.access.batches import unprocessed_request
 from trinamo.base.log import Logger
-from trinamo.gateway.batch_parts import unprocessed_request
 from trinamo.model.requests.errors import ApiError, is_safe_to_retry
 from trinamo.server.upstream.engine import RemoteEngine
 from trinamo.server.upstream.forwarder import tree_of

@@ -15,8 +15,8 @@ from typing import Any, Final, NamedTuple
 import attrs
 import orjson
 
+from trinamo.access.batches import parts_of
 from trinamo.faults.target import Part, target_of
-from trinamo.gateway.batch_parts import parts_of
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.chaos import pages

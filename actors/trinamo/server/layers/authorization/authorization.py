@@ -100,7 +100,8 @@ class Authorization:
         request = self.request
         if not granted:
             return await following(request)
-        judged = JudgedRequest(**attrs.asdict(request, recurse=False) | {"granted": granted})
+        given = attrs.asdict(request, recurse=False, filter=lambda field, _: field.init)
+        judged = JudgedRequest(**given | {"granted": granted})
         try:
             return await following(judged)
         finally:

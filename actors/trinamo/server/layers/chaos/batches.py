@@ -10,7 +10,7 @@ from typing import Any, Final
 
 import orjson
 
-from trinamo.gateway.batch_parts import add_unprocessed, parts_of, split_batch
+from trinamo.access.batches import add_unprocessed, parts_of, split_batch
 from trinamo.gateway.operations.items import batch_write_item
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.requests.shapes import read_request

@@ -1,0 +1,11 @@
+"""What a request touches: its tables, indexes and items, and whether it writes.
+
+Faults, chaos, advice, usage, the request log, authorization and the upstream all ask here, so that they agree.
+
+    operations   one row for each operation: what it can change, and its traits
+    accesses     the parts of one request
+    batches      splits and joins the parts of batches
+    schemas      the keys and indexes in a DescribeTable response
+
+It may import `base`, `wire`, `model`, `expressions` and `partiql`.
+"""
