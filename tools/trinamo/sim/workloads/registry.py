@@ -3,7 +3,6 @@
 from collections.abc import Mapping
 from typing import Final
 
-from trinamo.sim.workloads.clock import Clock
 from trinamo.sim.workloads.items.append import Append
 from trinamo.sim.workloads.items.batch import Batch
 from trinamo.sim.workloads.items.counter import Counter
@@ -25,6 +24,7 @@ from trinamo.sim.workloads.streams.kinesis import Kinesis
 from trinamo.sim.workloads.streams.stream import Stream
 from trinamo.sim.workloads.streams.trigger import Trigger
 from trinamo.sim.workloads.tables.backup import Backup
+from trinamo.sim.workloads.tables.clock import Clock
 from trinamo.sim.workloads.tables.scaling import Scaling
 from trinamo.sim.workloads.tables.tables import Tables
 from trinamo.sim.workloads.tables.throttling import Throttling

@@ -2,7 +2,7 @@
 
 import json
 import re
-import time  # noqa: TID251 - files are read before any World exists
+import time
 from collections.abc import Callable, Iterator, Mapping
 from itertools import product
 from math import prod

@@ -1,4 +1,4 @@
 """Workloads that change, copy and throttle whole tables.
 
-Of its sibling packages it may import none.
+Of its sibling packages it may import `streams`.
 """
