@@ -89,7 +89,7 @@ class Access(NamedTuple):
     table: TableAddress | None = None
     """None only if there is a `problem`."""
     name: str = ""
-    """The table as the request names it: by name or by ARN."""
+    """The table as the request names it: by name or by ARN. With a `problem`, it may be invalid or empty."""
     suffix: str = ""
     """What follows the table in the ARN of a stream, a backup or a job, such as `/stream/LABEL`."""
     index: str | None = None  # type: ignore[assignment]  # it hides a method of tuple
@@ -120,6 +120,14 @@ def tables_of(parts: Sequence[Access]) -> dict[str, TableAddress]:
     return {part.name: part.table for part in parts if part.table is not None}
 
 
+def table_of(part: Access) -> TableAddress:
+    """Return the table of a part, or raise its problem."""
+    if part.table is None:
+        assert part.problem is not None
+        raise part.problem
+    return part.table
+
+
 def writes_items(parts: Sequence[Access]) -> bool:
     return any(part.writes for part in parts)
 
@@ -135,6 +143,7 @@ def _located(call: Call, part: Access, name: Any, member: str = "TableName", ind
     """Return a part with the table that `name` stands for, or with its problem."""
     if not isinstance(name, str):
         return part._replace(problem=_invalid(member))
+    part = part._replace(name=name)
     if index is not None and not isinstance(index, str):
         return part._replace(problem=_invalid("IndexName"))
     if len(name) > _ARN_LENGTH_MAX:
@@ -147,7 +156,7 @@ def _located(call: Call, part: Access, name: Any, member: str = "TableName", ind
     for each in (address.name, index):
         if each is not None and not _NAME.fullmatch(each):
             return part._replace(problem=validation(f"Invalid name of a table or index: {each[:255]}"))
-    return part._replace(table=address, name=name, suffix=suffix, index=index)
+    return part._replace(table=address, suffix=suffix, index=index)
 
 
 def _invalid(member: str) -> ApiError:

@@ -125,6 +125,12 @@ def row_of(operation: str) -> Row:
     return ROWS.get(operation, _UNKNOWN)
 
 
+def changes_tables(operation: str) -> bool:
+    """Whether an operation may create or delete a table, or change its settings."""
+    row = row_of(operation)
+    return row.effect is not Effect.NONE and Trait.ITEMS not in row.traits
+
+
 def operations_with(traits: Trait) -> frozenset[str]:
     """Return the operations that have all of these traits."""
     return frozenset(name for name, row in ROWS.items() if traits in row.traits)

@@ -19,6 +19,10 @@ class IndexSchema:
     projection: str
     included: tuple[str, ...]
 
+    @property
+    def sort_key(self) -> tuple[str, ...]:
+        return self.key[len(self.partition_key) :]
+
 
 @attrs.frozen
 class TableSchema:
