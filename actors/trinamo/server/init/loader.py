@@ -6,24 +6,21 @@
 3. A table can do without a replica, or a setting of one. So if that is refused, it only gets a line on stderr.
 """
 
-from collections.abc import Awaitable, Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from copy import deepcopy
 from typing import Any, Final
 
 import attrs
-import orjson
 
 from trinamo.base.text import printable
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
-from trinamo.gateway.http.protocol import DEFAULT_REGION, ApiRequest
+from trinamo.gateway.http.protocol import DEFAULT_REGION, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.requests.limits import BATCH_WRITES_MAX
 from trinamo.model.requests.operations import AUTO_SCALING, service_of
+from trinamo.server.calls import call
 from trinamo.server.init.tables import LATEST_STREAM, TABLE_ARN, InitialReplica, InitialTable, tell
 from trinamo.world import Clock
-
-Perform = Callable[[ApiRequest], Awaitable[bytes | ApiError]]
-"""Performs a request: `trinamo.server.service.cluster.Cluster.handle`."""
 
 TABLE_WAIT_S: Final = 30.0  # the maximum time for a table to become ACTIVE, and for its unprocessed items
 ITEM_COPY_S: Final = 0.005
@@ -37,7 +34,7 @@ _UNKNOWN: Final = "UnknownOperationException"
 class InitialLoader:
     """Creates initial tables in the default account. `region` is that of tables which name none."""
 
-    perform: Perform
+    perform: Handle
     clock: Clock
     region: str
     is_remote: bool = False
@@ -168,14 +165,7 @@ class InitialLoader:
         await self.clock.sleep_until(now + POLL_INTERVAL_S)
 
     async def _ask(self, operation: str, parameters: dict[str, Any]) -> dict[str, Any]:
-        request = ApiRequest(
-            operation, service_of(operation), parameters, DEFAULT_ACCOUNT, self.region, background=True
-        )
-        answer = await self.perform(request)
-        if isinstance(answer, ApiError):
-            raise answer
-        tree: dict[str, Any] = orjson.loads(answer) if answer else {}  # TagResource answers with no body
-        return tree
+        return await call(self.perform, operation, parameters, (DEFAULT_ACCOUNT, self.region))
 
 
 def _leave_out(table: InitialTable, reason: object, what: str) -> None:

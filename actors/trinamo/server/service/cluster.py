@@ -18,13 +18,12 @@ from trinamo.cluster.topology import with_leaving_node
 from trinamo.faults import InvalidFault
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.control_routes import Act, BadControlRequest
-from trinamo.gateway.http.protocol import ApiRequest, Handle
-from trinamo.model.requests.errors import ApiError
-from trinamo.model.requests.operations import service_of
+from trinamo.gateway.http.protocol import Handle
 from trinamo.node.kinesis import sink_of
 from trinamo.node.node import Node, NodeConfig
 from trinamo.partition.replica.bounds import Bounds
 from trinamo.s3.choice import open_store
+from trinamo.server.calls import call
 from trinamo.server.config import Config
 from trinamo.server.control.live_cluster import everywhere, live_node
 from trinamo.server.control.request_barrier import RequestBarrier
@@ -331,12 +330,5 @@ class Cluster:
         A request in the `background` is no usage. Raises `ApiError`.
         """
         body: dict[str, Any] = orjson.loads(orjson.dumps(parameters))  # a copy: operations change it
-        request = ApiRequest(
-            operation, service_of(operation), body, DEFAULT_ACCOUNT, region or self.config.region
-        )
-        request.background = background
-        answer = await self.layers.engine(request)
-        if isinstance(answer, ApiError):
-            raise answer
-        tree: dict[str, Any] = orjson.loads(answer) if answer else {}  # TagResource answers with no body
-        return tree
+        sender = DEFAULT_ACCOUNT, region or self.config.region
+        return await call(self.layers.engine, operation, body, sender, background=background)

@@ -10,9 +10,10 @@ from trinamo.advice.adviser import Adviser, conclude
 from trinamo.advice.exchanges import Exchange, Sender, TableFacts, tables_in
 from trinamo.advice.findings import Recent
 from trinamo.base.log import Logger
-from trinamo.gateway.http.protocol import DYNAMODB, ApiRequest, Handle
+from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.specs import TableAddress
+from trinamo.server.calls import call
 from trinamo.usage.prices import Prices
 from trinamo.world import Clock
 
@@ -103,13 +104,7 @@ class Watcher:
         return self._facts.set(address, (now, test, TableFacts.of(address, table, time_to_live)))[2]
 
     async def _describe(self, operation: str, table: TableAddress) -> Any:
-        request = ApiRequest(
-            operation, DYNAMODB, {"TableName": table.name}, table.account, table.region, background=True
-        )
-        answer = await self._engine(request)
-        if isinstance(answer, ApiError):
-            raise answer
-        return orjson.loads(answer)
+        return await call(self._engine, operation, {"TableName": table.name}, (table.account, table.region))
 
     def advice(self) -> dict[str, Any]:
         return conclude([self.adviser.observations(self._clock.monotonic())], self._prices)

@@ -3,9 +3,7 @@
 from collections.abc import Mapping
 from typing import Any, Final
 
-import orjson
-
-from trinamo.gateway.http.protocol import DYNAMODB, Handle, JudgedRequest
+from trinamo.gateway.http.protocol import Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.settings.encryption import uses_managed_key
 from trinamo.model.settings.resource_policies import policy_of
@@ -15,6 +13,7 @@ from trinamo.permissions.condition_keys import RESOURCE_TAG
 from trinamo.permissions.needs import Need
 from trinamo.permissions.policies import stored_policy
 from trinamo.permissions.request_values import Resource
+from trinamo.server.calls import call
 
 _ABSENT: Final = ("ResourceNotFoundException", "PolicyNotFoundException", "UnknownOperationException")
 
@@ -49,17 +48,12 @@ async def ask_for_resource(engine: Handle, need: Need, keys: frozenset[str]) -> 
     assert table is not None
 
     async def ask(operation: str, **parameters: Any) -> Mapping[str, Any]:
-        request = JudgedRequest(operation, DYNAMODB, parameters, table.account, table.region, background=True)
         try:
-            answer = await engine(request)
-            if isinstance(answer, ApiError):
-                raise answer
+            return await call(engine, operation, parameters, (table.account, table.region))
         except ApiError as error:
             if error.code in _ABSENT:
                 return {}
             raise
-        tree: Mapping[str, Any] = orjson.loads(answer)
-        return tree
 
     described = (
         (await ask("DescribeTable", TableName=table.name)).get("Table") if _is_of_table(need) else None

@@ -9,6 +9,7 @@ import orjson
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.specs import TableAddress, table_address
+from trinamo.server.calls import call
 
 Tree = dict[str, Any]
 
@@ -56,12 +57,7 @@ class Downstream:
 
     async def ask(self, operation: str, parameters: Mapping[str, Any]) -> Tree:
         """Perform a request that the client does not know of. Raises `ApiError`."""
-        sent = attrs.evolve(self.request, operation=operation, parameters=copied(parameters), background=True)
-        answer = await self._handle(sent)
-        if isinstance(answer, ApiError):
-            raise answer
-        tree: Tree = orjson.loads(answer)
-        return tree
+        return await call(self._handle, operation, copied(parameters), self.request)
 
 
 def copied(tree: Mapping[str, Any]) -> Tree:
