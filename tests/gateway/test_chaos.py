@@ -15,6 +15,8 @@ from trinamo.server.layers.advice.watcher import Watcher
 from trinamo.server.layers.chaos.at_random import RandomChaos
 from trinamo.server.layers.chaos.behaviours import Behaviour, fitting
 from trinamo.server.layers.chaos.chaos import Chaos
+from trinamo.usage.charges import WRITE_THROTTLES
+from trinamo.usage.meter import Meter
 from trinamo.usage.prices import PRICES
 from trinamo.world import seeded_random
 
@@ -260,3 +262,14 @@ async def test_at_the_highest_rate_one_retry_absorbs_each_error_and_the_console_
         polling.background = True
         assert isinstance(await layer(b.engine, polling), bytes)
         assert polling.notes == ()
+
+
+async def test_each_throttle_of_chaos_is_counted_as_usage(autojump_clock):
+    async with bench() as b:
+        meter = Meter(lambda: 0.0)
+        layer = RandomChaos(1.0, seeded_random(1), lambda: 0.0, lambda: 0, meter)
+        responses = [await layer(b.engine, request("PutItem", {**ROWS, "Item": row(n)})) for n in range(12)]
+        codes = [each.code for each in responses if isinstance(each, ApiError)]
+        assert 0 < codes.count("ThrottlingException") < len(codes)
+        counted = meter.snapshot()
+        assert counted.total(WRITE_THROTTLES, table="rows") == codes.count("ThrottlingException")

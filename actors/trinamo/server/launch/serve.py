@@ -35,6 +35,7 @@ from trinamo.gateway.operations.dispatch import import_all_operations
 from trinamo.gateway.tcp_port import CallServer
 from trinamo.server.config import Config
 from trinamo.server.launch.clusters import open_cluster
+from trinamo.server.layers.chain import Place
 from trinamo.server.nodes.single_node import SingleNode
 from trinamo.server.service.cluster import Cluster
 from trinamo.server.service.control_api import make_router
@@ -198,9 +199,7 @@ async def _run(
         if config.advice:
             cluster.advising.start()
         if config.chaos_rate:
-            from trinamo.server.service.chaos import start_chaos
-
-            start_chaos(cluster)
+            _start_chaos(cluster)
         gc.freeze()  # modules, classes and nodes are never freed: the collector need not visit them
         gc.set_threshold(*COLLECTOR_THRESHOLDS)
         gc.enable()  # the caller may have disabled it for a faster start
@@ -215,6 +214,19 @@ async def _run(
                 servers.start_soon(calls.serve, *call_listeners)
         await stopped(cluster)
         process.cancel_scope.cancel()
+
+
+def _start_chaos(cluster: Cluster) -> None:
+    from trinamo.server.layers.chaos.at_random import RandomChaos
+
+    def version() -> int:
+        return max((node.view.version for node in cluster.nodes), default=0)
+
+    chaos = RandomChaos(
+        cluster.config.chaos_rate, cluster.random, cluster.wall_clock.now, version, cluster.meter
+    )
+    cluster.layers.set(Place.CHAOS, chaos)
+    cluster.triggers.around = chaos.deliver
 
 
 async def _load_log_soon(cluster: Cluster) -> None:

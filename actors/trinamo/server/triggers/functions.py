@@ -145,3 +145,8 @@ def _reply(url: str, status: int, headers: Mapping[str, str], body: bytes) -> An
     if "x-amz-function-error" in headers:
         raise FunctionFailed(f"{url} answered with the function error {headers['x-amz-function-error']}")
     return reply
+
+
+def reports_failures(reply: Any) -> bool:
+    """Whether a function asks for records again, so that its batch is repeated."""
+    return isinstance(reply, dict) and bool(reply.get("batchItemFailures"))

@@ -23,8 +23,8 @@ from trinamo.server.layers.chaos import pages
 from trinamo.server.layers.chaos.behaviours import BATCHES, LAGS, PAGES, Behaviour, fitting, writes
 from trinamo.server.layers.chaos.chaos import Chaos
 from trinamo.server.layers.chaos.engine import can_be_copied
-from trinamo.server.service.chaos import reports_failures
 from trinamo.server.service.cluster import Cluster
+from trinamo.server.triggers.functions import reports_failures
 from trinamo.testing.chaos.waiting import Waiting
 from trinamo.testing.senders import Call, Calls
 from trinamo.testing.stacks import Line

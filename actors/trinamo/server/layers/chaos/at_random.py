@@ -3,33 +3,47 @@
 The retry of a request that was refused is spared, so that one retry absorbs a fault.
 """
 
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
+from typing import Any
 
 import orjson
 
+from trinamo.base.log import Logger
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.chaos.behaviours import LAGS, Behaviour, fitting, writes
 from trinamo.server.layers.chaos.chaos import Chaos
 from trinamo.server.layers.chaos.engine import can_be_copied
 from trinamo.server.layers.chaos.memory import Memory
+from trinamo.server.triggers.functions import name_of, reports_failures
+from trinamo.server.triggers.triggers import Handler
+from trinamo.usage.answers import count_answer
+from trinamo.usage.meter import Meter
 from trinamo.world import Random
+
+_log = Logger("trinamo.node")
 
 
 class RandomChaos:
-    """A `Layer`. `tables_version` changes when tables do, also by a reset or a restore."""
+    """A `Layer`. `tables_version` changes when tables do, also by a reset or a restore. `meter` counts the throttles."""
 
     def __init__(
-        self, rate: float, random: Random, now: Callable[[], float], tables_version: Callable[[], object]
+        self,
+        rate: float,
+        random: Random,
+        now: Callable[[], float],
+        tables_version: Callable[[], object],
+        meter: Meter | None = None,
     ) -> None:
         self._rate = rate
         self._random = random
         self._chaos = Chaos(now)
         self._tables_version = tables_version
+        self._meter = meter
         self._version: object = None
         self._refused = Memory()
 
-    def draws(self) -> bool:
+    def _draws(self) -> bool:
         """Return True at the rate."""
         return self._random.random() < self._rate
 
@@ -43,16 +57,27 @@ class RandomChaos:
         fits = [] if is_spared else fitting(request.operation, request.parameters)
         identity = _identity(request) if fits else None
         behaviour = None if not fits or self._refused.take(identity) else self._choose(request, fits)
-        lags = bool(fits) and writes(request.operation, request.parameters) and self.draws()
+        lags = bool(fits) and writes(request.operation, request.parameters) and self._draws()
         result = await self._chaos.perform(handle, request, behaviour, author=lags or None, reader=behaviour)
         if result.disturbance is not None and isinstance(result.answer, ApiError):
             self._refused.add(identity)
+            if behaviour is Behaviour.THROTTLE and self._meter is not None:  # the engine has not seen it
+                caller = request.account, request.region
+                count_answer(self._meter, request.operation, caller, request.parameters, result.answer)
         return result.answer
+
+    async def deliver(self, handler: Handler, deliver: Callable[[], Awaitable[Any]]) -> Any:
+        """Give records to the function of a trigger, at the rate twice. This is an `Around`."""
+        reply = await deliver()
+        if reports_failures(reply) or not self._draws():
+            return reply
+        _log.warning("chaos delivers records twice", function=name_of(handler))
+        return await deliver()
 
     def _choose(self, request: ApiRequest, fits: list[Behaviour]) -> Behaviour | None:
         """It was drawn for a write whether it lags, so the next read misses it."""
         lags = [each for each in fits if each in LAGS]
-        if self.draws():
+        if self._draws():
             others = [each for each in fits if each not in LAGS]
             return others[self._random.randrange(0, len(others))] if others else None
         return self._chaos.lag_of(request, lags) if lags else None
