@@ -71,7 +71,6 @@ _SINGLE: Final = {
     "DeleteItem": Action.DELETE,
 }
 _OF_EFFECT: Final = {Effect.NONE: Action.DESCRIBE, Effect.CREATION: Action.CREATE}
-_BATCHED: Final = {"PutRequest": Action.PUT, "DeleteRequest": Action.DELETE}
 _IN_TRANSACTIONS: Final = {
     "TransactGetItems": (Action.GET,),
     "TransactWriteItems": (Action.CHECK, Action.DELETE, Action.PUT, Action.UPDATE),
@@ -94,7 +93,7 @@ class Access(NamedTuple):
     """What follows the table in the ARN of a stream, a backup or a job, such as `/stream/LABEL`."""
     index: str | None = None  # type: ignore[assignment]  # it hides a method of tuple
     attributes: Tree | None = None
-    """The item of a put, or the key. None for a statement."""
+    """The item of a put, or the key. None for a statement (see `trinamo.access.statements`)."""
     position: int = 0
     """Its place among the parts of the same table in BatchGetItem and BatchWriteItem, and otherwise among all parts."""
     statement: "Statement | None" = None
@@ -105,6 +104,11 @@ class Access(NamedTuple):
     def writes(self) -> bool:
         """Whether it may change an item."""
         return self.action in _ITEM_WRITES
+
+    @property
+    def uses_write_capacity(self) -> bool:
+        """A condition check changes nothing, but it consumes write units and is throttled as a write."""
+        return self.writes or self.action is Action.CHECK
 
 
 def accesses(call: Call) -> Sequence[Access]:
@@ -202,20 +206,27 @@ def _of_resource(call: Call) -> Iterator[Access]:
 def _of_batch_get(call: Call) -> Iterator[Access]:
     for name, asked in _collection(call, "RequestItems", dict).items():
         table = _located(call, Access(Action.GET, _object(asked)), name)
-        keys = table.members.get("Keys")
-        for position, key in _numbered(keys):
-            yield table._replace(attributes=key if isinstance(key, dict) else None, position=position)
+        for position, key in _numbered(table.members.get("Keys")):
+            yield _in_table(table, Action.GET, table.members, key, position)
 
 
 def _of_batch_write(call: Call) -> Iterator[Access]:
     for name, writes in _collection(call, "RequestItems", dict).items():
         table = _located(call, Access(Action.PUT, {}), name)
         for position, write in _numbered(writes):
-            given = [member for member in _BATCHED if _object(write).get(member) is not None]
-            for member in given or ["PutRequest"]:
-                action, members = _BATCHED[member], _object(_object(write).get(member))
-                attributes = _attributes(action, members)
-                yield table._replace(action=action, members=members, attributes=attributes, position=position)
+            put, delete = _object(write).get("PutRequest"), _object(write).get("DeleteRequest")
+            if put is not None or delete is None:
+                yield _in_table(table, Action.PUT, _object(put), _object(put).get("Item"), position)
+            if delete is not None:
+                yield _in_table(table, Action.DELETE, _object(delete), _object(delete).get("Key"), position)
+
+
+def _in_table(table: Access, action: Action, members: Tree, item: Any, position: int) -> Access:
+    """Return one part of a batch. The request log reads every batch, so this avoids the slow `_replace`."""
+    attributes = item if isinstance(item, dict) else None
+    return Access(
+        action, members, table.table, table.name, "", None, attributes, position, None, table.problem
+    )
 
 
 def _numbered(parts: Any) -> Iterator[tuple[int, Any]]:

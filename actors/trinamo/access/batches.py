@@ -1,6 +1,6 @@
-"""The unprocessed parts of BatchGetItem and BatchWriteItem, as JSON. Pure."""
+"""Splits and joins the parts of BatchGetItem, BatchWriteItem and BatchExecuteStatement, as JSON. Pure."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Collection, Mapping
 from typing import Any
 
 Tree = dict[str, Any]
@@ -54,6 +54,18 @@ def processed_request(parameters: Tree, answer: Tree) -> Tree | None:
             return None
         held[table] = [asked.index(part) for part in _parts(left)]
     return split_batch(parameters, lambda table, at: at in held.get(table, ()))[0]
+
+
+def without_statements(parameters: Tree, positions: Collection[int]) -> Tree:
+    """Return a BatchExecuteStatement without some of its statements."""
+    kept = [each for at, each in enumerate(parameters["Statements"]) if at not in positions]
+    return {**parameters, "Statements": kept}
+
+
+def add_responses(answer: Tree, responses: Mapping[int, Tree]) -> None:
+    """Add the responses of the statements that were left out to the answer of a BatchExecuteStatement, by position."""
+    for position in sorted(responses):
+        answer["Responses"].insert(position, responses[position])
 
 
 def _has_parts(asked: Any) -> bool:

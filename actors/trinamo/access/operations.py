@@ -23,6 +23,8 @@ class Trait(Flag):
     NONE = 0
     ITEMS = auto()
     """It reads or writes the items of tables."""
+    ONE_ITEM = auto()
+    """It is GetItem, PutItem, UpdateItem or DeleteItem."""
     PAGED = auto()
     """It returns items page by page."""
     BATCH = auto()
@@ -46,6 +48,7 @@ class Row(NamedTuple):
 
 _READ, _WRITE, _CREATE, _BEYOND = Effect
 _ITEMS: Final = Trait.ITEMS
+_ONE_ITEM: Final = Trait.ITEMS | Trait.ONE_ITEM
 _STATEMENTS: Final = Trait.ITEMS | Trait.STATEMENTS
 
 ROWS: Final[Mapping[str, Row]] = {
@@ -57,7 +60,7 @@ ROWS: Final[Mapping[str, Row]] = {
     "CreateGlobalTable": Row(_BEYOND, member="GlobalTableName"),
     "CreateTable": Row(_CREATE),
     "DeleteBackup": Row(_WRITE, member="BackupArn"),
-    "DeleteItem": Row(_WRITE, _ITEMS),
+    "DeleteItem": Row(_WRITE, _ONE_ITEM),
     "DeleteResourcePolicy": Row(_WRITE, member="ResourceArn"),
     "DeleteTable": Row(_WRITE),
     "DescribeBackup": Row(_READ, member="BackupArn"),
@@ -80,7 +83,7 @@ ROWS: Final[Mapping[str, Row]] = {
     "ExecuteStatement": Row(_WRITE, _STATEMENTS | Trait.PAGED, None),
     "ExecuteTransaction": Row(_WRITE, _STATEMENTS | Trait.TRANSACTION, None),
     "ExportTableToPointInTime": Row(_BEYOND, member="TableArn"),
-    "GetItem": Row(_READ, _ITEMS),
+    "GetItem": Row(_READ, _ONE_ITEM),
     "GetRecords": Row(_READ, Trait.STREAM, "ShardIterator"),
     "GetResourcePolicy": Row(_READ, member="ResourceArn"),
     "GetShardIterator": Row(_READ, Trait.STREAM, "StreamArn"),
@@ -94,7 +97,7 @@ ROWS: Final[Mapping[str, Row]] = {
     "ListStreams": Row(_READ),
     "ListTables": Row(_READ, member=None),
     "ListTagsOfResource": Row(_READ, member="ResourceArn"),
-    "PutItem": Row(_WRITE, _ITEMS),
+    "PutItem": Row(_WRITE, _ONE_ITEM),
     "PutResourcePolicy": Row(_WRITE, member="ResourceArn"),
     "Query": Row(_READ, _ITEMS | Trait.PAGED | Trait.INDEX),
     "RestoreTableFromBackup": Row(_CREATE, member=None),
@@ -110,7 +113,7 @@ ROWS: Final[Mapping[str, Row]] = {
     "UpdateContributorInsights": Row(_WRITE, Trait.INDEX),
     "UpdateGlobalTable": Row(_BEYOND, member="GlobalTableName"),
     "UpdateGlobalTableSettings": Row(_BEYOND, member="GlobalTableName"),
-    "UpdateItem": Row(_WRITE, _ITEMS),
+    "UpdateItem": Row(_WRITE, _ONE_ITEM),
     "UpdateKinesisStreamingDestination": Row(_BEYOND),
     "UpdateTable": Row(_WRITE),
     "UpdateTableReplicaAutoScaling": Row(_BEYOND),
