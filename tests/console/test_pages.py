@@ -54,8 +54,16 @@ async def test_every_file_that_the_page_names_is_served() -> None:
         assert (await get(path)).status == 200, path
 
 
-def test_every_imported_name_is_exported() -> None:
+async def test_the_console_offers_the_verbs_that_have_a_label() -> None:
+    module = (await get("/console/verbs.js")).body.decode()
+    assert '"small_pages":["End pages early","items"]' in module
+    assert '"delay":["Delay requests","ms"]' in module
+    assert "crash" not in module
+
+
+async def test_every_imported_name_is_exported() -> None:
     modules = {path.name: path.read_text() for path in ASSETS.glob("*.js")}
+    modules["verbs.js"] = (await get("/console/verbs.js")).body.decode()
     exported = {
         name: set(re.findall(r"^export (?:async )?(?:function\*?|class|const) (\w+)", text, re.MULTILINE))
         for name, text in modules.items()

@@ -12,6 +12,9 @@ from functools import lru_cache
 from pathlib import Path
 from typing import Final
 
+import orjson
+
+from trinamo.faults import VERBS
 from trinamo.gateway.http.requests import HttpRequest
 from trinamo.gateway.http.responses import Answer
 
@@ -56,4 +59,16 @@ def _read(name: str) -> Answer:
 
 def _file(name: str) -> Answer | None:
     """Return a file. Only names of the folder are looked up, so that no path leads out of it."""
+    if name == "verbs.js":
+        return _verbs()
     return _read(name) if name in _names() else None
+
+
+def _verbs() -> Answer:
+    """Return a module with the faults that the console offers, so that a new verb needs no change here."""
+    offered = {
+        name: [verb.label, *verb.needs, *{"items"}.intersection(verb.fields)]
+        for name, verb in VERBS.items()
+        if verb.label
+    }
+    return Answer(200, b"export const VERBS = %b;\n" % orjson.dumps(offered), _TYPES[".js"], _HEADERS)

@@ -40,6 +40,8 @@ class Verb:
     summary: str = ""
     examples: tuple[str, ...] = ()
     """Arguments of `trinamo fault`, for its help."""
+    label: str = ""
+    """Its name in the console, which offers the verbs that have one."""
 
 
 _SELECTORS: Final = ("table", "index", "operation", "key")
@@ -54,6 +56,7 @@ _EVERY: Final = (
         (*_SELECTORS, *_FREQUENCY, "seconds", "error", "reason"),
         errors=THROTTLING_ERRORS,
         summary="Throttle requests.",
+        label="Throttle requests",
         examples=(
             "throttle --table orders --probability 0.3 --seed 7",
             "throttle --operation PutItem --count 2 --seconds 30",
@@ -65,6 +68,7 @@ _EVERY: Final = (
         (*_SELECTORS, *_FREQUENCY, "seconds", "error"),
         errors=SERVER_ERRORS,
         summary="Answer requests with a 500 without executing them.",
+        label="Answer with a 500, and do nothing",
         examples=("fail-before --operation UpdateItem --count 1",),
     ),
     Verb(
@@ -73,6 +77,7 @@ _EVERY: Final = (
         (*_SELECTORS, *_FREQUENCY, "seconds", "error"),
         errors=SERVER_ERRORS,
         summary="Execute requests, and answer them with a 500.",
+        label="Execute, but answer with a 500",
         examples=("fail-after --operation PutItem --table orders --count 1",),
     ),
     Verb(
@@ -80,6 +85,7 @@ _EVERY: Final = (
         Kind.REQUEST,
         (*_SELECTORS, *_FREQUENCY, "seconds"),
         summary="Execute requests, and close the connection without an answer.",
+        label="Execute, but close the connection",
         examples=("drop-reply --operation PutItem --count 1",),
     ),
     Verb(
@@ -87,6 +93,7 @@ _EVERY: Final = (
         Kind.REQUEST,
         ("table", "operation", "key", *_FREQUENCY, "seconds"),
         summary="Refuse writes as if a transaction was changing the item.",
+        label="Refuse writes: transaction conflict",
         examples=("""conflict --table orders --key '{"customer": {"S": "ada"}, "placed": {"N": "1"}}'""",),
     ),
     Verb(
@@ -94,6 +101,7 @@ _EVERY: Final = (
         Kind.REQUEST,
         ("table", "operation", "key", *_FREQUENCY, "seconds", "items"),
         summary="Leave items of batches unprocessed.",
+        label="Leave items of batches unprocessed",
         examples=("unprocessed --table orders --items 2 --count 3",),
     ),
     Verb(
@@ -102,6 +110,7 @@ _EVERY: Final = (
         ("table", "index", "operation", *_FREQUENCY, "seconds", "items", "bytes"),
         one_of=("items", "bytes"),
         summary="End pages of Query and Scan early.",
+        label="End pages early",
         examples=("small-pages --operation Query --items 1",),
     ),
     Verb(
@@ -110,6 +119,7 @@ _EVERY: Final = (
         (*_SELECTORS, *_FREQUENCY, "seconds", "lag_ms"),
         needs=("lag_ms",),
         summary="Make eventually consistent reads return old data.",
+        label="Return stale data",
         examples=("stale-reads --table orders --lag-ms 200",),
     ),
     Verb(
@@ -118,6 +128,7 @@ _EVERY: Final = (
         ("table", "index", "seconds", "lag_ms"),
         needs=("lag_ms",),
         summary="Make global indexes lag behind their table.",
+        label="Let global indexes lag",
         examples=("index-lag --table orders --lag-ms 500 --seconds 30",),
     ),
     Verb(
@@ -126,6 +137,7 @@ _EVERY: Final = (
         (*_SELECTORS, *_FREQUENCY, "seconds", "ms"),
         needs=("ms",),
         summary="Delay requests or, with --node, --from or --to, messages between nodes.",
+        label="Delay requests",
         examples=("delay --operation GetItem --ms 50 --probability 0.1", "delay --from n1 --to n2 --ms 20"),
     ),
     Verb(NETWORK_DELAY, Kind.NETWORK, (*_LINKS, *_FREQUENCY, "seconds", "ms"), needs=("ms",)),

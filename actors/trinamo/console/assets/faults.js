@@ -3,20 +3,8 @@
 import { h, render, table } from "./dom.js";
 import { control } from "./api.js";
 import { boundInput, field, form, notice, open, select } from "./dialogs.js";
+import { VERBS } from "./verbs.js"; // made by the server: the label of each verb, and the member for its amount
 
-// The faults of requests, and the member that each needs besides those that select the requests (docs/faults.md).
-const VERBS = {
-  throttle: ["Throttle requests"],
-  fail_before: ["Answer with a 500, and do nothing"],
-  fail_after: ["Execute, but answer with a 500"],
-  drop_reply: ["Execute, but close the connection"],
-  conflict: ["Refuse writes: transaction conflict"],
-  unprocessed: ["Leave items of batches unprocessed", "items"],
-  delay: ["Delay requests", "ms"],
-  stale_reads: ["Return stale data", "lag_ms"],
-  index_lag: ["Let global indexes lag", "lag_ms"],
-  small_pages: ["End pages early", "items"],
-};
 const LABELS = { ms: "Milliseconds", lag_ms: "Milliseconds", items: "Items" };
 
 export function faultTable(faults, end) {
