@@ -5,7 +5,8 @@ from typing import Any
 
 import pytest
 
-from trinamo.faults import Fault, Faults, InvalidFault, Kind, target_of
+from trinamo.access.accesses import Call, accesses
+from trinamo.faults import Fault, Faults, InvalidFault, Kind
 from trinamo.faults.verbs import read_verb
 
 KEY = {"pk": {"S": "a"}}
@@ -126,26 +127,5 @@ def test_a_fault_selects_requests_by_its_fields(fields: dict[str, Any], selected
     faults = active()
     fault = add(faults, verb="throttle", **fields)
     request = {"TableName": "tab", "Item": {**KEY, "n": {"N": "1"}}}
-    assert faults.selecting(target_of("PutItem", request)) == ([fault] if selected else [])
-
-
-@pytest.mark.parametrize(
-    "request_", [{}, {"TableName": 1}, {"RequestItems": [1]}, {"TransactItems": [{"Put": 1}]}]
-)
-def test_a_request_of_any_form_has_a_target(request_: dict[str, Any]) -> None:
-    assert target_of("PutItem", request_).parts == ()
-
-
-def test_every_part_of_a_batch_and_of_a_transaction_is_found() -> None:
-    writes = [{"PutRequest": {"Item": KEY}}, {"DeleteRequest": {"Key": {"pk": {"S": "b"}}}}]
-    batch = target_of("BatchWriteItem", {"RequestItems": {"tab": writes}})
-    assert [(part.table, part.attributes, part.position) for part in batch.parts] == [
-        ("tab", KEY, 0),
-        ("tab", {"pk": {"S": "b"}}, 1),
-    ]
-    put = {"Put": {"TableName": "tab", "Item": KEY}}
-    check = {"ConditionCheck": {"TableName": "other", "Key": KEY}}
-    transaction = target_of("TransactWriteItems", {"TransactItems": [put, check]})
-    assert [(part.table, part.position) for part in transaction.parts] == [("tab", 0), ("other", 1)]
-    statements = target_of("ExecuteTransaction", {"TransactStatements": [{"Statement": "x"}] * 2})
-    assert [(part.table, part.position) for part in statements.parts] == [("", 0), ("", 1)]
+    parts = accesses(Call("PutItem", request, "000000000000", "us-east-1"))
+    assert faults.selecting("PutItem", parts) == ([fault] if selected else [])

@@ -6,7 +6,6 @@ It may import `access`, `base`, `wire` and `model`.
 from trinamo.faults.fault import Fault
 from trinamo.faults.fields import InvalidFault
 from trinamo.faults.registry import Faults
-from trinamo.faults.target import Part, Target, target_of
 from trinamo.faults.verbs import VERBS, Kind, Verb
 
 BadFault = InvalidFault  # deprecated
@@ -18,8 +17,5 @@ __all__ = [
     "Faults",
     "InvalidFault",
     "Kind",
-    "Part",
-    "Target",
     "Verb",
-    "target_of",
 ]

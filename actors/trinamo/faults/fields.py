@@ -10,6 +10,7 @@ from typing import Any, Final
 
 from trinamo.model.regions.regions import REGIONS
 from trinamo.model.requests.operations import SERVICES
+from trinamo.model.tables.specs import table_address
 
 SECONDS_MAX: Final = 86_400  # a fault that lasts longer needs no end
 COUNT_MAX: Final = 1_000_000_000
@@ -42,6 +43,12 @@ class InvalidFault(Exception):
 
 def _string(value: Any) -> str | None:
     return None if isinstance(value, str) and value else "a string"
+
+
+def _table(value: Any) -> str | None:
+    if isinstance(value, str) and value.startswith("arn:") and not table_address(value, "", "").account:
+        return "the name or the ARN of a table"
+    return _string(value)
 
 
 def _operation(value: Any) -> str | None:
@@ -90,7 +97,7 @@ def _groups(value: Any) -> str | None:
 
 
 CHECKS: Final[dict[str, Callable[[Any], str | None]]] = {
-    "table": _string,
+    "table": _table,
     "index": _string,
     "operation": _operation,
     "key": _key,
@@ -134,5 +141,7 @@ def check_regions(verb: str, fields: Mapping[str, Any]) -> None:
             raise InvalidFault(f"{verb} takes Regions of AWS, such as eu-west-1, not {region!r}")
         if named.count(region) > 1:
             raise InvalidFault(f"{verb} names {region} twice")
+    if fields.get("table", "").startswith("arn:"):
+        raise InvalidFault(f"{verb} takes the name of a global table, not the ARN of one replica")
     if not all(fields.get("groups", ())):
         raise InvalidFault(f"a group of {verb} is empty")

@@ -1,11 +1,12 @@
 """The active faults of a cluster, by id, in the order in which they were added."""
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
+from trinamo.access.accesses import Access
 from trinamo.faults.fault import Fault, Rng
 from trinamo.faults.fields import InvalidFault
-from trinamo.faults.target import Target, selects
+from trinamo.faults.selection import selects_request
 from trinamo.faults.verbs import VERBS, Kind, Verb
 
 FAULTS_MAX: Final = 1_000
@@ -96,12 +97,12 @@ class Faults:
     def __iter__(self) -> Iterator[Fault]:
         return iter(list(self._faults.values()))
 
-    def selecting(self, target: Target) -> list[Fault]:
+    def selecting(self, operation: str, parts: Sequence[Access]) -> list[Fault]:
         """Return the faults that select a request. Whether each affects it is decided by `Fault.fires`."""
         return [
             fault
             for fault in self._faults.values()
-            if fault.verb.kind is Kind.REQUEST and selects(fault.fields, target)
+            if fault.verb.kind is Kind.REQUEST and selects_request(fault.fields, operation, parts)
         ]
 
     def of_kind(self, kind: Kind) -> list[Fault]:

@@ -50,28 +50,6 @@ class Target:
         return self.operation in TRANSACTIONS
 
 
-def selects(fields: Mapping[str, Any], target: Target) -> bool:
-    """Whether a fault with these fields selects a request."""
-    if fields.get("operation", target.operation) != target.operation:
-        return False
-    if not any(name in fields for name in ("table", "index", "key")):
-        return True
-    return any(selects_part(fields, part) for part in target.parts)
-
-
-def selects_part(fields: Mapping[str, Any], part: Part) -> bool:
-    """Whether a fault with these fields selects a part of a request."""
-    if fields.get("table", part.table) != part.table:
-        return False
-    if fields.get("index", part.index) != part.index:
-        return False
-    key = fields.get("key")
-    if key is None:
-        return True
-    attributes = part.attributes
-    return attributes is not None and all(attributes.get(name) == value for name, value in key.items())
-
-
 def target_of(operation: str, parameters: Mapping[str, Any]) -> Target:
     """Return the target of a request."""
     return Target(operation, tuple(_parts(parameters)))

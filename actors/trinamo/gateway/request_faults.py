@@ -3,20 +3,23 @@
 Faults of a whole request (a delay, an error, a lost reply) happen before and after the operation. Faults that change
 the content of an answer (unprocessed parts of a batch, short pages, stale items) are applied by `FaultyItems`, which
 wraps the items of the node's database. `FaultyTransactions` cancels transactions, with a reason for each item that a fault
-selects. A fault that does not name an operation affects only operations on items, so that a test can create tables while
-it is active.
+selects. Single statements of a BatchExecuteStatement fail in `perform_statements`.
 """
 
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from functools import partial
 from itertools import compress
-from typing import Any, Final, NamedTuple
+from typing import Any, NamedTuple
 
 import attrs
+import orjson
 
-from trinamo.faults import Fault, Faults, Part, Target, target_of
+from trinamo.access.accesses import Access
+from trinamo.access.batches import add_responses, without_statements
+from trinamo.access.operations import Trait, row_of
+from trinamo.faults import Fault, Faults
 from trinamo.faults.fields import REASONS, THROTTLING_ERRORS
-from trinamo.faults.target import READS, STREAM_READS, WRITES, selects_part
+from trinamo.faults.selection import selected_parts
 from trinamo.gateway.charging import charge_throttle
 from trinamo.gateway.clustered import ClusterDatabase
 from trinamo.gateway.database import (
@@ -55,13 +58,8 @@ from trinamo.model.requests.errors import (
     throttled,
     transaction_conflict,
 )
-from trinamo.model.tables.specs import BillingMode, TableAddress, table_address
+from trinamo.model.tables.specs import BillingMode, TableAddress
 from trinamo.world import Clock
-
-_ON_ITEMS: Final = (
-    READS | WRITES | {"SearchVectors", "ExecuteStatement", "BatchExecuteStatement", "ExecuteTransaction"}
-)
-_PAGED: Final = frozenset({"Query", "Scan"})
 
 
 class Billing(NamedTuple):
@@ -88,6 +86,8 @@ class Effects:
     """What those parts are counted as."""
     refused: dict[int, ApiError] = attrs.field(factory=dict)
     """Errors of single items of a transaction, by their position."""
+    failed_statements: dict[int, ApiError] = attrs.field(factory=dict)
+    """Errors of single statements of a BatchExecuteStatement, by their position."""
     lag_s: float = 0.0
     page_items: int | None = None
     page_bytes: int | None = None
@@ -115,7 +115,7 @@ async def perform_with_faults(
         database.scaling,
         database.regions,
     )
-    answer = await perform(request, faulty)
+    answer = await perform_statements(request, effects, lambda rest: perform(rest, faulty))
     if effects.error is not None:
         raise effects.error
     if effects.drops_reply:
@@ -125,12 +125,30 @@ async def perform_with_faults(
 
 async def choose_effects(faults: Faults, clock: Clock, billing_of: BillingOf, request: ApiRequest) -> Effects:
     """Apply the faults that act before an operation, and return the effects of the others. Raises `ApiError`."""
-    target = target_of(request.operation, request.parameters)
     effects = Effects()
-    for fault in faults.selecting(target):
-        if "operation" in fault.fields or target.operation in _ON_ITEMS:
-            await _apply(fault, target, request, clock, billing_of, effects)
+    for fault in faults.selecting(request.operation, request.accesses):
+        await _apply(fault, request, clock, billing_of, effects)
     return effects
+
+
+async def perform_statements(
+    request: ApiRequest, effects: Effects, perform: Callable[[ApiRequest], Awaitable[bytes]]
+) -> bytes:
+    """Perform a request without the statements that faults have failed, and add their errors to the answer."""
+    failed = effects.failed_statements
+    if not failed:
+        return await perform(request)
+    rest = attrs.evolve(request, parameters=without_statements(request.parameters, failed))
+    answer = orjson.loads(await perform(rest)) if rest.parameters["Statements"] else {"Responses": []}
+    responses = {
+        at: {
+            "Error": {"Code": error.short_code, "Message": error.message},
+            "TableName": request.accesses[at].name,
+        }
+        for at, error in failed.items()
+    }
+    add_responses(answer, responses)
+    return orjson.dumps(answer)
 
 
 def _billing_of(database: ClusterDatabase, address: TableAddress) -> Billing:
@@ -144,33 +162,32 @@ def _billing_of(database: ClusterDatabase, address: TableAddress) -> Billing:
 
 
 async def _apply(
-    fault: Fault,
-    target: Target,
-    request: ApiRequest,
-    clock: Clock,
-    billing_of: BillingOf,
-    effects: Effects,
+    fault: Fault, request: ApiRequest, clock: Clock, billing_of: BillingOf, effects: Effects
 ) -> None:
     """Apply a fault that selects the request: raise its error, wait, or record its effect on the answer."""
-    fields = fault.fields
-    first = next(iter(target.parts), None)
+    fields, traits = fault.fields, row_of(request.operation).traits
+    parts = selected_parts(fields, request.accesses)
+    first = next(iter(parts), None)
+    refusal = partial(_refusal, fault, request, billing_of)
+    writes = [part for part in parts if part.writes]
+    is_batch, of_statements = Trait.BATCH in traits, Trait.STATEMENTS in traits
     match fault.name:
-        case "throttle" | "unprocessed" if target.batch:
-            effects.throttle = _throttling_error(fields, target, first, request, billing_of)
-            if _leave_unprocessed(fault, target, effects):
+        case "throttle" | "unprocessed" if is_batch and not of_statements:
+            effects.throttle = refusal(first)
+            if _leave_unprocessed(fault, parts, effects) == len(request.accesses):
                 raise effects.throttle
-        case "throttle" | "conflict" if target.transaction:
-            for part in _parts_to_refuse(fault, target):
-                effects.refused[part.position] = (
-                    transaction_conflict()
-                    if fault.name == "conflict"
-                    else _throttling_error(fields, target, part, request, billing_of)
-                )
+        case "throttle" | "conflict" if Trait.TRANSACTION in traits:
+            effects.refused |= {part.position: refusal(part) for part in parts} if fault.fires() else {}
+        case "throttle" if is_batch and len(parts) < len(selected_parts({}, request.accesses)):
+            effects.failed_statements |= (
+                {part.position: refusal(part) for part in parts} if fault.fires() else {}
+            )
         case "throttle" if fault.fires():
-            raise _throttling_error(fields, target, first, request, billing_of)
-        case "conflict" if target.writes and fault.fires():
-            is_strong = first is not None and billing_of(_address_of(first, request)).is_strong
-            raise replicated_write_conflict() if is_strong else transaction_conflict()
+            raise refusal(first)
+        case "conflict" if writes and fault.fires():
+            if not (is_batch and of_statements):
+                raise refusal(writes[0])
+            effects.failed_statements |= {part.position: refusal(part) for part in writes}
         case "fail_before" if fault.fires():
             raise _server_error(fields)
         case "fail_after" if fault.fires():
@@ -179,29 +196,32 @@ async def _apply(
             effects.drops_reply = True
         case "delay" if fault.fires():
             await clock.sleep_until(clock.monotonic() + fields["ms"] / 1000)
-        case "stale_reads" if target.operation in READS and fault.fires():
+        case "stale_reads" if Trait.ITEMS in traits and _only_reads(request) and fault.fires():
             effects.lag_s = max(effects.lag_s, fields["lag_ms"] / 1000)
-        case "small_pages" if target.operation in _PAGED and fault.fires():
-            effects.page_items, effects.page_bytes = fields.get("items"), fields.get("bytes")
+        # The pages of a SELECT end early only on request, since the fault has always left them alone.
+        case "small_pages" if Trait.PAGED in traits and ("operation" in fields or not of_statements):
+            if _only_reads(request) and fault.fires():
+                effects.page_items, effects.page_bytes = fields.get("items"), fields.get("bytes")
 
 
-def _leave_unprocessed(fault: Fault, target: Target, effects: Effects) -> bool:
-    """Choose the parts of a batch that are not processed. Returns True if these are the whole batch."""
-    left: int | None = fault.fields.get("items")
-    if left is not None and not fault.fires():
-        return False
-    for part in reversed(target.parts):
-        if selects_part(fault.fields, part) and (left is None or left > 0):
-            if left is None and not fault.fires():
-                continue
-            effects.unprocessed.setdefault(part.table, set()).add(part.position)
-            left = None if left is None else left - 1
-    return sum(map(len, effects.unprocessed.values())) == len(target.parts)
+def _only_reads(request: ApiRequest) -> bool:
+    """Whether a request for items reads them by key or in pages."""
+    return request.operation != "SearchVectors" and not any(
+        part.uses_write_capacity for part in request.accesses
+    )
 
 
-def _parts_to_refuse(fault: Fault, target: Target) -> Sequence[Part]:
-    """Return the items of a transaction that a fault refuses: all that it selects, if it fires."""
-    return [part for part in target.parts if selects_part(fault.fields, part)] if fault.fires() else ()
+def _leave_unprocessed(fault: Fault, parts: Sequence[Access], effects: Effects) -> int:
+    """Choose which of the selected parts of a batch are not processed. Returns how many all faults have chosen so far."""
+    count: int | None = fault.fields.get("items")
+    if count is None:
+        chosen: Sequence[Access] = [part for part in reversed(parts) if fault.fires()]
+    else:
+        chosen = parts[-count:] if fault.fires() else ()
+    for part in chosen:
+        assert part.table is not None, "a selected part has a table"
+        effects.unprocessed.setdefault(part.table.name, set()).add(part.position)
+    return sum(map(len, effects.unprocessed.values()))
 
 
 def _server_error(fields: dict[str, Any]) -> ApiError:
@@ -209,27 +229,17 @@ def _server_error(fields: dict[str, Any]) -> ApiError:
     return service_unavailable() if unavailable else internal_server_error()
 
 
-def _address_of(part: Part, request: ApiRequest) -> TableAddress:
-    return table_address(
-        str(request.parameters.get("TableName", part.table)), request.account, request.region
-    )
-
-
-def _throttling_error(
-    fields: dict[str, Any],
-    target: Target,
-    part: Part | None,
-    request: ApiRequest,
-    billing_of: BillingOf,
-) -> ApiError:
-    """Return DynamoDB's throttling error for the table of a part, by its billing mode, with one reason."""
-    if target.operation in STREAM_READS:
+def _refusal(fault: Fault, request: ApiRequest, billing_of: BillingOf, part: Access | None) -> ApiError:
+    """Return DynamoDB's error for a part that meets a conflict or is throttled. It depends on the table's settings."""
+    fields, traits = fault.fields, row_of(request.operation).traits
+    address = (part and part.table) or TableAddress(request.account, request.region, "")
+    billing = billing_of(address)
+    if fault.name == "conflict":
+        is_replicated = billing.is_strong and Trait.TRANSACTION not in traits
+        return replicated_write_conflict() if is_replicated else transaction_conflict()
+    if Trait.STREAM in traits:
         return stream_limit_exceeded()
-    address = TableAddress(request.account, request.region, "")
-    billing = Billing()
-    if part is not None:
-        address = _address_of(part, request)
-        billing = billing_of(address)
+    writes = any(each.uses_write_capacity for each in request.accesses)
     code = fields.get("error") or THROTTLING_ERRORS[1 if billing.on_demand else 0]
     reason = fields.get("reason") or {
         "ProvisionedThroughputExceededException": "ProvisionedThroughputExceeded",
@@ -237,7 +247,7 @@ def _throttling_error(
     }.get(code, "MaxOnDemandThroughputExceeded" if billing.has_maximum else "KeyRangeThroughputExceeded")
     index = fields.get("index")
     if reason in REASONS:
-        reason = f"{'Index' if index else 'Table'}{'Write' if target.writes else 'Read'}{reason}"
+        reason = f"{'Index' if index else 'Table'}{'Write' if writes else 'Read'}{reason}"
     resource = f"{address.arn}/index/{index}" if index else address.arn
     return throttled(code, reason, resource)
 

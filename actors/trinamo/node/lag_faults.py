@@ -3,9 +3,9 @@
 from collections.abc import Iterable
 from typing import Final
 
-from trinamo.faults import Fault, Kind, Part
+from trinamo.faults import Fault, Kind
 from trinamo.faults.regions import RegionFaults
-from trinamo.faults.target import selects_part
+from trinamo.faults.selection import selects_index
 from trinamo.model.tables.specs import TableAddress
 
 
@@ -33,11 +33,10 @@ class LagFaults:
         return max((_lag_s(fault) for fault in self._selecting(table, index) if fault.fires()), default=0.0)
 
     def _selecting(self, table: TableAddress, index: str) -> list[Fault]:
-        part = Part(table.name, index)
         return [
             fault
             for fault in self._faults
-            if fault.verb.kind is Kind.INDEX and selects_part(fault.fields, part)
+            if fault.verb.kind is Kind.INDEX and selects_index(fault.fields, table, index)
         ]
 
 

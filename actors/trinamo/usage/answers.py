@@ -1,14 +1,14 @@
 """Counts a request by its answer, for an engine that is not ours: ConsumedCapacity says what it has consumed."""
 
-import re
-from collections.abc import Iterator
-from itertools import islice
-from typing import Any, Final
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from typing import Any
 
 import orjson
 
+from trinamo.access.accesses import Access, Call, accesses
+from trinamo.access.operations import Trait, row_of
 from trinamo.model.requests.errors import ApiError
-from trinamo.model.requests.limits import BATCH_GET_KEYS_MAX
 from trinamo.model.tables.specs import TableAddress, table_address
 from trinamo.usage.charges import (
     COUNTED_OPERATIONS,
@@ -22,45 +22,35 @@ from trinamo.usage.charges import (
     VECTOR_SEARCH_BYTES,
     VECTOR_WRITE_BYTES,
     WRITE_UNITS,
-    WRITES,
     Charge,
     Resource,
     throttles_of,
 )
 from trinamo.usage.meter import Meter
 
-_NAME: Final = re.compile(r"[a-zA-Z0-9_.-]{3,255}")
-_WRITING_STATEMENT: Final = re.compile(r"\s*(?:insert|update|delete|exists)\b", re.IGNORECASE)
-_STATEMENTS: Final = {"BatchExecuteStatement": "Statements", "ExecuteTransaction": "TransactStatements"}
-_NAME_SIZE_MAX: Final = 1_024  # of an ARN
+
+def named_table(parts: Sequence[Access], account: str, region: str) -> TableAddress:
+    """Return the first table of a request. Its name is empty if there is no valid one."""
+    return next((part.table for part in parts if part.table is not None), TableAddress(account, region, ""))
 
 
-def named_table(parameters: dict[str, Any], account: str, region: str) -> TableAddress:
-    """Return the table of a request, or the first of a batch. Its name is empty if there is no valid one."""
-    name, batch = parameters.get("TableName"), parameters.get("RequestItems")
-    if name is None and type(batch) is dict:
-        name = next(iter(batch), None)
-    if type(name) is str and len(name) <= _NAME_SIZE_MAX:
-        address = table_address(name, account, region)
-        if _NAME.fullmatch(address.name):
-            return address
-    return TableAddress(account, region, "")
-
-
-def throttled_batch(
-    operation: str, table: TableAddress, parameters: dict[str, Any], error: ApiError
+def throttled_parts(
+    operation: str, table: TableAddress, parts: Sequence[Access], error: ApiError
 ) -> list[Charge]:
-    """Return a charge for each table of a batch that was throttled as a whole, before it began. `table` is its first."""
-    batch = parameters.get("RequestItems")
-    if error.code not in THROTTLING_CODES or type(batch) is not dict or not table.name:
+    """Return the charges of a request that was throttled as a whole, before it began. `table` is its first.
+
+    Each part of a batch counts for its own table.
+    """
+    if error.code not in THROTTLING_CODES or not table.name:
         return []
-    charges = []
-    for name, parts in islice(batch.items(), BATCH_GET_KEYS_MAX):
-        keys = parts.get("Keys") if type(parts) is dict else parts
-        named = table._replace(name=named_table({"TableName": name}, *table[:2]).name)
-        throttle = next(throttles_of(error, named, writes=operation in WRITES))
-        charges.append(throttle._replace(amount=len(keys) if type(keys) is list else 1))
-    return charges
+    writes = any(part.uses_write_capacity for part in parts)
+    if Trait.BATCH not in row_of(operation).traits:
+        return list(throttles_of(error, table, writes=writes))
+    counts = Counter(part.table.name for part in parts if part.table is not None)
+    return [
+        next(throttles_of(error, table._replace(name=name), writes=writes))._replace(amount=count)
+        for name, count in counts.items()
+    ]
 
 
 def count_answer(
@@ -76,7 +66,8 @@ def count_answer(
     """
     if operation not in COUNTED_OPERATIONS:
         return
-    table = named_table(parameters, *caller)
+    parts = accesses(Call(operation, parameters, *caller))
+    table = named_table(parts, *caller)
     if isinstance(answer, ApiError):
         if answer.code == "ResourceNotFoundException":
             table = table._replace(name="")
@@ -84,19 +75,19 @@ def count_answer(
         charges = (
             [Charge(Resource(table), WRITE_UNITS, 1.0)]
             if failed
-            else throttled_batch(operation, table, parameters, answer)
+            else throttled_parts(operation, table, parts, answer)
         )
         meter.count(meter.now(), operation, table, charges, answer)
     else:
-        charges = list(_charges(operation, table, parameters, orjson.loads(answer or b"{}")))
+        charges = list(_charges(operation, table, parts, orjson.loads(answer or b"{}")))
         meter.count(meter.now(), operation, table, charges, None)
 
 
 def _charges(
-    operation: str, table: TableAddress, parameters: dict[str, Any], answer: dict[str, Any]
+    operation: str, table: TableAddress, parts: Sequence[Access], answer: dict[str, Any]
 ) -> Iterator[Charge]:
     consumed = answer.get("ConsumedCapacity") or []
-    writes = operation in WRITES or _has_writing_statement(operation, parameters)
+    writes = any(part.uses_write_capacity for part in parts)
     first: Resource | None = None
     for each in consumed if isinstance(consumed, list) else [consumed]:
         address = table_address(each.get("TableName", table.name), table.account, table.region)
@@ -129,12 +120,3 @@ def _consumed(table: TableAddress, consumed: dict[str, Any], measure: str) -> It
         yield Charge(Resource(table, name), VECTOR_WRITE_BYTES, each.get("VectorWriteRequestBytes", 0.0))
     if "VectorSearchRequestBytes" in consumed:
         yield Charge(Resource(table), VECTOR_SEARCH_BYTES, consumed["VectorSearchRequestBytes"])
-
-
-def _has_writing_statement(operation: str, parameters: dict[str, Any]) -> bool:
-    """The engine has checked only the members that the operation has."""
-    if operation == "ExecuteStatement":
-        statements = [parameters]
-    else:
-        statements = parameters.get(_STATEMENTS[operation], ()) if operation in _STATEMENTS else []
-    return any(_WRITING_STATEMENT.match(each.get("Statement", "")) for each in statements)

@@ -4,6 +4,7 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
+from trinamo.access.operations import Trait, operations_with
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.keys import HASH_SIZE, KeyAttribute, decode_value
 from trinamo.model.tables.specs import TableAddress
@@ -49,11 +50,7 @@ LOAD: Final = {
 }
 """The measures that are also kept by time, partition and key, each with its position in `Units`."""
 
-WRITES: Final = frozenset({"PutItem", "UpdateItem", "DeleteItem", "BatchWriteItem", "TransactWriteItems"})
-COUNTED_OPERATIONS: Final = WRITES | {
-    *("GetItem", "BatchGetItem", "TransactGetItems", "Query", "Scan", "SearchVectors", "GetRecords"),
-    *("ExecuteStatement", "BatchExecuteStatement", "ExecuteTransaction"),
-}
+COUNTED_OPERATIONS: Final = operations_with(Trait.ITEMS) | {"GetRecords"}
 """The operations on items. DynamoDB charges nothing for the others."""
 
 THROTTLING_CODES: Final = frozenset(

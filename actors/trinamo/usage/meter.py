@@ -11,6 +11,7 @@ from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, 
 from operator import attrgetter
 from typing import Final, Protocol
 
+from trinamo.access.operations import Effect, Trait, operations_with, row_of
 from trinamo.model.requests.capacity import read_units, write_units
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.requests.limits import READ_UNIT_SIZE, WRITE_UNIT_SIZE
@@ -31,7 +32,6 @@ from trinamo.usage.charges import (
     USER_ERRORS,
     WRITE_THROTTLES,
     WRITE_UNITS,
-    WRITES,
     Charge,
     Resource,
     partition_key,
@@ -48,7 +48,7 @@ LOGGED_MAX: Final = 1_000  # requests of a recording
 _KEY_TEXT_MAX: Final = 60
 
 _NAME_AND_TYPE: Final = attrgetter("name", "type")
-_ITEM_OPERATIONS: Final = frozenset({"GetItem", "PutItem", "UpdateItem", "DeleteItem"})
+_ITEM_OPERATIONS: Final = operations_with(Trait.ONE_ITEM)
 _OF_FAILURES: Final = {READ_UNITS: FAILED_READ_UNITS, WRITE_UNITS: FAILED_WRITE_UNITS}
 _BY_CODE: Final = {
     "ConditionalCheckFailedException": FAILED_CONDITIONS,
@@ -324,7 +324,7 @@ def _charges_of_error(
             yield Charge(charge.resource, _OF_FAILURES[charge.measure], charge.amount)
     throttles = _throttles(charges)
     if not throttles and error.code in THROTTLING_CODES:
-        throttles = list(throttles_of(error, table, writes=operation in WRITES))
+        throttles = list(throttles_of(error, table, writes=row_of(operation).effect is not Effect.NONE))
         yield from throttles
     resource = charges[0].resource if charges else Resource(table)
     if error.status >= 500:

@@ -129,7 +129,7 @@ Handle = Callable[[ApiRequest], Awaitable[bytes | ApiError]]
 
 async def echo(request: ApiRequest) -> bytes:
     """Answer with the request, as JSON."""
-    return orjson.dumps(attrs.asdict(request))
+    return orjson.dumps(attrs.asdict(request, filter=attrs.filters.exclude("_accesses")))
 
 
 class Site:

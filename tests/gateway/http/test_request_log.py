@@ -1,14 +1,12 @@
 """The request log is bounded, and keeps bodies only while somebody reads it."""
 
-from typing import Any
-
 import pytest
 
 from gateway.http.raw_client import WALL_START, FixedClock
 from trinamo.gateway.caller import Caller
 from trinamo.gateway.dispatcher import Dispatcher
 from trinamo.gateway.http.durations import BOUNDS_S, SUM
-from trinamo.gateway.http.protocol import ApiRequest, ReplyDropped
+from trinamo.gateway.http.protocol import DYNAMODB, ApiRequest, ReplyDropped
 from trinamo.gateway.http.request_log import (
     BODIES_SIZE_MAX,
     BODY_SIZE_MAX,
@@ -16,7 +14,7 @@ from trinamo.gateway.http.request_log import (
     WATCHED_S,
     RequestLog,
     Subject,
-    tables_of,
+    subject_of,
 )
 from trinamo.model.requests.errors import ApiError
 
@@ -132,17 +130,19 @@ async def test_calls_without_http_are_logged_too() -> None:
 
 
 @pytest.mark.parametrize(
-    ("parameters", "tables"),
+    ("operation", "parameters", "tables"),
     [
-        ({"TableName": "a"}, "a"),
-        ({"TableName": 7}, ""),
-        ({"RequestItems": {"a": [], "b": []}}, "a, b"),
-        ({"RequestItems": 7, "TransactItems": [{"Put": {"TableName": "a"}}, {"Check": 7}, 7]}, "a"),
-        ({"RequestItems": dict.fromkeys("abcd")}, "a, b, c, …"),
-        ({}, ""),
+        ("GetItem", {"TableName": "a"}, "a"),
+        ("GetItem", {"TableName": 7}, ""),
+        ("BatchWriteItem", {"RequestItems": {"a": [], "b": []}}, "a, b"),
+        (
+            "TransactWriteItems",
+            {"RequestItems": 7, "TransactItems": [{"Put": {"TableName": "a"}}, {"Check": 7}, 7]},
+            "a",
+        ),
+        ("BatchGetItem", {"RequestItems": dict.fromkeys("abcd")}, "a, b, c, …"),
+        ("ListTables", {}, ""),
     ],
 )
-def test_the_tables_of_a_request_are_found_in_unchecked_parameters(
-    parameters: dict[str, Any], tables: str
-) -> None:
-    assert tables_of(parameters) == tables
+def test_the_tables_of_a_request_are_found_in_unchecked_parameters(operation, parameters, tables):
+    assert subject_of(ApiRequest(operation, DYNAMODB, parameters, *HERE)).table == tables

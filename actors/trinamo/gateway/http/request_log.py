@@ -19,6 +19,7 @@ from trinamo.gateway.http.durations import Durations
 from trinamo.gateway.http.protocol import TARGETS, ApiRequest, Handle, ReplyDropped
 from trinamo.gateway.http.requests import HttpRequest
 from trinamo.model.requests.errors import ApiError, internal_server_error
+from trinamo.model.tables.specs import table_address
 from trinamo.world import Clock
 
 BACKGROUND_URL: Final = b"/?background"
@@ -43,8 +44,10 @@ class Subject(NamedTuple):
     table: str
 
 
-_subject: Final = lru_cache(ENTRIES_MAX)(Subject)
-"""Most requests have the same subject as an earlier one."""
+@lru_cache(ENTRIES_MAX)
+def _subject(account: str, operation: str, table: str) -> Subject:
+    """Most requests have the same subject as an earlier one. `table` may be an ARN."""
+    return Subject(account, operation, table_address(table, "", "").name)
 
 
 class Failure(NamedTuple):
@@ -187,9 +190,10 @@ class RequestLog:
 
 def subject_of(request: ApiRequest) -> Subject:
     """Return what a request is about. Its parameters have not been checked."""
-    table = request.parameters.get("TableName")
+    table = request.parameters.get("TableName")  # a shortcut, so that the fast path does not read the parts
     if type(table) is not str or len(table) > _NAME_SIZE_MAX:
-        table = tables_of(request.parameters)
+        names = list({part.table.name: None for part in request.accesses if part.table is not None})
+        table = ", ".join(names if len(names) <= _TABLES_MAX else [*names[:_TABLES_MAX], "…"])
     return _subject(request.account, request.operation, table)
 
 
@@ -199,27 +203,6 @@ def refused_subject(request: HttpRequest) -> Subject:
     operation = TARGETS.get(target)
     name = target[:_NAME_SIZE_MAX].decode("latin-1") if operation is None else operation.name
     return Subject("", name, "")
-
-
-def tables_of(parameters: dict[str, Any]) -> str:
-    """Return the tables that a request names. Its parameters have not been checked."""
-    table = parameters.get("TableName")
-    if table is None:
-        table = _tables_of_batch(parameters)
-    return table[:_NAME_SIZE_MAX] if type(table) is str else ""
-
-
-def _tables_of_batch(parameters: dict[str, Any]) -> str:
-    items = parameters.get("RequestItems")
-    names = list(items) if type(items) is dict else []
-    actions = parameters.get("TransactItems")
-    for action in actions if type(actions) is list else ():
-        for part in action.values() if type(action) is dict else ():
-            name = part.get("TableName") if type(part) is dict else None
-            if type(name) is str and name not in names:
-                names.append(name)
-    more = ["…"] if len(names) > _TABLES_MAX else []
-    return ", ".join([*names[:_TABLES_MAX], *more])
 
 
 def _describe(outcome: ApiError | None) -> Failure:

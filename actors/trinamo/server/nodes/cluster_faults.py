@@ -19,6 +19,7 @@ from typing import Any, Protocol
 
 from trinamo.base import NodeId
 from trinamo.faults import Fault, InvalidFault, Kind
+from trinamo.faults.selection import split_table_arn
 from trinamo.faults.verbs import VerbMethods, read_verb
 from trinamo.node.node import NodeConfig
 from trinamo.server.control.leader_transfer import transfer_leaders
@@ -79,7 +80,10 @@ class ClusterFaults(VerbMethods[Fault]):
             raise InvalidFault(
                 f"{verb} has no effect while all Regions share their tables: see regions=True and --shared"
             )
-        return self._injector.add(known, checked)
+        config = self._cluster.node_config
+        return self._injector.add(
+            known, split_table_arn(checked, shared=config.shared, one_account=config.one_account)
+        )
 
     @property
     def active(self) -> list[Fault]:

@@ -16,7 +16,7 @@ from trinamo.server.control.request_barrier import RequestBarrier
 from trinamo.server.layers.chain import Layers
 from trinamo.server.nodes.fault_injector import FaultInjector
 from trinamo.server.nodes.node_slot import NodeSlot
-from trinamo.usage.answers import named_table, throttled_batch
+from trinamo.usage.answers import named_table, throttled_parts
 from trinamo.usage.charges import COUNTED_OPERATIONS, Charge
 from trinamo.usage.meter import Meter
 
@@ -101,12 +101,12 @@ class RequestRouter:
             return
         table = charges[0].resource.table if charges else self._named_table(request)
         if error is not None and not charges:
-            charges = throttled_batch(request.operation, table, request.parameters, error)
+            charges = throttled_parts(request.operation, table, request.accesses, error)
         self._meter.count(self._meter.now(), request.operation, table, charges, error)
 
     def _named_table(self, request: ApiRequest) -> TableAddress:
         """Return the table that a request names, without a name if there is no such table."""
-        named = named_table(request.parameters, request.account, request.region)
+        named = named_table(request.accesses, request.account, request.region)
         node = self._connected_node()
         record = None if node is None else node.database.records.known(named)
         return named._replace(name="") if record is None else record.address

@@ -8,7 +8,7 @@ import orjson
 from trinamo.access.batches import add_unprocessed, split_batch
 from trinamo.faults import Faults
 from trinamo.gateway.http.protocol import ApiRequest, ReplyDropped
-from trinamo.gateway.request_faults import Billing, Effects, choose_effects
+from trinamo.gateway.request_faults import Billing, Effects, choose_effects, perform_statements
 from trinamo.model.requests.errors import transaction_canceled
 from trinamo.model.tables.specs import TableAddress
 from trinamo.model.values.sizes import item_size
@@ -29,7 +29,9 @@ async def send_with_faults(
 ) -> bytes:
     """Perform an operation with the faults that select it. Raises `ApiError`, `ReplyDropped`."""
     effects = await choose_effects(faults, clock, billing_of, request)
-    answer = await _send(request.operation, request.parameters, effects, send)
+    answer = await perform_statements(
+        request, effects, lambda rest: _send(rest.operation, rest.parameters, effects, send)
+    )
     if effects.error is not None:
         raise effects.error
     if effects.drops_reply:

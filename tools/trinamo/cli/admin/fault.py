@@ -10,7 +10,7 @@ from trinamo.cli.common.examples import examples
 from trinamo.faults.verbs import KNOWN, NETWORK_DELAY, VERBS, Kind
 
 _FIELD_HELP: Final = {
-    "table": "The name of a table.",
+    "table": "The name or the ARN of a table.",
     "index": "The name of an index.",
     "operation": "An operation, such as PutItem.",
     "key": "The key of an item, in DynamoDB JSON.",

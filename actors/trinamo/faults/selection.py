@@ -1,0 +1,66 @@
+"""Which parts of a request a fault selects: by table, by index and by key."""
+
+from collections.abc import Mapping, Sequence
+from typing import Any, Final
+
+from trinamo.access.accesses import Access
+from trinamo.access.operations import Trait, row_of
+from trinamo.access.statements import attributes_of
+from trinamo.model.tables.specs import TableAddress, table_address
+from trinamo.model.values.numbers import NumberError, canonical
+
+Fields = Mapping[str, Any]
+
+_OF_PARTS: Final = frozenset({"table", "index", "key"})
+
+
+def split_table_arn(fields: Fields, *, shared: bool, one_account: bool) -> dict[str, Any]:
+    """Return the fields of a new fault with the `table`, `account` and `region` in place of the ARN of a table.
+
+    An account or a Region does not select anything if it shares its tables with the others, so it is left out then.
+    """
+    account, region, name = table_address(fields.get("table", ""), "", "")
+    if not account:
+        return dict(fields)
+    place = {} if shared else {"region": region} if one_account else {"account": account, "region": region}
+    return {**fields, "table": name, **place}
+
+
+def selects_request(fields: Fields, operation: str, parts: Sequence[Access]) -> bool:
+    """A fault without an operation selects only requests for items, so that a test can create tables while it is active."""
+    if "operation" in fields:
+        is_selected = fields["operation"] == operation
+    else:
+        is_selected = Trait.ITEMS in row_of(operation).traits
+    return is_selected and (_OF_PARTS.isdisjoint(fields) or bool(selected_parts(fields, parts)))
+
+
+def selected_parts(fields: Fields, parts: Sequence[Access]) -> list[Access]:
+    """Return the parts that a fault selects. A part whose table cannot be told keeps its validation error."""
+    return [
+        part
+        for part in parts
+        if part.table is not None
+        and selects_index(fields, part.table, part.index)
+        and ("key" not in fields or _has_key(attributes_of(part), fields["key"]))
+    ]
+
+
+def selects_index(fields: Fields, table: TableAddress, index: str | None) -> bool:
+    """Whether a fault selects an index of a table, or with None the table itself."""
+    given = {"account": table.account, "region": table.region, "table": table.name, "index": index}
+    return all(fields.get(name, value) == value for name, value in given.items())
+
+
+def _has_key(attributes: Fields, key: Fields) -> bool:
+    return all(_comparable(attributes.get(name)) == _comparable(value) for name, value in key.items())
+
+
+def _comparable(value: Any) -> Any:
+    """A number has several spellings, and the parser of PartiQL does not keep the user's."""
+    if isinstance(value, dict) and isinstance(value.get("N"), str):
+        try:
+            return {"N": canonical(value["N"])}
+        except NumberError:
+            pass
+    return value
