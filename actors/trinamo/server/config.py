@@ -6,14 +6,15 @@ one line with the names of the flags.
 
 import re
 from pathlib import Path
-from typing import Final, Literal
+from typing import Any, Final, Literal
 
 import attrs
 
 from trinamo.base import NodeId
-from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.memory_budget import COPIES, DEFAULT_SIZE
-from trinamo.model.requests.limits import REQUEST_SIZE_MAX
+from trinamo.model.requests.limits import PARTITION_WRITE_UNITS, REQUEST_SIZE_MAX
+from trinamo.node.kinesis import sink_of
+from trinamo.node.node import NodeConfig
 from trinamo.ring import REPLICATION_FACTOR
 from trinamo.s3.choice import StoreChoice, open_store
 from trinamo.server.remote import Remote
@@ -34,8 +35,8 @@ PARTITIONS_MAX: Final = 1_000
 
 MEMORY_MIN: Final = COPIES * REQUEST_SIZE_MAX
 
-WRITES_PER_S: Final = 1_000
-"""DynamoDB: a partition accepts so many writes a second, or three times as many reads."""
+_NODE: Final = NodeConfig()
+"""It has the defaults of the settings that nodes use."""
 
 # The regions that a signature may name (`trinamo.gateway.http.protocol`).
 _REGION: Final = re.compile(r"[A-Za-z0-9_-]{1,64}")
@@ -50,7 +51,7 @@ def _durability(config: "Config") -> Durability:
 
 def _history_bytes(config: "Config") -> int:
     """Return as much as streams get in memory, and more on a disk."""
-    return 256 << 20 if config.data is None else 8 << 30
+    return _NODE.history_bytes_max if config.data is None else 8 << 30
 
 
 def _split_heat(config: "Config") -> int:
@@ -66,14 +67,14 @@ class Config:
     """The number of nodes of a new cluster. One with a data directory knows its nodes."""
     replicas: int = REPLICATION_FACTOR
     """The number of replicas of each partition in a new cluster. With fewer nodes, each node has one."""
-    partitions: int = 1
+    partitions: int = _NODE.partitions
     """The initial number of partitions of each table."""
     spread_leaders: bool = False
     processes: bool = False
     """Whether each node runs in a process of its own."""
     shared: bool = False
     """Whether all accounts and regions share one namespace of tables."""
-    shared_account: str = DEFAULT_ACCOUNT
+    shared_account: str = _NODE.shared_account
     """The account in the ARNs of that namespace. Only clusters in tests choose it."""
     one_account: bool = False
     """Whether all accounts have the tables of `shared_account`, while Regions stay apart. Only clusters in tests choose it."""
@@ -84,7 +85,7 @@ class Config:
     mode: Mode = "settled"
     throttling: bool = False
     """Whether requests beyond the capacity of a table, an index or a partition are refused (docs/capacity.md)."""
-    partition_limit: int = WRITES_PER_S
+    partition_limit: int = _NODE.partition_limit
     """The write units a second that a partition accepts with `throttling`. It accepts three times as many read units."""
     region: str = "us-east-1"
     """The region of requests without one."""
@@ -99,18 +100,18 @@ class Config:
     """DynamoDB has two generations of some error texts (`trinamo.model.requests.errors`)."""
     memory: int = DEFAULT_SIZE
     """The limit in bytes for requests and answers, over all connections (`trinamo.gateway.memory_budget`)."""
-    shard_hours: float = 4.0
+    shard_hours: float = _NODE.shard_s / 3600
     """How long a shard of a stream stays open."""
-    stream_bytes: int = 256 << 20
+    stream_bytes: int = _NODE.feed_bytes_max
     """The limit for the total size of all change feeds, from which streams and global indexes are read."""
     history_bytes: int = attrs.field(default=attrs.Factory(_history_bytes, takes_self=True))
     """The limit for the total size of the earlier versions of items, which point-in-time recovery keeps."""
-    split_bytes: int = 10 << 30
+    split_bytes: int = _NODE.split_bytes
     """A partition is split when its items are larger than this together."""
     split_heat: int = attrs.field(default=attrs.Factory(_split_heat, takes_self=True))
     """A partition is split when it has had more writes a second than this for some time, or three times as many reads. 0
     turns this off."""
-    replace_after_s: float = 300.0
+    replace_after_s: float = _NODE.replace_after_s
     """The replicas of a node that is down for so long are rebuilt on other nodes."""
     kinesis_endpoint: str | None = None
     """The URL of the Kinesis service to which destinations of tables are sent."""
@@ -143,8 +144,8 @@ class Config:
             raise ValueError(f"--history-bytes must be at least 1, not {self.history_bytes}")
         if self.split_bytes < 1:
             raise ValueError(f"--split-bytes must be at least 1, not {self.split_bytes}")
-        _check_count("--partition-limit", self.partition_limit, WRITES_PER_S)
-        if self.partition_limit != WRITES_PER_S and not self.throttling:
+        _check_count("--partition-limit", self.partition_limit, PARTITION_WRITE_UNITS)
+        if self.partition_limit != PARTITION_WRITE_UNITS and not self.throttling:
             raise ValueError("--partition-limit needs --throttling")
         if self.split_heat < 0:
             raise ValueError(f"--split-heat must be at least 0, not {self.split_heat}")
@@ -178,6 +179,24 @@ class Config:
             raise ValueError("--durability with --data must be os or fsync")
         if not _REGION.fullmatch(self.region):
             raise ValueError(f"{self.region!r} is not the name of a region")
+
+    def node_config(self, *, alone: bool = False, **more: Any) -> NodeConfig:
+        """Return the settings of each node. A field with the same name in both classes is passed on as it is.
+
+        `alone` is for `trinamo node`, whose one node has the limit for history to itself. `more` are further fields.
+        """
+        same = attrs.fields_dict(NodeConfig).keys() & attrs.fields_dict(Config).keys()
+        return NodeConfig(
+            **{name: getattr(self, name) for name in same},
+            settled=self.mode == "settled",
+            isolated=self.auth is not None and not self.shared,
+            shard_s=self.shard_hours * 3600,
+            feed_bytes_max=self.stream_bytes // self.nodes,
+            history_bytes_max=self.history_bytes // (1 if alone else self.nodes),
+            sink=sink_of(self.kinesis_endpoint),
+            object_store=open_store(self.s3),
+            **more,
+        )
 
     @property
     def node_ids(self) -> tuple[NodeId, ...]:

@@ -23,11 +23,12 @@ from trinamo.gateway.control_routes import BadControlRequest, ControlPolicy
 from trinamo.gateway.http.protocol import FAST_OPERATIONS, ApiRequest, Done, JudgedRequest
 from trinamo.lsm import Kind
 from trinamo.model.requests.errors import ApiError, internal_server_error
+from trinamo.model.requests.limits import PARTITION_WRITE_UNITS
 from trinamo.model.requests.operations import service_of
 from trinamo.node.node import Node
 from trinamo.partition import Replica
 from trinamo.s3.memory import MemoryStore
-from trinamo.server.config import WRITES_PER_S, Config
+from trinamo.server.config import Config
 from trinamo.server.service.cluster import Cluster
 from trinamo.server.service.control_api import make_router
 from trinamo.sim.checks.invariants import Member
@@ -80,7 +81,7 @@ class SimulatedCluster:
             spread_leaders=knobs.spread_leaders,
             mode="settled" if knobs.settled else "realistic",
             throttling=knobs.partition_limit is not None,
-            partition_limit=knobs.partition_limit or WRITES_PER_S,
+            partition_limit=knobs.partition_limit or PARTITION_WRITE_UNITS,
             seed=random.Random(f"{machines[0].seed}/process").getrandbits(32),
             shard_hours=knobs.shard_s / 3600,
             split_bytes=knobs.split_bytes,
