@@ -13,6 +13,7 @@ from trinamo.testing.shared_cluster import WrongOptions, shared_cluster
 if TYPE_CHECKING:
     from trinamo.templates import Declared
     from trinamo.testing.in_process import Mode
+    from trinamo.testing.shared_cluster import BlockingCluster
     from trinamo.testing.threaded import ThreadCluster
 
 T = TypeVar("T", bound=Callable[..., Any])
@@ -30,7 +31,7 @@ class MockDynamoDB:
         stack = ExitStack()
         cluster = stack.enter_context(self._block())
         self._started.append(stack)
-        return cluster
+        return cast("ThreadCluster", cluster)  # the public type; with `dynamodb_endpoint` it has no `tcp_url`
 
     def stop(self) -> None:
         """Undo the latest `start`."""
@@ -63,7 +64,7 @@ class MockDynamoDB:
         setattr(decorated, OPTIONS, self._options)
         return cast(T, decorated)
 
-    def _block(self, *, reset: bool = True) -> AbstractContextManager["ThreadCluster"]:
+    def _block(self, *, reset: bool = True) -> AbstractContextManager["BlockingCluster"]:
         return shared_cluster().block(self._options, reset=reset)
 
     @contextmanager

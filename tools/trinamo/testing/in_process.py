@@ -15,20 +15,16 @@ from trinamo.gateway.tcp_port import CallServer
 from trinamo.model.requests.errors import ApiError
 from trinamo.s3.choice import StoreChoice
 from trinamo.server.config import Config
-from trinamo.server.control.splits import split_table
-from trinamo.server.control.transactions_in_doubt import transactions_in_doubt
-from trinamo.server.control.wall_clock import parse_duration
 from trinamo.server.launch.clusters import open_cluster
 from trinamo.server.nodes.cluster_faults import ClusterFaults
 from trinamo.server.service.cluster import Cluster
 from trinamo.server.service.control_api import make_router
-from trinamo.server.service.status import cluster_status
 from trinamo.server.triggers.trigger import Trigger
 from trinamo.server.triggers.triggers import Handler
+from trinamo.testing.control_methods import AsyncControlMethods, TestClock
 from trinamo.testing.deprecated import add_deprecated_names
 from trinamo.testing.frozen_time import FreezableClock
 from trinamo.testing.moto_s3 import choose_store
-from trinamo.testing.permissions import AsyncPermissionMethods
 from trinamo.testing.virtual_time import skip_idle_time, virtual_clock
 from trinamo.triggers import BadMapping, Settings, mapping_of
 from trinamo.world.listener import LOOPBACK_HOSTS, TcpListener, listen_on, open_listener
@@ -40,20 +36,7 @@ if TYPE_CHECKING:
 Mode = Literal["settled", "realistic"]
 
 
-class TestClock:
-    """The wall clock of a cluster's nodes."""
-
-    __test__ = False  # pytest would take the class for a test because of its name
-
-    def __init__(self, cluster: Cluster) -> None:
-        self._cluster = cluster
-
-    async def advance(self, by: float | str) -> float:
-        """Advance the clock by seconds, or by "90s", "1h30m" or "3d". Return how far it is ahead of real time."""
-        return await self._cluster.wall_clock.advance(parse_duration(by))
-
-
-class TrioCluster(AsyncPermissionMethods):
+class TrioCluster(AsyncControlMethods):
     """A running cluster. Other code and other processes reach it at `url` and `tcp_url`."""
 
     def __init__(
@@ -63,10 +46,19 @@ class TrioCluster(AsyncPermissionMethods):
         self._dispatcher = dispatcher
         self._listener = listener
         self._tcp_listener = tcp_listener
-        self.clock = TestClock(cluster)
+        self._control = make_router(cluster, ControlPolicy(), lambda: self._server.statistics())
+        self._server: HttpServer = HttpServer(
+            cluster.clock,
+            cluster.random,
+            Admission(cluster.clock, region=cluster.config.region, entrance=cluster.permissions.entrance),
+            cluster.handle,
+            self._control.answer,
+            start_fast=cluster.start_fast,
+        )
+        self.clock = TestClock(self._control_request)
 
     def __repr__(self) -> str:
-        return f"<TrioCluster {self._cluster.config.summary} at {self.url}>"
+        return f"<TrioCluster {self._cluster.config.summary(len(self._cluster.node_ids))} at {self.url}>"
 
     @property
     def url(self) -> str:
@@ -163,41 +155,11 @@ class TrioCluster(AsyncPermissionMethods):
 
         With the id of a snapshot, its tables are restored then, and all snapshots are kept.
         """
-        await self._cluster.reset(snapshot=snapshot)
-
-    async def snapshot(self) -> str:
-        """Take a snapshot of all tables at one moment. Return its id, for `restore`."""
-        return await self._cluster.snapshots.take()
-
-    async def restore(self, id_: str) -> None:
-        """Restore all tables from a snapshot."""
-        await self._cluster.snapshots.restore(id_)
+        await self._cluster.reset(snapshot=snapshot)  # the control request would also end `acting_as`
 
     def remove_snapshot(self, id_: str) -> None:
         """Free the memory of a snapshot."""
         self._cluster.snapshots.remove(id_)
-
-    async def split(
-        self,
-        table: str,
-        key: dict[str, Any] | None = None,
-        *,
-        index: str | None = None,
-        region: str | None = None,
-    ) -> list[int]:
-        """Split the largest partition of a table or of its global index, or the one with `key` before that key.
-
-        Return the ids of both parts.
-        """
-        return [each.partition for each in await split_table(self._cluster, table, key, index, region)]
-
-    async def add_node(self) -> str:
-        """Add a node, and return its name. It takes over its share of the replicas while requests continue."""
-        return await self._cluster.add_node()
-
-    async def remove_node(self, name: str) -> None:
-        """Move the replicas of a node to the others, and remove it."""
-        await self._cluster.remove_node(name)
 
     def usage(self) -> "Usage":
         """Count the requests of a block: `with cluster.usage() as used`, then `used.read_units`, `used.cost` and more."""
@@ -205,30 +167,8 @@ class TrioCluster(AsyncPermissionMethods):
 
         return Usage(self._cluster.usage.record, self._cluster.usage.report_here)
 
-    async def describe(self) -> dict[str, Any]:
-        """Return the nodes, tables, partitions and replicas, as `GET /_trinamo/cluster` does."""
-        return cluster_status(self._cluster)
-
     async def _control_request(self, method: str, name: str, body: dict[str, Any]) -> dict[str, Any]:
-        return await self._cluster.routes[method, name](body)
-
-    async def transactions(self) -> dict[str, Any]:
-        """Return the transactions in doubt, as `GET /_trinamo/transactions` does."""
-        return await transactions_in_doubt(self._cluster)
-
-    async def regions(self, table: str | None = None) -> dict[str, Any]:
-        """Return the global tables with their lags and lost writes, as `GET /_trinamo/regions` does."""
-        return await self._cluster.show_regions({} if table is None else {"table": table})
-
-    async def lost_writes(self, table: str) -> list[dict[str, Any]]:
-        """Return the last 100 writes of a global table that one of another Region has overwritten unseen, the newest first.
-
-        Each has the `key`, and the `region`, `time` and `item` of the write that `lost` and of the one that `won`. Raises
-        `ValueError` if there is no such global table.
-        """
-        from trinamo.testing.lost_writes import LISTED_MAX, lost_writes_in
-
-        return lost_writes_in(await self._cluster.show_regions({"table": table, "lost": LISTED_MAX}), table)
+        return await self._control.perform(method, name, body)
 
 
 add_deprecated_names(TrioCluster)
@@ -276,17 +216,6 @@ async def serving(config: Config, address: socket | None) -> AsyncIterator[tuple
     """Run a cluster and the servers of its ports."""
     clock = virtual_clock()
     running = open_cluster(config, clock=clock or FreezableClock())
-    server: HttpServer
-    admission = Admission(running.clock, region=running.config.region, entrance=running.permissions.entrance)
-    control = make_router(running, ControlPolicy(), lambda: server.statistics())
-    server = HttpServer(
-        running.clock,
-        running.random,
-        admission,
-        running.handle,
-        control.answer,
-        start_fast=running.start_fast,
-    )
     dispatcher = Dispatcher(
         running.handle, entrance=running.permissions.entrance, region=running.config.region
     )
@@ -296,13 +225,14 @@ async def serving(config: Config, address: socket | None) -> AsyncIterator[tuple
         listeners.append(await _listen() if address is None else listen_on(address))
         listeners.append(await _listen())
         listener, tcp_listener = listeners
+        served = TrioCluster(running, dispatcher, listener, tcp_listener)
         async with trio.open_nursery() as nursery:
             await nursery.start(running.run)
             if clock is not None:
                 nursery.start_soon(skip_idle_time, running, clock)
-            nursery.start_soon(server.serve, listener)
+            nursery.start_soon(served._server.serve, listener)
             nursery.start_soon(calls.serve, tcp_listener)
-            yield TrioCluster(running, dispatcher, listener, tcp_listener), server
+            yield served, served._server
             nursery.cancel_scope.cancel()
     finally:
         for opened in listeners:

@@ -62,6 +62,7 @@ class PermissionMethods:
     """For clusters whose methods block."""
 
     def _control_request(self, method: str, name: str, body: Tree) -> Tree:
+        """Perform a request to `/_trinamo/{name}`. The `body` of a GET is its query."""
         raise NotImplementedError
 
     @cached_property

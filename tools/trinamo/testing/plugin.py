@@ -26,6 +26,7 @@ if TYPE_CHECKING:
     from trinamo.testing.pytest_hooks.remote import RemoteRun
     from trinamo.testing.pytest_hooks.run import Run
     from trinamo.testing.senders import Calls
+    from trinamo.testing.shared_cluster import BlockingCluster
     from trinamo.testing.threaded import ThreadCluster, ThreadFaults
 
 _RUN = pytest.StashKey["Run"]()
@@ -191,13 +192,13 @@ def _dynamodb_run(request: pytest.FixtureRequest) -> "Run":
 
 
 @pytest.fixture
-def _dynamodb_block(request: pytest.FixtureRequest, _dynamodb_run: "Run") -> Iterator["ThreadCluster"]:
+def _dynamodb_block(request: pytest.FixtureRequest, _dynamodb_run: "Run") -> Iterator["BlockingCluster"]:
     with _dynamodb_run.block(request.node) as cluster:
         yield cluster
 
 
 @pytest.fixture
-def dynamodb_cluster(_dynamodb_run: "Run", _dynamodb_block: "ThreadCluster") -> Iterator["ThreadCluster"]:
+def dynamodb_cluster(_dynamodb_run: "Run", _dynamodb_block: "BlockingCluster") -> Iterator["BlockingCluster"]:
     """A cluster with the tables of the test's mark and nothing else. AWS SDKs are directed to it."""
     with _dynamodb_run.shared.named_in_environment():  # again, since an earlier fixture may have changed that
         yield _dynamodb_block
@@ -206,34 +207,34 @@ def dynamodb_cluster(_dynamodb_run: "Run", _dynamodb_block: "ThreadCluster") -> 
 
 
 @pytest.fixture(scope="session")
-def dynamodb_session(request: pytest.FixtureRequest, _dynamodb_run: "Run") -> Iterator["ThreadCluster"]:
+def dynamodb_session(request: pytest.FixtureRequest, _dynamodb_run: "Run") -> Iterator["BlockingCluster"]:
     """The cluster, for fixtures that fill tables once for all tests."""
     with _dynamodb_run.prepared(request.node) as cluster:
         yield cluster
 
 
 @pytest.fixture(scope="module")
-def dynamodb_module(request: pytest.FixtureRequest, _dynamodb_run: "Run") -> Iterator["ThreadCluster"]:
+def dynamodb_module(request: pytest.FixtureRequest, _dynamodb_run: "Run") -> Iterator["BlockingCluster"]:
     """The cluster, for fixtures that fill tables once for a module."""
     with _dynamodb_run.prepared(request.node) as cluster:
         yield cluster
 
 
 @pytest.fixture(scope="class")
-def dynamodb_class(request: pytest.FixtureRequest, _dynamodb_run: "Run") -> Iterator["ThreadCluster"]:
+def dynamodb_class(request: pytest.FixtureRequest, _dynamodb_run: "Run") -> Iterator["BlockingCluster"]:
     """The cluster, for fixtures that fill tables once for a class. Every test of it begins with what they wrote."""
     with _dynamodb_run.prepared(request.node) as cluster:
         yield cluster
 
 
 @pytest.fixture
-def dynamodb_url(dynamodb_cluster: "ThreadCluster") -> str:
+def dynamodb_url(dynamodb_cluster: "BlockingCluster") -> str:
     """The URL of an empty DynamoDB. `boto3.client("dynamodb")` reaches it without arguments."""
     return dynamodb_cluster.url
 
 
 @pytest.fixture
-def dynamodb(dynamodb_cluster: "ThreadCluster") -> "Client":
+def dynamodb(dynamodb_cluster: "BlockingCluster") -> "Client":
     """A `trinamo.client` of an empty DynamoDB, for asyncio and Trio."""
     from trinamo.client.connection import detached
 

@@ -3,46 +3,47 @@
 Its tables may be somebody's work. So a snapshot is taken first. A reset returns to that, and so does the end of the run.
 """
 
-import http.client
 import json
 import os
-import time
 from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing
 from typing import TYPE_CHECKING, Any, Final, NoReturn, Self
-from urllib.parse import quote, urlsplit
 
+from trinamo.client.control import ControlClient
+from trinamo.client.control import ControlRefused as ControlRefused
+from trinamo.client.network.blocking import Blocking
 from trinamo.faults import InvalidFault
 from trinamo.faults.verbs import VerbMethods
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.requests.operations import (
-    AUTO_SCALING,
     AUTO_SCALING_SIGNING_NAME,
     AUTO_SCALING_TARGETS,
     service_of,
 )
-from trinamo.model.requests.signing import SERVICE, Credentials, sign, stamp
+from trinamo.model.requests.signing import SERVICE, Credentials
+from trinamo.testing.control_methods import ControlMethods, ThreadClock, given
 from trinamo.testing.environment import KEY
-from trinamo.testing.permissions import PermissionMethods
+from trinamo.testing.frozen_time import UnfrozenClock
 
 if TYPE_CHECKING:
     from trinamo.templates import Declared
-    from trinamo.testing.used import Usage
 
 SECONDS_MAX: Final = 120.0  # a snapshot or the removal of a node may copy much data
 
 
-class ControlRefused(RuntimeError):
-    """The server has not performed a control request."""
+class _Unfrozen(Blocking):
+    """Measures time limits in real time, also if the test has frozen the time or makes it jump."""
+
+    def monotonic(self) -> float:
+        return UnfrozenClock().current_time()
 
 
-class RunningCluster(PermissionMethods):
+class RunningCluster(ControlMethods):
     """Its methods raise `ControlRefused`, and `ConnectionError` if the server does not answer."""
 
     def __init__(self, url: str, account: str | None, region: str) -> None:
         self.url = url
-        self.clock = _Clock(self)
+        self.clock = ThreadClock(self._control_request)
         self.faults = _Faults(self)
         key = account or os.environ.get("AWS_ACCESS_KEY_ID") or KEY
         self._credentials = Credentials(key, os.environ.get("AWS_SECRET_ACCESS_KEY") or KEY)
@@ -74,60 +75,28 @@ class RunningCluster(PermissionMethods):
     ) -> dict[str, Any]:
         target = AUTO_SCALING_TARGETS.get(operation) or f"{service_of(operation)}.{operation}"
         headers = {"Content-Type": "application/x-amz-json-1.0", "X-Amz-Target": target}
-        status, answer = self._send("POST", path, headers, parameters, region)
-        if status == 200:
+        service = AUTO_SCALING_SIGNING_NAME if operation in AUTO_SCALING_TARGETS else SERVICE
+        client, body = self._client(), json.dumps(parameters).encode()
+        response = client.send(
+            "POST", path, headers, body, self._credentials, region or self._region, service
+        )
+        answer = client.read(response, path) if response.body else {}  # TagResource answers with no body
+        if response.status == 200:
             return answer
         code = answer.pop("__type", "").rpartition("#")[2]
         message = answer.pop("message", None) or answer.pop("Message", None)
-        raise ApiError(code, message, status=status, members=answer)
+        raise ApiError(code, message, status=response.status, members=answer)
 
     def control(self, method: str, name: str, **body: Any) -> dict[str, Any]:
         """Perform a request of the control API."""
-        headers = {"Content-Type": "application/json"}
-        if self._token:
-            headers["Authorization"] = f"Bearer {self._token}"
-        given = {member: value for member, value in body.items() if value is not None}
-        status, answer = self._send(
-            method, f"/_trinamo/{quote(name, safe='/?=&')}", headers, None if method == "GET" else given
-        )
-        if status != 200:
-            raise ControlRefused(answer.get("error") or f"{self.url} is no Trinamo: it answers {status}")
-        return answer
+        return self._control_request(method, name, given(**body))
 
-    def _send(
-        self, method: str, path: str, headers: dict[str, str], tree: Any, region: str | None = None
-    ) -> tuple[int, dict[str, Any]]:
-        parts = urlsplit(self.url)
-        body = b"" if tree is None else json.dumps(tree).encode()
-        if "Authorization" not in headers:
-            headers, now = {**headers, "Host": parts.netloc}, stamp(time.time())
-            is_scaling = headers.get("X-Amz-Target", "").startswith(AUTO_SCALING)
-            service = AUTO_SCALING_SIGNING_NAME if is_scaling else SERVICE
-            headers = sign(
-                headers,
-                body,
-                self._credentials,
-                region or self._region,
-                now,
-                service=service,
-                method=method,
-                path=path,
-            )
-        kind = http.client.HTTPSConnection if parts.scheme == "https" else http.client.HTTPConnection
-        try:
-            with closing(kind(parts.netloc, timeout=SECONDS_MAX)) as connection:
-                connection.request(method, path, body, headers)
-                response = connection.getresponse()
-                text = response.read()
-        except (OSError, http.client.HTTPException) as error:
-            raise ConnectionError(f"no cluster answers at {self.url}: {error}") from None
-        try:
-            answer = json.loads(text or b"{}")
-        except ValueError:
-            answer = None
-        if not isinstance(answer, dict):
-            raise ControlRefused(f"{self.url} is no Trinamo: it answers {response.status}, without JSON")
-        return response.status, answer
+    def _control_request(self, method: str, name: str, body: dict[str, Any]) -> dict[str, Any]:
+        return self._client().request(method, name, body, self._token, self._credentials, self._region)
+
+    def _client(self) -> ControlClient:
+        """Each request has its own, since any thread may send one."""
+        return ControlClient(self.url, SECONDS_MAX, _Unfrozen(), direct=True)
 
     def load(self, *tables: "Declared", parameters: Mapping[str, str] | None = None) -> None:
         """Create tables, with their items: see `TrioCluster.load`."""
@@ -135,7 +104,6 @@ class RunningCluster(PermissionMethods):
 
         from trinamo.gateway.http.request_log import BACKGROUND_URL
         from trinamo.server.init.loader import InitialLoader
-        from trinamo.testing.frozen_time import UnfrozenClock
         from trinamo.testing.loading import load_tables
         from trinamo.world import SystemClock
 
@@ -156,71 +124,13 @@ class RunningCluster(PermissionMethods):
         """Return to a snapshot, or to the tables that the server had. Remove faults, and set the clock back."""
         self.control("POST", "reset", snapshot=snapshot or self._original)
 
-    def snapshot(self) -> str:
-        return str(self.control("POST", "snapshot")["id"])
-
-    def restore(self, id_: str) -> None:
-        self.control("POST", "restore", id=id_)
-
-    def remove_snapshot(self, id_: str) -> None:
-        self.control("DELETE", f"snapshot/{id_}")
-
-    _take_baseline = snapshot
-
-    def split(
-        self,
-        table: str,
-        key: dict[str, Any] | None = None,
-        *,
-        index: str | None = None,
-        region: str | None = None,
-    ) -> list[int]:
-        answer = self.control("POST", "split", table=table, key=key, index=index, region=region)
-        return [each["id"] for each in answer["partitions"]]
-
-    def add_node(self) -> str:
-        return str(self.control("POST", "nodes")["node"])
-
-    def remove_node(self, name: str) -> None:
-        self.control("DELETE", f"nodes/{name}")
-
-    def usage(self) -> "Usage":
-        from trinamo.testing.used import Usage
-
-        return Usage(
-            lambda request: self.control("POST", "usage", **request),
-            lambda name: self.control("GET", "usage" if name is None else f"usage?recording={name}"),
-        )
-
-    def describe(self) -> dict[str, Any]:
-        return self.control("GET", "cluster")
-
-    def _control_request(self, method: str, name: str, body: dict[str, Any]) -> dict[str, Any]:
-        return self.control(method, name, **body)
-
-    def transactions(self) -> dict[str, Any]:
-        return self.control("GET", "transactions")
-
-    def regions(self, table: str | None = None) -> dict[str, Any]:
-        return self.control("GET", "regions" if table is None else f"regions?table={table}")
-
-    def lost_writes(self, table: str) -> list[dict[str, Any]]:
-        from trinamo.testing.lost_writes import LISTED_MAX, lost_writes_in
-
-        return lost_writes_in(self.control("GET", f"regions?lost={LISTED_MAX}&table={table}"), table)
+    def _take_baseline(self) -> str:
+        return self.snapshot()
 
     def trigger(self, *_: object, **__: object) -> NoReturn:
         raise ControlRefused(
             f"the server at {self.url} cannot call a function of this process: use its --trigger"
         )
-
-
-class _Clock:
-    def __init__(self, cluster: RunningCluster) -> None:
-        self._cluster = cluster
-
-    def advance(self, by: float | str) -> float:
-        return float(self._cluster.control("POST", "clock", advance=by)["offset_s"])
 
 
 class _Fault:
@@ -255,8 +165,8 @@ class _Faults(VerbMethods[_Fault]):
             raise InvalidFault(str(error)) from None
 
     def add(self, verb: str, **fields: Any) -> _Fault:
-        given = {name.rstrip("_"): value for name, value in fields.items()}
-        return _Fault(self, self._request("POST", verb=verb, **given)["id"])
+        body = {name.rstrip("_"): value for name, value in fields.items()}
+        return _Fault(self, self._request("POST", verb=verb, **body)["id"])
 
     def crash(self, node: str) -> dict[str, Any]:
         return self._request("POST", verb="crash", node=node)

@@ -15,7 +15,7 @@ import sys
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
-from typing import TYPE_CHECKING, Any, cast
+from typing import TYPE_CHECKING, Any
 
 from trinamo.testing import environment
 from trinamo.testing.options import Kind, Options
@@ -24,7 +24,10 @@ from trinamo.testing.routing.router import SdkRouter
 
 if TYPE_CHECKING:
     from trinamo.server.service.cluster import Cluster
+    from trinamo.testing.running import RunningCluster
     from trinamo.testing.threaded import ThreadCluster
+
+    BlockingCluster = ThreadCluster | RunningCluster
 
 
 class WrongOptions(ValueError):
@@ -62,7 +65,8 @@ class SharedCluster:
         self._resources.enter_context(installed(self.router))
         self._variables = self._resources.enter_context(ExitStack())
         self._running = self._resources.enter_context(ExitStack())
-        self._cluster: ThreadCluster | None = None
+        self._cluster: BlockingCluster | None = None
+        self._in_thread: ThreadCluster | None = None
         self._kind = defaults.kind(Kind())
         self._baselines: list[_Baseline] = []
         self._blocks = 0
@@ -81,7 +85,7 @@ class SharedCluster:
     def stop(self) -> None:
         """Stop the cluster. The next request starts it again."""
         with self._lock:
-            self._cluster = None
+            self._cluster = self._in_thread = None
             self._running.close()
 
     # -- where requests go ------------------------------------------------------------------------------------
@@ -135,19 +139,22 @@ class SharedCluster:
         """The access key for a project that has none. A server that is running already takes it for the account."""
         return self.router.account or environment.KEY
 
-    def _cluster_for_request(self) -> "ThreadCluster":
-        if self.before_request is None and (cluster := self._cluster) is not None:
-            return cluster  # without the lock: a reset may be waiting for the trigger that sends this request
+    def _cluster_for_request(self) -> "ThreadCluster | None":
+        """Start the cluster if necessary. Return it if it runs in this process."""
+        if self.before_request is None and self._cluster is not None:
+            return self._in_thread  # without the lock: a reset may wait for the trigger that sends this
         with self._lock:
             before, self.before_request = self.before_request, None
             if before is not None and not self._blocks:
                 before()
-            return self._cluster or self._renewed(self.defaults)
+            if self._cluster is None:
+                self._renewed(self.defaults)
+            return self._in_thread
 
     # -- data -------------------------------------------------------------------------------------------------
 
     @contextmanager
-    def block(self, options: Options, *, reset: bool = True) -> Iterator["ThreadCluster"]:
+    def block(self, options: Options, *, reset: bool = True) -> Iterator["BlockingCluster"]:
         """Use the cluster, with the tables of `options`. Raises `WrongOptions`."""
         with self.in_use(), self.named_in_environment():
             with self._lock:
@@ -162,13 +169,13 @@ class SharedCluster:
                     if not self._blocks and not self._faults_ended:
                         end_faults(cluster)
 
-    def end_faults_early(self, cluster: "ThreadCluster") -> None:
+    def end_faults_early(self, cluster: "BlockingCluster") -> None:
         """End the faults of the innermost block now, and not again when it ends."""
         end_faults(cluster)
         self._faults_ended = not self.is_nested
 
     @property
-    def cluster(self) -> "ThreadCluster | None":
+    def cluster(self) -> "BlockingCluster | None":
         """None until it is first needed."""
         return self._cluster
 
@@ -182,7 +189,7 @@ class SharedCluster:
         return self._blocks > 1
 
     @contextmanager
-    def baseline(self, options: Options) -> Iterator["ThreadCluster"]:
+    def baseline(self, options: Options) -> Iterator["BlockingCluster"]:
         """Let the blocks in this context begin with what is written before the first of them. Raises `WrongOptions`."""
         baseline = _Baseline()
         with self._lock:
@@ -201,7 +208,7 @@ class SharedCluster:
         with self._lock:
             self._load(self._renewed(options._replace(**self._kind._asdict())), options)
 
-    def _prepared(self, options: Options, *, reset: bool) -> "ThreadCluster":
+    def _prepared(self, options: Options, *, reset: bool) -> "BlockingCluster":
         if self._cluster is None or (reset and not self._blocks):
             cluster = self._renewed(options)
             self.fresh_blocks += 1
@@ -211,7 +218,7 @@ class SharedCluster:
         self._load(cluster, options)
         return cluster
 
-    def _renewed(self, options: Options) -> "ThreadCluster":
+    def _renewed(self, options: Options) -> "BlockingCluster":
         """Return the cluster, with the data of the latest baseline and nothing else."""
         kind = options.kind(self.defaults.kind(Kind()))
         if self._cluster is None or (kind != self._kind and not self._baselines):
@@ -235,7 +242,7 @@ class SharedCluster:
                     f" {present or 'the default'}, not {wanted or 'the default'}"
                 )
 
-    def _start(self, kind: Kind) -> "ThreadCluster":
+    def _start(self, kind: Kind) -> "BlockingCluster":
         mode, account, throttling, partition_limit, regions = kind
         if self._socket is None and throttling:
             raise WrongOptions(f"a test cannot change the server at {self.url}: start that with --throttling")
@@ -253,23 +260,23 @@ class SharedCluster:
                 "regions=True needs Trinamo alone: an upstream or a compared endpoint has one Region"
             )
         self.stop()
+        cluster: BlockingCluster
         if self._socket is None:
             from trinamo.testing.running import ControlRefused, RunningCluster
 
             try:
-                running = self._running.enter_context(RunningCluster(self.url, account, environment.region()))
+                cluster = self._running.enter_context(RunningCluster(self.url, account, environment.region()))
             except (ConnectionError, ControlRefused) as error:
                 raise WrongOptions(f"dynamodb_endpoint: {error}") from None
-            if regions and running.regions()["shared"]:
+            if regions and cluster.regions()["shared"]:
                 raise WrongOptions(f"regions=True needs a server without --shared, unlike that at {self.url}")
-            cluster = cast("ThreadCluster", running)  # it has the same methods
         else:
             from trinamo.base.collector import importing
 
             with importing():
                 from trinamo.testing.threaded import call_with_cluster, cluster_in_thread
 
-            cluster = self._running.enter_context(
+            cluster = self._in_thread = self._running.enter_context(
                 cluster_in_thread(
                     mode=mode,
                     seed=self.seed,
@@ -288,7 +295,7 @@ class SharedCluster:
         self._cluster, self._kind = cluster, kind
         return cluster
 
-    def _load(self, cluster: "ThreadCluster", options: Options) -> None:
+    def _load(self, cluster: "BlockingCluster", options: Options) -> None:
         """Create the tables of `options`, and then those of the settings: the first table of a name counts."""
         for each in options, self.defaults:
             if not each.tables:
@@ -301,7 +308,7 @@ class SharedCluster:
                 raise WrongOptions(f"{each.origin}: {error}") from error
 
 
-def end_faults(cluster: "ThreadCluster") -> None:
+def end_faults(cluster: "BlockingCluster") -> None:
     """Remove the faults of a test and undo its crashes, so that the next one begins with all nodes."""
     cluster.faults.clear()
     for node in cluster.describe()["nodes"]:

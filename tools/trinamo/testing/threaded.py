@@ -15,6 +15,7 @@ import trio
 from trinamo.base.log import Logger
 from trinamo.faults import Fault
 from trinamo.faults.verbs import VerbMethods
+from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.s3.choice import StoreChoice
 from trinamo.server.config import Config
 from trinamo.server.nodes.cluster_faults import ClusterFaults
@@ -22,17 +23,17 @@ from trinamo.server.service.cluster import Cluster
 from trinamo.server.triggers.invoker import DiscardedRecords, Statistics
 from trinamo.server.triggers.trigger import Trigger
 from trinamo.server.triggers.triggers import Handler
+from trinamo.testing.control_methods import ControlMethods, ThreadClock
 from trinamo.testing.exchange import Answer, Exchange, render_request, send_over_tcp
 from trinamo.testing.frozen_time import UnfrozenClock
 from trinamo.testing.in_process import Mode, TrioCluster, serving
 from trinamo.testing.memory_connections import ConnectionPool
 from trinamo.testing.moto_s3 import choose_store
-from trinamo.testing.permissions import PermissionMethods
 from trinamo.triggers import Settings
+from trinamo.usage.meter import RECORDINGS_MAX
 
 if TYPE_CHECKING:
     from trinamo.templates import Declared
-    from trinamo.testing.used import Usage
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -137,17 +138,6 @@ class _Thread:
             return pool.submit(block).result()
 
 
-class ThreadClock:
-    """The wall clock of a cluster's nodes."""
-
-    def __init__(self, thread: _Thread) -> None:
-        self._thread = thread
-
-    def advance(self, by: float | str) -> float:
-        """Advance the clock by seconds, or by "90s", "1h30m" or "3d". Return how far it is ahead of real time."""
-        return self._thread.wait(self._thread.cluster.clock.advance, by)
-
-
 class ThreadFaults(VerbMethods[Fault]):
     """Injects faults, with the methods of `trinamo.server.nodes.cluster_faults.ClusterFaults`."""
 
@@ -216,14 +206,14 @@ class ThreadTrigger:
         self._thread.call(self._thread.cluster.remove_trigger, self._trigger)
 
 
-class ThreadCluster(PermissionMethods):
+class ThreadCluster(ControlMethods):
     """A cluster that runs in a thread. `url` is its HTTP endpoint, and `tcp_url` is for `trinamo.client`."""
 
     def __init__(self, thread: _Thread) -> None:
         self._thread = thread
         self.url = thread.cluster.url
         self.tcp_url = thread.cluster.tcp_url
-        self.clock = ThreadClock(thread)
+        self.clock = ThreadClock(self._control_request)
         self.faults = ThreadFaults(thread)
 
     def __repr__(self) -> str:
@@ -284,74 +274,18 @@ class ThreadCluster(PermissionMethods):
         """
         self._thread.wait(self._thread.cluster.reset, snapshot)
 
-    def snapshot(self) -> str:
-        """Take a snapshot of all tables at one moment. Return its id, for `restore`."""
-        return self._thread.wait(self._thread.cluster.snapshot)
-
-    def restore(self, id_: str) -> None:
-        """Restore all tables from a snapshot."""
-        self._thread.wait(self._thread.cluster.restore, id_)
-
-    def remove_snapshot(self, id_: str) -> None:
-        """Free the memory of a snapshot."""
-        self._thread.call(self._thread.cluster.remove_snapshot, id_)
-
     def _take_baseline(self) -> str:
         """Keep what fixtures have written, for `reset`. Unlike a snapshot, this also works with an upstream."""
         return self._thread.wait(self._thread.cluster._cluster.take_baseline)
 
-    def split(
-        self,
-        table: str,
-        key: dict[str, Any] | None = None,
-        *,
-        index: str | None = None,
-        region: str | None = None,
-    ) -> list[int]:
-        """Split the largest partition of a table or of its global index, or the one with `key` before that key.
-
-        Return the ids of both parts.
-        """
-        return self._thread.wait(self._thread.cluster.split, table, key, index=index, region=region)
-
-    def add_node(self) -> str:
-        """Add a node, and return its name. It takes over its share of the replicas while requests continue."""
-        return self._thread.wait(self._thread.cluster.add_node)
-
-    def remove_node(self, name: str) -> None:
-        """Move the replicas of a node to the others, and remove it."""
-        self._thread.wait(self._thread.cluster.remove_node, name)
-
-    def usage(self) -> "Usage":
-        """Count the requests of a block: `with cluster.usage() as used`, then `used.read_units`, `used.cost` and more."""
-        from trinamo.testing.used import Usage
-
-        usage = call_with_cluster(self, lambda cluster: cluster.usage)
-
-        def call(work: Callable[[Any], R], argument: Any) -> R:
-            self._thread.wait(usage.wait_for_replication)
-            return self._thread.call(work, argument)
-
-        return Usage(lambda request: call(usage.record, request), lambda name: call(usage.report_here, name))
-
-    def describe(self) -> dict[str, Any]:
-        """Return the nodes, tables, partitions and replicas, as `GET /_trinamo/cluster` does."""
-        return self._thread.wait(self._thread.cluster.describe)
+    def _read_usage(self, recording: str | None) -> dict[str, Any]:
+        try:
+            return super()._read_usage(recording)
+        except BadControlRequest:  # later recordings have replaced it
+            raise RuntimeError(f"at most {RECORDINGS_MAX} blocks of usage() can be open at once") from None
 
     def _control_request(self, method: str, name: str, body: dict[str, Any]) -> dict[str, Any]:
         return self._thread.wait(self._thread.cluster._control_request, method, name, body)
-
-    def transactions(self) -> dict[str, Any]:
-        """Return the transactions in doubt, as `GET /_trinamo/transactions` does."""
-        return self._thread.wait(self._thread.cluster.transactions)
-
-    def regions(self, table: str | None = None) -> dict[str, Any]:
-        """Return the global tables with their lags and lost writes, as `GET /_trinamo/regions` does."""
-        return self._thread.wait(self._thread.cluster.regions, table)
-
-    def lost_writes(self, table: str) -> list[dict[str, Any]]:
-        """Return the last writes of a global table that lost a conflict: see `TrioCluster.lost_writes`."""
-        return self._thread.wait(self._thread.cluster.lost_writes, table)
 
 
 def call_with_cluster(cluster: ThreadCluster, work: Callable[[Cluster], R]) -> R:

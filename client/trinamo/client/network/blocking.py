@@ -58,7 +58,7 @@ class Blocking(SystemEnvironment, Scheduler):
     @contextmanager
     def limit(self, seconds: float) -> Iterator[None]:
         outer = self._deadline
-        self._deadline = min(outer, time.monotonic() + seconds)
+        self._deadline = min(outer, self.monotonic() + seconds)
         try:
             yield
         finally:
@@ -66,7 +66,7 @@ class Blocking(SystemEnvironment, Scheduler):
 
     def seconds_left(self) -> float | None:
         """Return how long a system call may wait, None for any time. Raises `TimeoutError`."""
-        left = self._deadline - time.monotonic()
+        left = self._deadline - self.monotonic()
         if left <= 0:
             raise TimeoutError
         return None if left == math.inf else left

@@ -13,7 +13,7 @@ from trinamo.testing.used import Usage, prices_of_environment
 from trinamo.usage.costs import money
 
 if TYPE_CHECKING:
-    from trinamo.testing.threaded import ThreadCluster
+    from trinamo.testing.shared_cluster import BlockingCluster
 
 SHOWN: Final = 10
 _USED: Final = pytest.StashKey[dict[str, Any]]()
@@ -44,7 +44,7 @@ def usage_sections(failure: pytest.ExceptionInfo[BaseException]) -> list[tuple[s
 class ExpensiveTests:
     """`cluster` returns that of the tests, if it runs. Only the body of a test counts, not its fixtures."""
 
-    def __init__(self, cluster: Callable[[], "ThreadCluster | None"]) -> None:
+    def __init__(self, cluster: Callable[[], "BlockingCluster | None"]) -> None:
         try:
             prices_of_environment()
         except ValueError as error:

@@ -32,7 +32,7 @@ from trinamo.testing.pytest_hooks.settings import ProjectSettings
 from trinamo.testing.shared_cluster import WrongOptions, end_faults, shared_cluster
 
 if TYPE_CHECKING:
-    from trinamo.testing.threaded import ThreadCluster
+    from trinamo.testing.shared_cluster import BlockingCluster
 
 _ENDPOINT_VARIABLES: Final = frozenset({"AWS_ENDPOINT_URL", *environment.ENDPOINTS})
 _CLASS_SET_UP: Final = ("_unittest_setUpClass_fixture", "_xunit_setup_class_fixture")
@@ -186,13 +186,13 @@ class Run:
         tests = (item for item in request.session.items if item.parent is request.node)
         return all(mark_of(test) is mark_of(request.node) for test in tests)  # else they may differ in mode
 
-    def prepared(self, node: Any) -> AbstractContextManager["ThreadCluster"]:
+    def prepared(self, node: Any) -> AbstractContextManager["BlockingCluster"]:
         """Begin the baseline of a fixture such as `dynamodb_module`."""
         self.shared.router.takes_others = True  # another fixture may have asked for it only as it ran
         return self._baseline(node)
 
     @contextmanager
-    def _baseline(self, node: Any) -> Iterator["ThreadCluster"]:
+    def _baseline(self, node: Any) -> Iterator["BlockingCluster"]:
         """Keep what is written before the next test, for the tests of a class, a module or the session."""
         options = _options_of(node)
         if options.mode is None and self._item is not None:
@@ -209,7 +209,7 @@ class Run:
             yield cluster
 
     @contextmanager
-    def block(self, item: pytest.Item) -> Iterator["ThreadCluster"]:
+    def block(self, item: pytest.Item) -> Iterator["BlockingCluster"]:
         """Give a test the cluster. Its faults end with it, also inside a `mock_dynamodb` of a wider scope."""
         with ExitStack() as stack:
             with _usage_errors():

@@ -35,7 +35,7 @@ _ABOUT_DYNAMODB: Final = re.compile(
 class SdkRouter:
     """Routes requests to the cluster at `url`. `cluster` returns it, started."""
 
-    def __init__(self, url: str, cluster: Callable[[], "ThreadCluster"], *, in_process: bool) -> None:
+    def __init__(self, url: str, cluster: Callable[[], "ThreadCluster | None"], *, in_process: bool) -> None:
         self.url = url
         self.users = 0
         self.guards = False
@@ -116,7 +116,7 @@ class SdkRouter:
         transports.supply_credentials(client, request["context"], self.account)
         if client.meta.config.proxies and client.meta.endpoint_url == self.url:
             return client  # the test has put a proxy before the cluster
-        if self._in_process and not transports.is_async(client) and not transports.is_replaced(client):
+        if cluster is not None and not transports.is_async(client) and not transports.is_replaced(client):
             return transports.in_process(client, cluster)
         return transports.without_proxy(client) if self._in_process else client
 

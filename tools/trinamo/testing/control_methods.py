@@ -1,0 +1,167 @@
+"""The methods of test clusters that are control requests, once for blocking code and once for async code.
+
+Each kind of cluster only says how it performs a control request (`_control_request`), and so which errors it raises.
+"""
+
+from collections.abc import Awaitable, Callable
+from typing import TYPE_CHECKING, Any
+
+from trinamo.testing.permissions import AsyncPermissionMethods, PermissionMethods
+
+if TYPE_CHECKING:
+    from trinamo.testing.used import Usage
+
+Tree = dict[str, Any]
+
+
+class ThreadClock:
+    """The wall clock of a cluster's nodes, for blocking code."""
+
+    def __init__(self, control: Callable[[str, str, Tree], Tree]) -> None:
+        self._control = control
+
+    def advance(self, by: float | str) -> float:
+        """Advance the clock by seconds, or by "90s", "1h30m" or "3d". Return how far it is ahead of real time."""
+        return float(self._control("POST", "clock", {"advance": by})["offset_s"])
+
+
+class TestClock:
+    """The wall clock of a cluster's nodes, for async code."""
+
+    __test__ = False  # pytest would take the class for a test because of its name
+
+    def __init__(self, control: Callable[[str, str, Tree], Awaitable[Tree]]) -> None:
+        self._control = control
+
+    async def advance(self, by: float | str) -> float:
+        """Advance the clock by seconds, or by "90s", "1h30m" or "3d". Return how far it is ahead of real time."""
+        return float((await self._control("POST", "clock", {"advance": by}))["offset_s"])
+
+
+class ControlMethods(PermissionMethods):
+    """For clusters whose methods block."""
+
+    def snapshot(self) -> str:
+        """Take a snapshot of all tables at one moment. Return its id, for `restore`."""
+        return str(self._control_request("POST", "snapshot", {})["id"])
+
+    def restore(self, id_: str) -> None:
+        """Restore all tables from a snapshot."""
+        self._control_request("POST", "restore", {"id": id_})
+
+    def remove_snapshot(self, id_: str) -> None:
+        """Free the memory of a snapshot."""
+        self._control_request("DELETE", f"snapshot/{id_}", {})
+
+    def split(
+        self, table: str, key: Tree | None = None, *, index: str | None = None, region: str | None = None
+    ) -> list[int]:
+        """Split the largest partition of a table or of its global index, or the one with `key` before that key.
+
+        Return the ids of both parts.
+        """
+        body = given(table=table, key=key, index=index, region=region)
+        return [each["id"] for each in self._control_request("POST", "split", body)["partitions"]]
+
+    def add_node(self) -> str:
+        """Add a node, and return its name. It takes over its share of the replicas while requests continue."""
+        return str(self._control_request("POST", "nodes", {})["node"])
+
+    def remove_node(self, name: str) -> None:
+        """Move the replicas of a node to the others, and remove it."""
+        self._control_request("DELETE", f"nodes/{name}", {})
+
+    def usage(self) -> "Usage":
+        """Count the requests of a block: `with cluster.usage() as used`, then `used.read_units`, `used.cost` and more."""
+        from trinamo.testing.used import Usage
+
+        return Usage(lambda body: self._control_request("POST", "usage", body), self._read_usage)
+
+    def _read_usage(self, recording: str | None) -> Tree:
+        return self._control_request("GET", "usage", given(recording=recording))
+
+    def describe(self) -> Tree:
+        """Return the nodes, tables, partitions and replicas, as `GET /_trinamo/cluster` does."""
+        return self._control_request("GET", "cluster", {})
+
+    def transactions(self) -> Tree:
+        """Return the transactions in doubt, as `GET /_trinamo/transactions` does."""
+        return self._control_request("GET", "transactions", {})
+
+    def regions(self, table: str | None = None) -> Tree:
+        """Return the global tables with their lags and lost writes, as `GET /_trinamo/regions` does."""
+        return self._control_request("GET", "regions", given(table=table))
+
+    def lost_writes(self, table: str) -> list[Tree]:
+        """Return the last 100 writes of a global table that one of another Region has overwritten unseen, the newest first.
+
+        Each has the `key`, and the `region`, `time` and `item` of the write that `lost` and of the one that `won`. Raises
+        `ValueError` if there is no such global table.
+        """
+        return _lost_writes_in(self._control_request("GET", "regions", _lost_writes_query(table)), table)
+
+
+class AsyncControlMethods(AsyncPermissionMethods):
+    """For clusters in the event loop of their test. `ControlMethods` describes each in full."""
+
+    async def snapshot(self) -> str:
+        """Take a snapshot of all tables at one moment. Return its id, for `restore`."""
+        return str((await self._control_request("POST", "snapshot", {}))["id"])
+
+    async def restore(self, id_: str) -> None:
+        """Restore all tables from a snapshot."""
+        await self._control_request("POST", "restore", {"id": id_})
+
+    async def split(
+        self, table: str, key: Tree | None = None, *, index: str | None = None, region: str | None = None
+    ) -> list[int]:
+        """Split the largest partition of a table or index, or the one with `key`. Return the ids of both parts."""
+        body = given(table=table, key=key, index=index, region=region)
+        return [each["id"] for each in (await self._control_request("POST", "split", body))["partitions"]]
+
+    async def add_node(self) -> str:
+        """Add a node, and return its name."""
+        return str((await self._control_request("POST", "nodes", {}))["node"])
+
+    async def remove_node(self, name: str) -> None:
+        """Move the replicas of a node to the others, and remove it."""
+        await self._control_request("DELETE", f"nodes/{name}", {})
+
+    async def describe(self) -> Tree:
+        """Return the nodes, tables, partitions and replicas."""
+        return await self._control_request("GET", "cluster", {})
+
+    async def transactions(self) -> Tree:
+        """Return the transactions in doubt."""
+        return await self._control_request("GET", "transactions", {})
+
+    async def regions(self, table: str | None = None) -> Tree:
+        """Return the global tables with their lags and lost writes."""
+        return await self._control_request("GET", "regions", given(table=table))
+
+    async def lost_writes(self, table: str) -> list[Tree]:
+        """Return the last 100 writes of a global table that lost a conflict, the newest first. Raises `ValueError`."""
+        shown = await self._control_request("GET", "regions", _lost_writes_query(table))
+        return _lost_writes_in(shown, table)
+
+
+def given(**members: Any) -> Tree:
+    """Return the members of a request that are not None."""
+    return {name: value for name, value in members.items() if value is not None}
+
+
+def _lost_writes_query(table: str) -> Tree:
+    from trinamo.partition.state.replication import LOST_KEPT
+
+    return {"table": table, "lost": str(LOST_KEPT)}
+
+
+def _lost_writes_in(shown: Tree, table: str) -> list[Tree]:
+    """Raises `ValueError` where an empty list would let a test pass for the wrong reason."""
+    if shown["shared"]:
+        raise ValueError("no write can be lost while all Regions share their tables: see regions=True")
+    if not shown["tables"]:
+        raise ValueError(f"there is no global table {table}")
+    if not all(each["complete"] for each in shown["tables"]):
+        raise ValueError(f"a partition of {table} does not answer, so not all lost writes are known")
+    return [write for each in shown["tables"] for write in each["last_lost_writes"]]
