@@ -27,7 +27,6 @@ from permissions.requests import (
     query,
 )
 from trinamo.gateway import seen_actions
-from trinamo.gateway.caller import Caller as Account
 from trinamo.gateway.http.protocol import DYNAMODB
 from trinamo.model.requests.signing import Credentials
 from trinamo.server.layers.authorization import permissions
@@ -123,7 +122,7 @@ async def test_a_key_that_is_forgotten_is_refused(autojump_clock, monkeypatch):
         await cluster.reset(await cluster.snapshot())
         assert await is_known(keys[2])
         running = cluster._cluster
-        holder = running.permissions.entrance.keyring.identify(keys[2], Account("0" * 12, "us-east-1"))
+        holder = running.permissions.entrance.keyring.identify(keys[2], "us-east-1")
         on_its_way = running.permissions.entrance.admit("ListTables", DYNAMODB, {}, holder, False)
         await cluster.reset()
         assert (await running.handle(on_its_way)).code == UNKNOWN
@@ -176,7 +175,7 @@ def test_the_least_policy_allows_what_was_seen_and_needs_each_action(cluster):
     assert not is_refused()
     least = cluster.least_policy(clear=True)
     assert least == policy(
-        allow("ListTables", ["*"]),
+        allow("ListTables", [ARN + "*"]),
         allow("BatchGetItem ConditionCheckItem DeleteItem GetItem PartiQLDelete Scan", [ARN + "docs"]),
         allow("Query Scan", [ARN + "docs/index/kinds"]),
         allow("DescribeStream", [ARN + "docs/stream/*"]),

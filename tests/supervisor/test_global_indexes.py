@@ -385,7 +385,7 @@ async def test_a_description_does_not_wait_for_each_stuck_index(autojump_clock: 
         await put(cluster, table, "late", g={"S": "1"})
         node, clock = cluster.nodes[0], cluster.clock
         items = ClusterItems(clock, node.view, node.router)  # which do not know of the fault
-        records = TableRecords(clock, node.catalog, settled=True, shared=False)
+        records = TableRecords(clock, node.catalog, settled=True)
         tables = ClusterTables(
             clock, node.catalog, records, node.router, items, node.database.replicas, isolated=False
         )

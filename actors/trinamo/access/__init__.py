@@ -5,6 +5,7 @@ Faults, chaos, advice, usage, the request log, authorization and the upstream al
     operations   one row for each operation: what it can change, and its traits
     accesses     the parts of one request
     statements   the attributes that a PartiQL statement fixes
+    namespaces   which addresses are the same table
     batches      splits and joins the parts of batches
     schemas      the keys and indexes in a DescribeTable response
 

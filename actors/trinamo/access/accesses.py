@@ -157,6 +157,8 @@ def _located(call: Call, part: Access, name: Any, member: str = "TableName", ind
     if suffix and not suffix.startswith(_SUFFIXES.get(member, ":")):
         return part._replace(problem=validation(f"Invalid {member}: {name}"))
     address = table_address(table, call.account, call.region)
+    if call.operation in ("DescribeBackup", "DeleteBackup"):  # observed: they ignore the Region in the ARN
+        address = address._replace(region=call.region)
     for each in (address.name, index):
         if each is not None and not _NAME.fullmatch(each):
             return part._replace(problem=validation(f"Invalid name of a table or index: {each[:255]}"))

@@ -11,14 +11,11 @@ import orjson
 from trinamo.base import WireError
 from trinamo.base.log import Logger
 from trinamo.gateway.caller import Caller
-from trinamo.gateway.http.keyring import KeyHolder
 from trinamo.gateway.http.protocol import (
     DEFAULT_REGION,
-    ApiRequest,
     Entrance,
     Handle,
     ReplyDropped,
-    caller_of,
     perform_large,
 )
 from trinamo.gateway.http.request_log import RequestLog
@@ -53,10 +50,10 @@ class Dispatcher:
 
     def caller(self, key: str, region: str) -> Caller:
         """Return the account and Region of a caller. Raises `WireError` for an invalid region."""
-        caller = caller_of(key, region or self.region)
+        caller = self._entrance.keyring.identify(key, region or self.region)
         if caller is None:
             raise WireError("that is not the name of a region")
-        return self._entrance.keyring.identify(key, caller)
+        return caller
 
     async def perform(self, operation: str, body: bytes, caller: Caller) -> tuple[int, bytes]:
         """Perform an operation and return the HTTP status and body of its answer. Raises `ReplyDropped`."""
@@ -90,16 +87,13 @@ class Dispatcher:
         if type(parameters) is not dict:
             return errors.serialization()
         if large:
-            await run_in_turn(partial(self._entrance.seen.add, operation, caller, parameters))
+            request = await run_in_turn(
+                partial(self._entrance.admit, operation, service, parameters, caller, large)
+            )
         else:
-            self._entrance.seen.add(operation, caller, parameters)
-        request: ApiRequest | ApiError
-        if type(caller) is KeyHolder:
             request = self._entrance.admit(operation, service, parameters, caller, large)
-            if isinstance(request, ApiError):
-                return request
-        else:
-            request = ApiRequest(operation, service, parameters, caller.account, caller.region, large)
+        if isinstance(request, ApiError):
+            return request
         handle = self._handle
         if self._request_log is not None:
             handle = partial(self._request_log.perform, handle, body)

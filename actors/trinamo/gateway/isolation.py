@@ -35,7 +35,9 @@ def _refusal(request: ApiRequest, address: TableAddress) -> ApiError:
     from trinamo.permissions.needs import Call, Need, needs_of
     from trinamo.permissions.principals import root_of
 
-    needs = needs_of(Call(request.operation, request.parameters, request.account, request.region))
+    needs = needs_of(
+        Call(request.operation, request.parameters, request.account, request.region), request.accesses
+    )
     on_table = (need for need in needs if isinstance(need, Need) and need.table == address)
     return foreign_refusal(
         root_of(request.account), next(on_table, Need(f"dynamodb:{request.operation}", address))

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Final
 import attrs
 import trio
 
+from trinamo.access.namespaces import Namespace
 from trinamo.actor import ActorSystem, supervise
 from trinamo.base import OperatingError
 from trinamo.base.log import Logger
@@ -56,6 +57,7 @@ ELECTIONS_MAX_S: Final = 20.0  # a thousand tables take a few seconds, more on a
 ELECTIONS_CHECK_S: Final = 0.02
 UNUSED_MAX_S: Final = 10.0  # longer than any request waits
 UNUSED_CHECK_S: Final = 0.02
+_SHARED_REGION: Final = "us-east-1"  # of shared tables in the catalog
 
 _log = Logger("trinamo.node")
 
@@ -90,6 +92,11 @@ class NodeConfig:
     """The buckets of exports, imports and bulk puts."""
     consumed: Consumption = unknown_consumption
     """The load on the tables, for auto scaling."""
+
+    @property
+    def namespace(self) -> Namespace:
+        account = self.shared_account if self.shared or self.one_account else None
+        return Namespace(account, _SHARED_REGION if self.shared else None)
 
 
 class Node:
@@ -166,9 +173,7 @@ class Node:
             self.router,
             self.transactions,
             settled=config.settled,
-            shared=config.shared,
-            shared_account=config.shared_account,
-            one_account=config.one_account,
+            namespace=config.namespace,
             isolated=config.isolated,
             throttling=config.throttling,
             is_delayed=lag_faults.delays_index,

@@ -10,6 +10,7 @@ from typing import Final, NamedTuple
 
 import attrs
 
+from trinamo.access.namespaces import SEPARATE, Namespace
 from trinamo.base import frozen
 from trinamo.model.requests.errors import ApiError, foreign_resource
 from trinamo.permissions.condition_keys import PARTITION_KEYS
@@ -50,19 +51,19 @@ class _Findings:
 
 @frozen
 class Case:
-    """One need of a request, with all that decides it. If it is `shared`, accounts and Regions have the same tables."""
+    """One need of a request, with all that decides it."""
 
     call: Call
     need: Need
     principal: Principal
     resource: Resource
     now: float
-    shared: bool = False
+    namespace: Namespace = SEPARATE
 
     @property
     def is_foreign(self) -> bool:
         table = self.need.table
-        return not self.shared and table is not None and table.account != self.principal.account
+        return self.namespace.region is None and table is not None and table.account != self.principal.account
 
     def decide(self) -> Decision:
         need, principal = self.need, self.principal
@@ -193,8 +194,10 @@ class Case:
     def _has_resource(self, statement: Statement, values: Values) -> bool:
         arn = self.need.resource
         patterns = [each for text in statement.resources if (each := text.filled(values, as_pattern=True))]
-        if self.shared:
-            patterns = [in_namespace_of(arn, each) for each in patterns]
+        if self.namespace.account is not None:
+            patterns = [
+                in_namespace_of(arn, each, any_region=self.namespace.region is not None) for each in patterns
+            ]
         return any(is_like(arn, each) for each in patterns) != statement.not_resource
 
 

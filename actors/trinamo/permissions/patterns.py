@@ -71,9 +71,10 @@ def is_like(text: str, pattern: str) -> bool:
     return fnmatchcase(text, pattern)
 
 
-def in_namespace_of(arn: str, pattern: str) -> str:
-    """Return a pattern of ARNs with the partition, Region and account of `arn`, for a cluster in which these do not count."""
+def in_namespace_of(arn: str, pattern: str, *, any_region: bool) -> str:
+    """Return a pattern of ARNs with the account of `arn`, and perhaps its Region, for a cluster in which these do not count."""
     own, parts = arn.split(":", 5), pattern.split(":", 5)
     if len(own) < 6 or len(parts) < 6:
         return pattern
-    return ":".join([parts[0], own[1], parts[2], own[3], own[4], parts[5]])
+    where = own if any_region else parts
+    return ":".join([parts[0], where[1], parts[2], where[3], own[4], parts[5]])

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import attrs
 
+from trinamo.access.operations import Trait, row_of
 from trinamo.base import frozen
 from trinamo.expressions import ExpressionError
 from trinamo.expressions.limits import SIZE_MAX
@@ -23,7 +24,7 @@ from trinamo.model.values.numbers import canonical
 from trinamo.model.values.validation import read_attributes
 from trinamo.permissions.condition_keys import FULL_TABLE_SCAN, PARTITION_KEYS, REQUEST_TAG, RESOURCE_TAG
 from trinamo.permissions.errors import Undecided
-from trinamo.permissions.needs import IN_TRANSACTIONS, Call, Need, malformed, member
+from trinamo.permissions.needs import Call, Need, malformed, member
 from trinamo.permissions.policies import Policy
 from trinamo.permissions.principals import Principal
 
@@ -77,6 +78,7 @@ class RequestValues:
         self._resource = resource
         self._now = now
         self._action = need.action.partition(":")[2]
+        self._in_transaction = Trait.TRANSACTION in row_of(call.operation).traits
         self._found: dict[str, Sequence[str]] = {}
 
     def __call__(self, key: str) -> Sequence[str]:
@@ -123,7 +125,7 @@ class RequestValues:
         if key in PARTITION_KEYS:
             return () if action == "Scan" else self._partition_values(PARTITION_KEYS[key])
         match key:
-            case "dynamodb:enclosingoperation" if operation in (*IN_TRANSACTIONS, "ExecuteTransaction"):
+            case "dynamodb:enclosingoperation" if self._in_transaction:
                 return [operation]
             case "dynamodb:attributes":
                 return self._statement.attributes() if is_partiql else list(self._attributes())
@@ -181,16 +183,10 @@ class RequestValues:
 
     def _items(self) -> Iterator[Mapping[str, Any]]:
         """Yield the keys and the items in a part."""
-        part = self._need.part
-        if self._action == "BatchGetItem":
-            yield from (member({"Key": key}, "Key", dict) for key in member(part, "Keys", list))
-        elif self._action == "BatchWriteItem":
-            for write in member({"RequestItems": part}, "RequestItems", list):
-                for kind, name in (("PutRequest", "Item"), ("DeleteRequest", "Key")):
-                    if given := member(write, kind, dict, {}):
-                        yield member(given, name, dict)
-        elif self._action not in ("Query", "Scan"):
-            yield member(part, "Item" if self._action == "PutItem" else "Key", dict)
+        for item in () if self._action in ("Query", "Scan") else self._need.items:
+            if item is None:
+                raise malformed(f"{'Item' if self._action == 'PutItem' else 'Key'} is missing or invalid")
+            yield item
 
     def _queried(self, name: str) -> Iterator[Any]:
         """Yield the values that the key condition of a Query demands for an attribute."""
@@ -225,7 +221,7 @@ class RequestValues:
 
     def _attributes_to_get(self) -> list[str]:
         """A transaction ignores this member, and returns all attributes."""
-        return [] if self._call.operation in IN_TRANSACTIONS else _texts(self._need.part, "AttributesToGet")
+        return [] if self._in_transaction else _texts(self._need.part, "AttributesToGet")
 
     def _nodes(self, name: str) -> list[Node]:
         if isinstance(self._need.part, dict) and self._need.part.get(name) is None:
@@ -267,7 +263,7 @@ class RequestValues:
     def _return_values(self) -> str:
         if self._need.statement is not None:
             return self._statement.return_values
-        if self._call.operation in IN_TRANSACTIONS:
+        if self._in_transaction:
             return "NONE"
         return str(member(self._need.part, "ReturnValues", str, "NONE"))
 

@@ -14,6 +14,7 @@ from trinamo.permissions.request_values import RequestValues, Resource
 
 T = {"TableName": "docs"}
 DOCS, STREAM, BACKUP = ARN + "docs", ARN + "docs/stream/2026", ARN + "docs/backup/1"
+BULK = ARN.replace("table/", "bulk-operation/1")
 ON_ITEMS = ("Scan", "Query", "GetItem", "PutItem", "UpdateItem", "DeleteItem", "BatchWriteItem")
 NOW = 1_800_000_000  # 2027-01-15
 
@@ -24,7 +25,8 @@ def call(operation, parameters):
 
 def needs(operation, parameters):
     found = needs_of(call(operation, parameters))
-    return [f"{each.action.removeprefix('dynamodb:')} {each.resource.removeprefix(ARN)}" for each in found]
+    resources = ("any" if each.resource == "*" else each.resource.removeprefix(ARN) for each in found)
+    return [f"{each.action.removeprefix('dynamodb:')} {next(resources)}" for each in found]
 
 
 def statement(text, *parameters):
@@ -48,8 +50,15 @@ def statement(text, *parameters):
         ("ImportTable", {"TableCreationParameters": T}, "docs"),
         ("TagResource GetResourcePolicy", {"ResourceArn": DOCS}, "docs"),
         ("ListTagsOfResource PutResourcePolicy", {"ResourceArn": STREAM}, "docs/stream/2026"),
-        ("ListTables ListStreams ListBackups ListGlobalTables ListContributorInsights", T, "*"),
-        ("DescribeLimits DescribeEndpoints ListImports", {}, "*"),
+        ("DescribeBackup DeleteBackup", {"BackupArn": BACKUP.replace("us-east", "eu-west")}, "docs/backup/1"),
+        ("DescribeBulkOperation CancelBulkOperation", {"BulkOperationArn": BULK}, BULK),
+        ("ListTables", T, "*"),
+        ("ListStreams", T, "docs/stream/*"),
+        ("ListStreams", {}, "*/stream/*"),
+        ("ListBackups", T, "docs/backup/*"),
+        ("ListBackups", {}, "*/backup/*"),
+        ("ListGlobalTables ListContributorInsights", T, "any"),
+        ("DescribeLimits ListImports", {}, "any"),
         ("DescribeGlobalTable", {"GlobalTableName": "g"}, f"arn:aws:dynamodb::{ACCOUNT}:global-table/g"),
     ],
 )
@@ -60,7 +69,8 @@ def test_an_operation_needs_its_action_on_its_resource(operations, parameters, r
 
 def test_no_operation_has_a_resource_that_is_left_to_chance():
     """A new operation either names its resource in a way that is known, or is refused to callers with a policy."""
-    without = {each for each in SERVICES if not isinstance(needs_of(call(each, {}))[0], Undecided)}
+    without = {each for each in SERVICES if Undecided not in map(type, needs_of(call(each, {})))}
+    assert needs("DescribeEndpoints", {}) == []
     assert {each for each in without if not each.startswith("List")} == {
         "DescribeLimits",
         "DescribeEndpoints",
@@ -101,6 +111,7 @@ def test_some_operations_need_further_actions():
     assert restored == ["RestoreTableToPointInTime docs", *filling]
     created = needs("CreateTable", {**T, "ResourcePolicy": "{}", "Tags": [{"Key": "a"}]})
     assert created == ["CreateTable docs", "PutResourcePolicy docs", "TagResource docs"]
+    assert needs("CreateTable", {**T, "Tags": []}) == ["CreateTable docs", "TagResource docs"]
     for name, kind, actions in (
         ("ReplicaUpdates", "Create", ["CreateTable", "CreateTableReplica", *ON_ITEMS]),
         ("ReplicaUpdates", "Delete", ["DeleteTable", "DeleteTableReplica"]),

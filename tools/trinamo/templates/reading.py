@@ -13,7 +13,8 @@ from typing import Any, Final, NamedTuple
 import attrs
 
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
-from trinamo.gateway.http.protocol import DEFAULT_REGION, caller_of
+from trinamo.gateway.http.keyring import caller_of
+from trinamo.gateway.http.protocol import DEFAULT_REGION
 from trinamo.model.tables.specs import TableAddress
 from trinamo.server.init.source import Source, Unbounded, Unresolved
 from trinamo.templates.documents import parse, read_source

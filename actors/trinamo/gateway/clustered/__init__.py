@@ -3,9 +3,9 @@
 Of its sibling packages it may import `database`.
 """
 
+from trinamo.access.namespaces import SEPARATE, Namespace
 from trinamo.cluster import Catalog, Router, TransactionCoordinator
 from trinamo.faults.regions import NO_REGION_FAULTS, RegionFaults
-from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.clustered.backups import ClusterBackups
 from trinamo.gateway.clustered.items import ClusterItems, IsDelayed, never_delayed
 from trinamo.gateway.clustered.jobs import ClusterJobs
@@ -31,22 +31,13 @@ class ClusterDatabase:
         transactions: TransactionCoordinator,
         *,
         settled: bool = True,
-        shared: bool = False,
-        shared_account: str = DEFAULT_ACCOUNT,
-        one_account: bool = False,
+        namespace: Namespace = SEPARATE,
         isolated: bool = False,
         throttling: bool = False,
         is_delayed: IsDelayed = never_delayed,
         region_faults: RegionFaults = NO_REGION_FAULTS,
     ) -> None:
-        records = TableRecords(
-            clock,
-            catalog,
-            settled=settled,
-            shared=shared,
-            shared_account=shared_account,
-            one_account=one_account,
-        )
+        records = TableRecords(clock, catalog, settled=settled, namespace=namespace)
         self.records = records
         self.replicas = replicas = Replicas(clock, records, router, region_faults)
         journals = Journals(records, region_faults)
@@ -60,7 +51,7 @@ class ClusterDatabase:
         self.backups = ClusterBackups(clock, catalog, records, router, replicas)
         self.streams = ClusterStreams(clock, records, router, replicas)
         self.jobs = ClusterJobs(clock, catalog, records, router, replicas)
-        self.regions = StrongRegions(catalog, records, router, replicas, shared=shared)
+        self.regions = StrongRegions(catalog, records, router, replicas, shared=namespace.region is not None)
         self.scaling = ClusterScaling(clock, catalog, records)
 
     def __repr__(self) -> str:

@@ -6,11 +6,11 @@ The view may be old. Decisions that need the current catalog are made in `Catalo
 from collections.abc import Awaitable, Callable
 from typing import Final, TypeVar
 
+from trinamo.access.namespaces import SEPARATE, Namespace
 from trinamo.base import OperatingError
 from trinamo.base.log import Logger
 from trinamo.cluster import Catalog, TableRecord, Tables
 from trinamo.cluster.announcements import UNCONFIRMED_MAX_S
-from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.clustered.errors import translate_errors
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.specs import TableAddress, TableStatus
@@ -23,7 +23,6 @@ STATUS_WAIT_MAX_S: Final = 10.0  # how long an operation in settled mode waits f
 DESCRIBE_WAIT_MAX_S: Final = 2.0
 REFRESH_INTERVAL_S: Final = 0.25  # how often a wait reads the catalog, in case a notification was lost
 
-_SHARED_REGION: Final = "us-east-1"
 _NOT_IN_FORCE: Final = "stopped waiting for a change of a table to take effect"
 
 _log = Logger("trinamo.cluster")
@@ -42,33 +41,17 @@ class TableRecords:
     """Finds the records of tables by the addresses that users give."""
 
     def __init__(
-        self,
-        clock: Clock,
-        catalog: Catalog,
-        *,
-        settled: bool,
-        shared: bool,
-        shared_account: str = DEFAULT_ACCOUNT,
-        one_account: bool = False,
+        self, clock: Clock, catalog: Catalog, *, settled: bool, namespace: Namespace = SEPARATE
     ) -> None:
         self.settled = settled
         self.view = catalog.view
         self._clock = clock
         self._catalog = catalog
-        self._shared = shared
-        self._shared_account = shared_account
-        self._one_account = one_account
+        self.resolve = namespace.locate
+        """Returns the address of a table in the catalog."""
 
     def __repr__(self) -> str:
         return f"<TableRecords {self.view!r}>"
-
-    def resolve(self, address: TableAddress) -> TableAddress:
-        """Return the address of a table in the catalog. With `--shared`, all accounts and Regions share one namespace."""
-        if self._shared:
-            return TableAddress(self._shared_account, _SHARED_REGION, address.name)
-        return (
-            TableAddress(self._shared_account, address.region, address.name) if self._one_account else address
-        )
 
     def known(self, address: TableAddress) -> TableRecord | None:
         """Return the record of a table from this node's view."""

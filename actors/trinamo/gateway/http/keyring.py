@@ -1,5 +1,6 @@
-"""The access keys that have a principal of their own: those that were issued, and those of `--auth` with a policy.
+"""The one place where an access key becomes a `Caller`, for every port.
 
+Some keys have a principal of their own: those that were issued, and those of `--auth` with a policy.
 An issued key is known by its form. So one that was forgotten, by a reset or a restart, is refused, and never taken for a key
 without a policy.
 """
@@ -9,7 +10,7 @@ from typing import TYPE_CHECKING, Final
 
 import attrs
 
-from trinamo.gateway.caller import Caller
+from trinamo.gateway.caller import DEFAULT_ACCOUNT, Caller
 from trinamo.gateway.http.sigv4 import Secret
 from trinamo.model.requests.errors import ApiError
 
@@ -18,6 +19,8 @@ if TYPE_CHECKING:
 
 ISSUED_PREFIX: Final = "TRINAMOKEY"  # not AWS's AKIA, which scanners for secrets would report
 _ISSUED: Final = re.compile(ISSUED_PREFIX + "[A-Z2-7]{10}")
+_ACCOUNT: Final = re.compile(r"[0-9]{12}")
+_REGION: Final = re.compile(r"[A-Za-z0-9_-]{1,64}")  # any word: local clients use `local` and `localhost`
 
 
 @attrs.frozen
@@ -43,14 +46,28 @@ class Keyring:
     def __repr__(self) -> str:
         return f"<Keyring {len(self.secrets)} keys>"
 
-    def identify(self, key: str, caller: Caller) -> Caller:
-        """Return a `KeyHolder` for a key that has or had a principal, and otherwise `caller`."""
-        secret = self.secrets.get(key)
-        if secret is None and not _ISSUED.fullmatch(key):
+    def identify(self, key: str, region: str) -> Caller | None:
+        """Return the caller, who is a `KeyHolder` if the key has or had a principal. None if the Region is invalid."""
+        caller, secret = caller_of(key, region), self.secrets.get(key)
+        if caller is None or (secret is None and not is_issued(key)):
             return caller
         holder = KeyHolder(caller.account if secret is None else secret.principal.account, caller.region)
         holder.key, holder.is_restricted = key, secret is None or secret.principal.is_restricted
         return holder
+
+
+def caller_of(key: str, region: str) -> Caller | None:
+    """Return the account and Region for an access key without a principal, None if the Region is invalid.
+
+    A key id of twelve digits is an account. Every other one means the default account.
+    """
+    if not _REGION.fullmatch(region):
+        return None
+    return Caller(key if _ACCOUNT.fullmatch(key) else DEFAULT_ACCOUNT, region)
+
+
+def is_issued(key: str) -> bool:
+    return _ISSUED.fullmatch(key) is not None
 
 
 def unknown_key() -> ApiError:

@@ -17,7 +17,6 @@ A PutItem of 566 bytes takes 2.3 µs, of which JSON takes 1.2. The Authorization
 signature, so the account and region of the rest are cached.
 """
 
-import re
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from typing import Any, Final, NamedTuple
 from weakref import WeakSet
@@ -26,9 +25,10 @@ import attrs
 import orjson
 
 from trinamo.access.accesses import Access, Call, accesses
+from trinamo.access.namespaces import SEPARATE, Namespace
 from trinamo.base.collector import pause_collector, resume_collector
 from trinamo.gateway import large_requests
-from trinamo.gateway.caller import DEFAULT_ACCOUNT, Caller
+from trinamo.gateway.caller import Caller
 from trinamo.gateway.http import compression, sigv4
 from trinamo.gateway.http.keyring import KeyHolder, Keyring, unknown_key
 from trinamo.gateway.http.requests import HttpRequest
@@ -55,8 +55,6 @@ DEFAULT_REGION: Final = "us-east-1"
 _CALLERS_MAX: Final = 4_096  # cached Authorization headers; a client has one per day and region
 _CACHED_SIZE_MAX: Final = 1_024  # of such a header; SDKs send 200 bytes
 _SIGNATURE_SIZE: Final = 64  # SHA-256 in hex
-_ACCOUNT: Final = re.compile(r"[0-9]{12}")
-_REGION: Final = re.compile(r"[A-Za-z0-9_-]{1,64}")  # any word: local clients use `local` and `localhost`
 
 _ALLOW_ORIGIN: Final = b"access-control-allow-origin: *\r\n"
 _EXPOSE_HEADERS: Final = (
@@ -124,19 +122,33 @@ class JudgedRequest(ApiRequest):
 class Entrance:
     """What the ports of a process share with its permissions."""
 
-    def __init__(self) -> None:
+    def __init__(self, namespace: Namespace = SEPARATE) -> None:
         self.keyring = Keyring()
-        self.seen = SeenActions()
+        self.seen = SeenActions(namespace)
         self.admitted: WeakSet[JudgedRequest] = WeakSet()
         """The requests that are on their way to be judged."""
 
     def admit(
-        self, operation: str, service: str, parameters: dict[str, Any], holder: KeyHolder, large: bool
-    ) -> JudgedRequest | ApiError:
-        """Return the request of a key that has a principal, or the error if it has been forgotten."""
-        request = JudgedRequest(operation, service, parameters, *holder, large, key=holder.key)
-        self.admitted.add(request)  # first, since a worker thread may run this during a reset
-        return request if holder.key in self.keyring.secrets else unknown_key()
+        self,
+        operation: str,
+        service: str,
+        parameters: dict[str, Any],
+        caller: Caller,
+        large: bool,
+        seen: bool = True,
+    ) -> ApiRequest | ApiError:
+        """Return the request of a caller, or the error if its key has been forgotten. If `seen`, it counts for the least policy."""
+        if type(caller) is KeyHolder:
+            judged = JudgedRequest(operation, service, parameters, *caller, large, key=caller.key)
+            self.admitted.add(judged)  # first, since a worker thread may run this during a reset
+            if caller.key not in self.keyring.secrets:
+                return unknown_key()
+            request: ApiRequest = judged
+        else:
+            request = ApiRequest(operation, service, parameters, caller.account, caller.region, large)
+        if seen:
+            self.seen.add(request)
+        return request
 
 
 Handle = Callable[[ApiRequest], Awaitable[bytes | ApiError]]
@@ -177,16 +189,6 @@ def _no_page(_: HttpRequest) -> None:
 
 class ReplyDropped(Exception):
     """Raised by `Handle` when an injected fault drops the answer: the client must never get one."""
-
-
-def caller_of(key: str, region: str) -> Caller | None:
-    """Return the account and region for an access key id and a region, None if the region is invalid.
-
-    A key id of twelve digits is an account. Every other one means the default account.
-    """
-    if not _REGION.fullmatch(region):
-        return None
-    return Caller(key if _ACCOUNT.fullmatch(key) else DEFAULT_ACCOUNT, region)
 
 
 def json_type(content_type: bytes) -> bytes | None:
@@ -267,11 +269,11 @@ class Admission:
             parameters = {HOST: host.decode("latin-1")}
         large = len(body) > large_requests.LARGE_SIZE
         name, table = operation.name, parameters.get("TableName")
-        if (type(table) is not str or (name, caller, table) not in self._forms) and not is_own_page(request):
-            self._entrance.seen.add(name, caller, parameters)
-        if type(caller) is KeyHolder:
-            return self._entrance.admit(name, operation.service, parameters, caller, large)
-        return ApiRequest(name, operation.service, parameters, caller.account, caller.region, large)
+        if type(table) is str and type(caller) is Caller and (name, caller, table) in self._forms:
+            return ApiRequest(name, operation.service, parameters, caller.account, caller.region, large)
+        return self._entrance.admit(
+            name, operation.service, parameters, caller, large, not is_own_page(request)
+        )
 
     # -- the caller -------------------------------------------------------------------------------------------
 
@@ -306,10 +308,10 @@ class Admission:
             if refusal is not None:
                 return refusal
         scope = signature.scope
-        caller = caller_of(scope.access_key, scope.region or self._region)
+        caller = self._entrance.keyring.identify(scope.access_key, scope.region or self._region)
         if caller is None:
             return ApiError("InvalidSignatureException", "Credential should be scoped to a valid region.")
-        return self._entrance.keyring.identify(scope.access_key, caller)
+        return caller
 
     # -- other requests ---------------------------------------------------------------------------------------
 

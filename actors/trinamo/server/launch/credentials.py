@@ -22,8 +22,8 @@ from pathlib import Path
 from typing import Any, Final
 
 from trinamo.base.text import NotText, decode_text
-from trinamo.gateway.http.keyring import PrincipalSecret
-from trinamo.gateway.http.protocol import DEFAULT_REGION, caller_of
+from trinamo.gateway.http.keyring import PrincipalSecret, caller_of
+from trinamo.gateway.http.protocol import DEFAULT_REGION
 from trinamo.gateway.http.sigv4 import Credentials, Secret
 
 _ID: Final = "aws_access_key_id"

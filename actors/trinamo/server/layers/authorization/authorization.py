@@ -11,6 +11,7 @@ from typing import Any, Final, Protocol, TypeVar
 import attrs
 import orjson
 
+from trinamo.access.namespaces import Namespace
 from trinamo.gateway.http.protocol import ApiRequest, Handle, JudgedRequest
 from trinamo.gateway.large_requests import run_in_turn
 from trinamo.model.requests.errors import ApiError, transaction_canceled
@@ -42,13 +43,16 @@ class Authorization:
     principal: Principal
     find: FindResource
     now: float
-    shared: bool
+    namespace: Namespace
     refused: Callable[[str], None]
 
     async def answer(self, following: Handle) -> bytes | ApiError:
         request = self.request
         call = Call(request.operation, request.parameters, request.account, request.region)
-        needs = await self._in_turn(lambda: needs_of(call))
+        namespace = self.namespace
+        if self.principal.account != namespace.account:  # a test has chosen a principal of another account
+            namespace = namespace._replace(account=None)
+        needs = await self._in_turn(lambda: needs_of(call, request.accesses, namespace))
         cases = await self._cases(call, needs)
         decisions = await self._in_turn(lambda: [_decide(each) for each in cases])
         refusals = [each for each in decisions if each.error is not None]
@@ -60,7 +64,7 @@ class Authorization:
             if isinstance(case, Case) and case.need.table and case.is_foreign and decision.error is None
         )
         if not refusals:
-            return await self._pass_on(following, granted)
+            return await self._pass_on(following, granted, request.parameters)
         for note in notes:
             self.refused(note)
         await self._in_turn(self._check_shape)
@@ -83,7 +87,7 @@ class Authorization:
             if isinstance(need, Need) and need.resource not in resources:
                 resources[need.resource] = Resource() if need.table is None else await self.find(need, keys)
         return [
-            Case(call, need, principal, resources[need.resource], self.now, self.shared)
+            Case(call, need, principal, resources[need.resource], self.now, self.namespace)
             if isinstance(need, Need)
             else need
             for need in needs
@@ -96,12 +100,14 @@ class Authorization:
         if (operation := OPERATIONS.get(self.request.operation)) is not None:
             read_request(operation.shape, self.request.parameters)
 
-    async def _pass_on(self, following: Handle, granted: tuple[str, ...]) -> bytes | ApiError:
+    async def _pass_on(
+        self, following: Handle, granted: tuple[str, ...], parameters: dict[str, Any]
+    ) -> bytes | ApiError:
         request = self.request
-        if not granted:
+        if not granted and parameters is request.parameters:
             return await following(request)
         given = attrs.asdict(request, recurse=False, filter=lambda field, _: field.init)
-        judged = JudgedRequest(**given | {"granted": granted})
+        judged = JudgedRequest(**given | {"granted": granted, "parameters": parameters})
         try:
             return await following(judged)
         finally:
@@ -117,8 +123,9 @@ class Authorization:
         """Perform the statements that are allowed. Each of the others has its own error."""
         parameters = self.request.parameters
         pairs = zip(parameters["Statements"], decisions, strict=True)
-        parameters["Statements"] = [statement for statement, decision in pairs if decision.error is None]
-        answer = await self._pass_on(following, granted) if parameters["Statements"] else b'{"Responses":[]}'
+        allowed = [statement for statement, decision in pairs if decision.error is None]
+        rest = parameters | {"Statements": allowed}
+        answer = await self._pass_on(following, granted, rest) if allowed else b'{"Responses":[]}'
         if isinstance(answer, ApiError):
             return answer
         tree = orjson.loads(answer)

@@ -3,6 +3,7 @@
 from collections.abc import Mapping
 from typing import Any, Final
 
+from trinamo.access.schemas import TableSchema
 from trinamo.gateway.http.protocol import Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.settings.encryption import uses_managed_key
@@ -71,14 +72,6 @@ async def ask_for_resource(engine: Handle, need: Need, keys: frozenset[str]) -> 
         page = await ask("ListTagsOfResource", ResourceArn=arn, **more)
         tags |= {tag["Key"]: tag["Value"] for tag in page.get("Tags", ())}
         more = {"NextToken": page["NextToken"]} if page.get("NextToken") else None
-    return Resource(policy, _partition_key(described, need.named("index")), tags, table_exists=True)
-
-
-def _partition_key(table: Mapping[str, Any], index: str | None) -> list[str] | None:
-    indexes = (*table.get("LocalSecondaryIndexes", ()), *table.get("GlobalSecondaryIndexes", ()))
-    found = table if index is None else next((each for each in indexes if each["IndexName"] == index), None)
-    return (
-        None
-        if found is None
-        else [key["AttributeName"] for key in found["KeySchema"] if key["KeyType"] == "HASH"]
+    return Resource(
+        policy, TableSchema.of(described).partition_key(need.named("index")), tags, table_exists=True
     )

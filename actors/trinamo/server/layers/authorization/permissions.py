@@ -20,6 +20,7 @@ from trinamo.gateway.http.protocol import ApiRequest, Entrance, Handle, JudgedRe
 from trinamo.gateway.http.sigv4 import Credentials, Secret
 from trinamo.model.requests.errors import ApiError, service_unavailable
 from trinamo.node.node import Node, NodeConfig
+from trinamo.server.config import Config
 from trinamo.server.control.live_cluster import LiveCluster, elsewhere
 from trinamo.server.control.wall_clock import WallClock
 from trinamo.server.layers.chain import Layers, Place
@@ -42,6 +43,7 @@ Tree = dict[str, Any]
 class GuardedCluster(LiveCluster, Protocol):
     """The part of `Cluster` that permissions use."""
 
+    config: Config
     layers: Layers
     node_config: NodeConfig
     wall_clock: WallClock
@@ -54,7 +56,9 @@ class Permissions:
     """The permissions of a process. `entrance` is for its ports."""
 
     def __init__(self, cluster: GuardedCluster, *, authenticates: bool, older_wording: bool) -> None:
-        self.entrance = Entrance()
+        self._namespace = cluster.node_config.namespace
+        self._judges_all = authenticates and cluster.config.upstream is None  # an upstream enforces its own
+        self.entrance = Entrance(self._namespace)
         self._cluster = cluster
         self._older_wording = older_wording
         self._random = system_random() if authenticates else cluster.random  # a seed must not tell secrets
@@ -119,14 +123,7 @@ class Permissions:
         seen = [
             each for process in shown for each in process["seen"] if query.get("account") in (None, each[0])
         ]
-        config = self._cluster.node_config
-        return least_policy(
-            (
-                action,
-                resource.replace(f":{account}:", f":{config.shared_account}:") if config.shared else resource,
-            )
-            for account, action, resource in seen
-        )
+        return least_policy((action, resource) for _, action, resource in seen)
 
     async def forget_seen(self, body: Tree) -> Tree:
         await self._change(forget=body.get(SIGNER) or _EVERY_ACCOUNT)
@@ -165,10 +162,7 @@ class Permissions:
             raise BadControlRequest(
                 f'{route} takes {{"policy": {{"Version": "2012-10-17", "Statement": [...]}}}}'
             )
-        config = self._cluster.node_config
-        principal = _principal(
-            described, signer or (config.shared_account if config.shared else DEFAULT_ACCOUNT)
-        )
+        principal = _principal(described, signer or self._namespace.account or DEFAULT_ACCOUNT)
         if signer not in (None, principal.account):
             raise BadControlRequest(
                 f"a key of the account {signer} cannot act for the account {principal.account}"
@@ -239,9 +233,7 @@ class Permissions:
 
     def _place_layer(self) -> None:
         # A request that was admitted with a key must meet the layer, even if the key has been forgotten since.
-        is_needed = (
-            self._secrets or self._acting or self.entrance.admitted or self._cluster.node_config.isolated
-        )
+        is_needed = self._secrets or self._acting or self.entrance.admitted or self._judges_all
         self._cluster.layers.set(Place.PERMISSIONS, self.answer if is_needed else None)
 
     def answer(self, following: Handle, request: ApiRequest) -> Awaitable[bytes | ApiError]:
@@ -251,13 +243,13 @@ class Permissions:
             secret = self._secrets.get(request.key)
             return _refuse_key() if secret is None else self._judge(following, request, secret.principal)
         if self._acting and (acting := self._acting.get(_EVERY_ACCOUNT) or self._acting.get(request.account)):
-            shared = (
-                self._cluster.node_config.shared
-            )  # otherwise a table's name means that of the key's account
-            return self._judge(
-                following, request, acting[1] if shared else acting[1].in_account(request.account)
-            )
-        if not self._cluster.node_config.isolated:
+            principal = acting[1]
+            if (
+                self._namespace.region is None
+            ):  # it stands in for the key, and so must be in the account of its tables
+                principal = principal.in_account(self._namespace.account or request.account)
+            return self._judge(following, request, principal)
+        if not self._judges_all:
             if not self._secrets:
                 self._place_layer()
         elif (node := self._node()) is None or node.database.tables.may_have_policies():
@@ -270,10 +262,10 @@ class Permissions:
         from trinamo.permissions.principals import root_of
         from trinamo.server.layers.authorization.authorization import Authorization
 
-        cluster, principal = self._cluster, principal or root_of(request.account)
+        cluster, principal = self._cluster, principal or root_of(self._namespace.account or request.account)
         now = cluster.wall_clock.now()
         refused = partial(self._note_refusal, now, request, principal)
-        judging = Authorization(request, principal, self._find, now, cluster.node_config.shared, refused)
+        judging = Authorization(request, principal, self._find, now, self._namespace, refused)
         try:
             answer = await judging.answer(following)
         except ApiError as error:

@@ -1,0 +1,29 @@
+"""Which table an address means. Authorization and the catalog both ask here, so a policy is evaluated for the table that is used.
+
+`table_address` turns a name or an ARN into an address. A `Namespace` says which of these addresses are the same table.
+"""
+
+from typing import Final, NamedTuple
+
+from trinamo.model.tables.specs import TableAddress
+
+
+class Namespace(NamedTuple):
+    """With an `account`, all accounts have the tables of that one. With a `region`, all Regions have the tables of that one."""
+
+    account: str | None = None
+    region: str | None = None
+
+    def locate(self, address: TableAddress) -> TableAddress:
+        """Return the address of a table in the catalog."""
+        if self.account is None and self.region is None:
+            return address
+        return TableAddress(self.account or address.account, self.region or address.region, address.name)
+
+    def seen_from(self, region: str) -> "Namespace":
+        """Return the namespace as the callers of a Region see it: tables that all Regions share are in theirs."""
+        return self if self.region is None else self._replace(region=region)
+
+
+SEPARATE: Final = Namespace()
+"""As on AWS, each account has its own tables in each Region."""
