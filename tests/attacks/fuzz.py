@@ -40,7 +40,8 @@ from gateway.http.raw_client import AUTHORIZATION, WALL_START, TrioClock, post
 from gateway.http.test_control import Recorder
 from trinamo.base import WireError
 from trinamo.gateway.connections import ConnectionServer
-from trinamo.gateway.control_routes import ControlPolicy, ControlRouter
+from trinamo.gateway.control_router import ControlPolicy, ControlRouter
+from trinamo.gateway.control_routes import ControlRequest, RouteTable
 from trinamo.gateway.dispatcher import Dispatcher
 from trinamo.gateway.http import Admission, ApiRequest, HttpServer
 from trinamo.gateway.http.protocol import DYNAMODB, FAST_OPERATIONS
@@ -224,8 +225,8 @@ class Clock(TrioClock):
 class Control(Recorder):
     """Performs control requests without effect."""
 
-    async def fault(self, body: dict[str, Any]) -> dict[str, Any]:
-        return body
+    async def fault(self, request: ControlRequest) -> dict[str, Any]:
+        return request.parameters
 
 
 async def answer(request: ApiRequest) -> bytes:
@@ -243,7 +244,7 @@ class Readers:
         for keys in (None, KEYS):
             admission = Admission(clock, credentials=keys)
             policy = ControlPolicy(token="token", authenticate=admission.authenticate if keys else None)
-            router = ControlRouter(self._control, policy, lambda: self._http[0].statistics())
+            router = ControlRouter(RouteTable(self._control), policy)
             self._http.append(HttpServer(clock, rng, admission, answer, router.answer))
             self._calls.append(CallServer(clock, rng, Dispatcher(answer), credentials=keys))
         self.kinds: dict[str, Callable[[random.Random], Awaitable[None]]] = {

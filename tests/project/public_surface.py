@@ -4,8 +4,6 @@
 
 A line is a name, for a function with its parameters: `Table.get(key, *, consistent=)`, where `=` marks a default. Commands have
 their arguments in the same form. A name has a line for each signature that it ever had, and must still accept the calls of all.
-
-The surface is found by introspection alone, so this also runs against the code of an earlier release.
 """
 
 import ast
@@ -23,6 +21,7 @@ from unittest.mock import Mock
 
 import click
 import pytest
+import trio
 
 RECORD = Path(__file__).with_suffix(".txt")
 PACKAGES = ("trinamo.client", "trinamo.testing")
@@ -209,13 +208,32 @@ def _command(path: str, command: click.Command) -> Iterator[str]:
             yield from _command(f"{path} {name}", subcommand)
 
 
+_EXAMPLES = {
+    "faults/{id}": "faults/f1",
+    "nodes/{id}": "nodes/n4",
+    "requests/{id}": "requests/7",
+    "snapshot/{id}": "snapshot/s1",
+}
+"""The lines of these routes were recorded with a value for their parameter."""
+
+
+def control_routes() -> list[Any]:
+    """Return the table of routes that a server has."""
+    from trinamo.gateway.control_router import ControlPolicy
+    from trinamo.server.config import Config
+    from trinamo.server.launch.clusters import open_cluster
+    from trinamo.server.service.control_api import make_router
+
+    async def read() -> list[Any]:
+        return list(make_router(open_cluster(Config()), ControlPolicy(), Mock()).routes)
+
+    return trio.run(read)
+
+
 def _routes() -> Iterator[str]:
-    """Yield the control requests, as the table in the docstring of their module lists them, and the verbs of faults."""
-    control = importlib.import_module("trinamo.gateway.control_routes")
-    for method, path in re.findall(
-        r"^\| (GET|POST|DELETE) +(/_trinamo/\S+)", control.__doc__ or "", re.MULTILINE
-    ):
-        yield f"{method} {path}"
+    """Yield the control requests and the verbs of faults."""
+    for route in control_routes():
+        yield f"{route.method} /_trinamo/{_EXAMPLES.get(route.path, route.path)}"
     for name, verb in importlib.import_module("trinamo.faults.verbs").VERBS.items():
         yield f"fault {name}"
         yield from (f"fault {name} takes {field}" for field in verb.fields)

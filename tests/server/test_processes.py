@@ -15,7 +15,8 @@ from gateway.http.raw_client import parse
 from trinamo.base import NodeId, PartitionId
 from trinamo.cluster.records import NodeRecord, Topology
 from trinamo.gateway.connections import ServerStatistics
-from trinamo.gateway.control_routes import BadControlRequest, ControlPolicy, ControlRouter
+from trinamo.gateway.control_router import ControlPolicy, ControlRouter
+from trinamo.gateway.control_routes import BadControlRequest, Signer
 from trinamo.gateway.http.request_log import ENTRIES_MAX, RequestLog, Subject
 from trinamo.lsm import MemoryStorage
 from trinamo.model.requests.errors import ApiError
@@ -44,10 +45,10 @@ class Process:
 
     async def view(self, name: str) -> dict[str, Any]:
         """Do what `GET /_trinamo/<name>` does in this process."""
-        return await self.router.perform_anywhere("GET", name, {})
+        return await self.router.perform("GET", name, {})
 
     async def change(self, name: str, method: str = "POST", **body: Any) -> dict[str, Any]:
-        return await self.router.perform_anywhere(method, name, body)
+        return await self.router.perform(method, name, body)
 
 
 def process(node: NodeId, port: TcpPort) -> Process:
@@ -134,12 +135,9 @@ async def test_any_process_shows_the_requests_and_the_usage_of_all() -> None:
             await each.cluster.ask("PutItem", {"TableName": "tab", "Item": KEY})
         assert [each["id"] for each in (await show(all_[1], "requests?after=1"))["requests"]] == [2, 3, 4]
         assert [(await show(all_[2], f"requests/{id_}"))["request"]["in"] for id_ in (1, 2, 3)] == [2, 0, 1]
-        own = partial(all_[1].router.perform_anywhere, "GET", "requests")
-        assert [each["id"] for each in (await own({"after": 0, "account": "account 2"}))["requests"]] == [
-            1,
-            4,
-        ]
-        assert await own({"id": 3, "account": "account 2"}) == {}
+        own = partial(all_[1].router.perform, "GET", parameters={}, signer=Signer("account 2"))
+        assert [each["id"] for each in (await own("requests"))["requests"]] == [1, 4]
+        assert await own("requests/3") == {}
         for _ in range(ENTRIES_MAX + 5):
             all_[1].log.add(0.0, Subject("any", "GetItem", "tab"), b"{}", b"{}")
         shown = await show(all_[0], "requests?after=4")

@@ -176,7 +176,7 @@ async def test_a_reset_removes_what_was_created_restored_imported_and_backed_up(
         source = {"S3BucketSource": S3, "InputFormat": "DYNAMODB_JSON", "ClientToken": "t"}
         await cluster.request("ImportTable", {**source, "TableCreationParameters": table("imported")})
         assert (await error_of(cluster, "CreateTable", table("theirs"))).code == "ResourceInUseException"
-        assert [each["name"] for each in (await cluster._cluster.routes["GET", "cluster"]({}))["tables"]] == [
+        assert [each["name"] for each in (await cluster._cluster.routes.perform("GET", "cluster", {}))["tables"]] == [
             "earlier", "imported", "mine", "restored",
         ]  # fmt: skip
         await cluster.reset()

@@ -22,7 +22,7 @@ def render_metrics(
     cluster: Mapping[str, Any],
     usage: Mapping[str, Any] | None = None,
 ) -> bytes:
-    """Return the metrics of HTTP servers, of their requests, of a cluster with this `Control.cluster()`, and of the process.
+    """Return the metrics of HTTP servers, of their requests, of a cluster with this status, and of the process.
 
     `server` has the fields of `ServerStatistics`, and `usage` is the report of `GET /_trinamo/usage`.
     """

@@ -8,7 +8,7 @@ from cluster.clusters import running
 from dynamodb.facts import fact
 from dynamodb.support.regions import EU, NAME, US, global_table
 from trinamo.gateway.connections import ServerStatistics
-from trinamo.gateway.control_routes import ControlPolicy
+from trinamo.gateway.control_router import ControlPolicy
 from trinamo.gateway.http.requests import RequestReader
 from trinamo.server.service.control_api import make_router
 from usage.shop import ORDERS, PLAIN, STREAM, get, item, provisioned, put, read_stream, send

@@ -12,7 +12,7 @@ IA = {"TableClass": "STANDARD_INFREQUENT_ACCESS"}
 
 
 async def cost(cluster, **query):
-    return (await cluster.routes["GET", "usage"](query))["cost"]
+    return (await cluster.routes.perform("GET", "usage", query))["cost"]
 
 
 async def million(cluster):
@@ -151,5 +151,5 @@ async def test_an_expired_item_is_paid_where_its_deletion_is_replicated(autojump
         )
         await million(cluster)
         await cluster.wall_clock.advance(3600)
-        totals = (await cluster.routes["GET", "usage"]({}))["totals"]
+        totals = (await cluster.routes.perform("GET", "usage", {}))["totals"]
         assert (totals["write_units"], totals["replicated_write_units"]) == (0, 1)

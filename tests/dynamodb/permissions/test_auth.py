@@ -66,6 +66,20 @@ def guarded(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
         yield running.url
 
 
+@pytest.fixture(scope="module")
+def operated(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
+    """The same with a control token, which changes of the whole cluster need if there are several accounts."""
+    path: Path = tmp_path_factory.mktemp("auth") / "credentials"
+    path.write_text(CREDENTIALS)
+    with server.serving("--nodes", "1", "--auth", str(path), "--control-token", "token") as running:
+        yield running.url
+
+
+def operate(url: str, name: str, **body: str) -> int:
+    headers = {"Content-Type": "application/json", "Authorization": "Bearer token"}
+    return send(url, json.dumps(body).encode(), headers, path=f"/_trinamo/{name}").status
+
+
 def post(url: str, signed: Signed) -> Answer:
     return send(url, signed.body, signed.headers, path=signed.path)
 
@@ -366,7 +380,7 @@ def test_only_health_needs_no_signature(guarded: str) -> None:
 
 def test_a_signed_control_request_is_performed(guarded: str) -> None:
     json_type = {"Content-Type": "application/json"}
-    signed = LASTING.sign(guarded, "", b'{"account": "333333333333"}', json_type, "/_trinamo/reset")
+    signed = LASTING.sign(guarded, "", b'{"region": "ca-west-1"}', json_type, "/_trinamo/reset")
     assert post(guarded, signed).status == 200
     other = attrs.evolve(signed, body=b"{}")
     assert post(guarded, other).status == 401
@@ -381,13 +395,9 @@ def test_commands_sign_control_requests(guarded: str, monkeypatch: pytest.Monkey
     assert "need a valid signature" in error_of("transactions", "--url", guarded, status=1)
 
 
-def test_advancing_the_clock_does_not_expire_signatures(guarded: str) -> None:
-    json_type = {"Content-Type": "application/json"}
-    assert (
-        post(guarded, LASTING.sign(guarded, "", b'{"advance":"3d"}', json_type, "/_trinamo/clock")).status
-        == 200
-    )
-    assert post(guarded, LASTING.sign(guarded, "ListTables")).status == 200
+def test_advancing_the_clock_does_not_expire_signatures(operated: str) -> None:
+    assert operate(operated, "clock", advance="3d") == 200
+    assert post(operated, LASTING.sign(operated, "ListTables")).status == 200
 
 
 # --- accounts
@@ -444,12 +454,10 @@ def test_an_account_cannot_use_the_table_of_another_by_its_arn(guarded: str) -> 
     assert caught.value.response["Error"]["Message"] == "Requested resource not found"  # not who has one
 
 
-def test_accounts_are_isolated_while_faults_are_injected(guarded: str) -> None:
-    arn = create_table(client(guarded, ONE), "faulty", None)["TableDescription"]["TableArn"]
-    stranger, path = client(guarded, TWO), "/_trinamo/faults"
-    json_type = {"Content-Type": "application/json"}
-    fault = json.dumps({"verb": "throttle", "table": "no.such"}).encode()
-    assert post(guarded, LASTING.sign(guarded, "", fault, json_type, path)).status == 200
+def test_accounts_are_isolated_while_faults_are_injected(operated: str) -> None:
+    arn = create_table(client(operated, ONE), "faulty", None)["TableDescription"]["TableArn"]
+    stranger = client(operated, TWO)
+    assert operate(operated, "faults", verb="throttle", table="no.such") == 200
     with pytest.raises(stranger.exceptions.ClientError, match="AccessDeniedException"):
         stranger.scan(TableName=arn)
 

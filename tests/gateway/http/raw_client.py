@@ -2,7 +2,7 @@
 
 import random
 import zlib
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
 from contextlib import asynccontextmanager
 from typing import Any
 
@@ -12,12 +12,14 @@ import trio
 import trio.testing
 
 from trinamo.console.pages import console_page
-from trinamo.gateway.control_routes import Control, ControlPolicy, ControlRouter
+from trinamo.gateway.control_router import ControlPolicy, ControlRouter
+from trinamo.gateway.control_routes import Route, RouteTable
 from trinamo.gateway.http import Admission, ApiRequest, HttpServer
 from trinamo.gateway.http.request_log import RequestLog
 from trinamo.gateway.http.requests import HttpRequest, RequestReader
 from trinamo.gateway.http.sigv4 import Credentials
 from trinamo.model.requests.errors import ApiError
+from trinamo.server.control.port_routes import request_log_routes, statistics_routes
 
 AUTHORIZATION = (
     "AWS4-HMAC-SHA256 Credential=AKIDEXAMPLE/20261123/eu-west-1/dynamodb/aws4_request,"
@@ -149,7 +151,7 @@ class Site:
 async def running(
     handle: Handle = echo,
     *,
-    control: Control | None = None,
+    control: Iterable[Route] | None = None,
     policy: ControlPolicy | None = None,
     region: str = "us-east-1",
     credentials: Credentials | None = None,
@@ -160,7 +162,9 @@ async def running(
     pages = {"find_page": console_page} if console else {}
     admission = Admission(clock, region=region, credentials=credentials, **pages)
     log = RequestLog(clock)
-    router = control and ControlRouter(control, policy or ControlPolicy(), lambda: server.statistics(), log)
+    routes = RouteTable(control or ())
+    routes.add(*statistics_routes(routes, lambda: server.statistics(), log), *request_log_routes(log))
+    router = control and ControlRouter(routes, policy or ControlPolicy())
     server = HttpServer(
         clock, random.Random(1), admission, handle, router.answer if router else None, request_log=log
     )

@@ -6,10 +6,12 @@ import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
 from gateway.http.raw_client import Response, post, running
-from trinamo.gateway.control_routes import BadControlRequest, ControlPolicy
+from trinamo.gateway.control_router import ControlPolicy
+from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope
 from trinamo.gateway.http.protocol import ApiRequest
 from trinamo.gateway.http.web_pages import WebPolicy
 from trinamo.model.requests.errors import ApiError, throttled
+from trinamo.server.control.status_routes import health_response
 
 HERE = "Host: localhost:8000"
 TYPE = "Content-Type: application/json"
@@ -21,10 +23,10 @@ class Recorder:
     def __init__(self) -> None:
         self.done: list[tuple[str, dict[str, Any]]] = []
 
-    async def health(self) -> dict[str, Any]:
+    async def health(self, _: ControlRequest) -> dict[str, Any]:
         return {"healthy": True}
 
-    async def cluster(self) -> dict[str, Any]:
+    async def cluster(self, _: ControlRequest) -> dict[str, Any]:
         return {
             "nodes": [
                 {"id": "n1", "alive": True, "history_bytes": 7},
@@ -34,11 +36,15 @@ class Recorder:
             "partitions": [{"leader": "n1"}, {"leader": None}],
         }
 
-    async def reset(self, body: dict[str, Any]) -> dict[str, Any]:
-        self.done.append(("reset", body))
+    async def usage(self, _: ControlRequest) -> dict[str, Any]:
         return {}
 
-    async def fault(self, body: dict[str, Any]) -> dict[str, Any]:
+    async def reset(self, request: ControlRequest) -> dict[str, Any]:
+        self.done.append(("reset", request.parameters))
+        return {}
+
+    async def fault(self, request: ControlRequest) -> dict[str, Any]:
+        body = request.parameters
         if body.get("verb") != "crash":
             raise BadControlRequest("verb must be crash")
         if "node" not in body:
@@ -46,50 +52,17 @@ class Recorder:
         self.done.append(("fault", body))
         return {"crashed": body["node"]}
 
-    async def take_snapshot(self, body: dict[str, Any]) -> dict[str, Any]:
-        self.done.append(("snapshot", body))
-        return {"id": "s1"}
+    async def remove(self, request: ControlRequest) -> dict[str, Any]:
+        return dict(request.path)
 
-    async def restore_snapshot(self, body: dict[str, Any]) -> dict[str, Any]:
-        self.done.append(("restore", body))
-        return {}
-
-    async def split(self, body: dict[str, Any]) -> dict[str, Any]:
-        self.done.append(("split", body))
-        return {}
-
-    async def add_node(self, body: dict[str, Any]) -> dict[str, Any]:
-        self.done.append(("add node", body))
-        return {"node": "n4"}
-
-    async def remove_node(self, name: str) -> dict[str, Any]:
-        self.done.append(("remove node", {"node": name}))
-        return {}
-
-    async def fault_view(self) -> dict[str, Any]:
-        return {"faults": []}
-
-    async def remove_fault(self, id_: str | None) -> dict[str, Any]:
-        self.done.append(("remove", {"id": id_}))
-        return {"removed": id_}
-
-    async def trigger_view(self) -> dict[str, Any]:
-        return {"triggers": []}
-
-    async def transaction_view(self) -> dict[str, Any]:
-        return {"count": 0, "transactions": []}
-
-    async def backup_view(self, query: dict[str, Any]) -> dict[str, Any]:
-        return query
-
-    past_view = change_view = backup_view
-
-    async def clock_view(self) -> dict[str, Any]:
-        return {"offset_s": 0.0}
-
-    async def advance_clock(self, body: dict[str, Any]) -> dict[str, Any]:
-        self.done.append(("clock", body))
-        return body
+    def __iter__(self):
+        yield Route("GET", "health", self.health, Scope.PUBLIC, respond=health_response)
+        yield Route("GET", "cluster", self.cluster, Scope.OWN_ACCOUNT)
+        yield Route("GET", "usage", self.usage, Scope.OWN_ACCOUNT)
+        yield Route("POST", "reset", self.reset, Scope.OWN_ACCOUNT)
+        yield Route("POST", "faults", self.fault, Scope.WHOLE_CLUSTER)
+        yield Route("DELETE", "faults/{id}", self.remove, Scope.WHOLE_CLUSTER)
+        yield Route("DELETE", "boxes/{box}/keys/{key}", self.remove, Scope.OWN_ACCOUNT)
 
 
 def raw(method: str, path: str, *lines: str, body: bytes = b"") -> bytes:
@@ -126,13 +99,15 @@ async def look(method: str, path: str, *lines: str) -> Response:
 
 async def test_reading_needs_no_token() -> None:
     assert (await look("GET", "/_trinamo/health")).json == {"healthy": True}
-    assert (await look("GET", "/_trinamo/cluster?pretty")).json == await Recorder().cluster()
+    assert (await look("GET", "/_trinamo/cluster?pretty")).json == await Recorder().cluster(
+        ControlRequest({})
+    )
     assert (await look("GET", "/_trinamo/health", "Origin: https://example.com")).status == 200
 
 
 async def test_a_failing_cluster_answers_503_and_tells_strangers_no_names() -> None:
     class Failing(Recorder):
-        async def health(self) -> dict[str, Any]:
+        async def health(self, _: ControlRequest) -> dict[str, Any]:
             return {"status": "failing", "problems": ["table orders: there is no leader"]}
 
     known = await ask(raw("GET", "/_trinamo/health"), Failing(), ControlPolicy())
@@ -207,6 +182,11 @@ async def test_a_change_gets_the_body_of_its_request() -> None:
     assert recorder.done == [("fault", {"verb": "crash", "node": "n2"})]
 
 
+async def test_a_route_gets_the_parameters_in_its_path() -> None:
+    response = await look("DELETE", "/_trinamo/boxes/a%2Fb/keys/%C3%A4", HERE, TYPE)
+    assert response.json == {"box": "a/b", "key": "ä"}
+
+
 async def test_an_empty_body_is_an_empty_object() -> None:
     assert (await change(HERE, TYPE, body=b"")).status == 200
 
@@ -217,6 +197,9 @@ async def test_an_empty_body_is_an_empty_object() -> None:
         ("GET", "/_trinamo/", 404),
         ("GET", "/_trinamo/nothing", 404),
         ("POST", "/_trinamo/nothing", 404),
+        ("DELETE", "/_trinamo/faults/", 404),
+        ("DELETE", "/_trinamo/faults/f1/more", 404),
+        ("GET", "/_trinamo/faults/f1", 405),
         ("POST", "/_trinamo/health", 405),
         ("DELETE", "/_trinamo/cluster", 405),
         ("GET", "/_trinamo/reset", 405),

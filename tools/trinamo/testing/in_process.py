@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING, Any, Literal, Unpack
 
 import trio
 
-from trinamo.gateway.control_routes import BadControlRequest, ControlPolicy
+from trinamo.gateway.control_router import ControlPolicy
+from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.gateway.dispatcher import Dispatcher
 from trinamo.gateway.http import HttpServer, ReplyDropped
 from trinamo.gateway.http.protocol import Admission

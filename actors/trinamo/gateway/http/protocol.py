@@ -11,7 +11,7 @@ Checks, in the order of the service:
 6. there is a body, and it is an object (SerializationException as in 3).
 
 The result is an `ApiRequest`, whose parameters are checked by the operation. Requests under `/_trinamo/` are handled by
-`trinamo.gateway.control_routes`.
+`trinamo.gateway.control_router`.
 
 A PutItem of 566 bytes takes 2.3 µs, of which JSON takes 1.2. The Authorization headers of a client differ only in the
 signature, so the account and region of the rest are cached.

@@ -70,7 +70,7 @@ from trinamo.world import Clock, Random
 from trinamo.world.stream import FeedingStream
 
 AnswerControl = Callable[[HttpRequest], Awaitable[Answer]]
-"""Answers a request under `/_trinamo/`: `trinamo.gateway.control_routes.ControlRouter.answer`."""
+"""Answers a request under `/_trinamo/`: `trinamo.gateway.control_router.ControlRouter.answer`."""
 
 SEND_SIZE: Final = 262_144  # answers to pipelined requests are sent when they have this size
 DRAIN_SIZE_MAX: Final = 4 * 16 * 1024 * 1024

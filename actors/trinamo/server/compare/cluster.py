@@ -4,7 +4,7 @@ from pathlib import Path
 
 import trio
 
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_routes import BadControlRequest, ControlRequest
 from trinamo.server.compare.comparison import Comparison, Local
 from trinamo.server.compare.differences import Differences, report
 from trinamo.server.compare.mirror import Mirror
@@ -29,8 +29,8 @@ class ComparedCluster(Cluster):
         self.differences = Differences(self._remote.target, {"wording": config.wording})
         self.reports_at_end = True
         self.snapshots = _MirroredSnapshots(self)
-        self.routes["GET", "differences"] = self._show
-        self.routes["GET", "cluster"] = self._status
+        self.routes.replace("GET", "differences", self._show)
+        self.routes.replace("GET", "cluster", self._status)
         self.mirror: Mirror
         self.comparison: Comparison
 
@@ -57,11 +57,12 @@ class ComparedCluster(Cluster):
             self.comparison.reads.clear()
             await self.mirror.reset()
 
-    async def _status(self, _: Tree) -> Tree:
+    async def _status(self, _: ControlRequest) -> Tree:
         count = len(self.differences.show()["differences"])
         return cluster_status(self) | {"compare": self.mirror.engine.show() | {"differences": count}}
 
-    async def _show(self, query: Tree) -> Tree:
+    async def _show(self, request: ControlRequest) -> Tree:
+        query = request.parameters
         if "file" not in query:
             return self.differences.show()
         number = query["file"]

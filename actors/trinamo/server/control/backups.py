@@ -1,22 +1,27 @@
 """`GET /_trinamo/backups`: the backups, and the progress of backups and restores."""
 
-from collections.abc import Mapping
+from functools import partial
 from typing import Any
 
 from trinamo.base import OperatingError
 from trinamo.cluster import TableRecord
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope, Tree
 from trinamo.node.node import Node
 from trinamo.partition.messages.requests import CountItems
 from trinamo.server.control.live_cluster import LiveCluster, live_node
 from trinamo.server.control.snapshots import tables_of
 
 
-async def show_backups(cluster: LiveCluster, query: Mapping[str, str]) -> dict[str, Any]:
+def backup_routes(cluster: LiveCluster) -> list[Route]:
+    return [Route("GET", "backups", partial(_show, cluster), Scope.OWN_ACCOUNT, "the list of backups")]
+
+
+async def _show(cluster: LiveCluster, request: ControlRequest) -> Tree:
     """Return all backups and copies in progress, or those of an `account` and a `region`. Raises `BadControlRequest`.
 
     The answer names both, because with `--shared` they are others than those of the query.
     """
+    query = request.parameters
     if query.keys() - {"account", "region"}:
         raise BadControlRequest("backups takes only an account and a region")
     node = live_node(cluster)

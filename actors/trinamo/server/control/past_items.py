@@ -4,8 +4,9 @@ Both read the histories of the partitions, and copy nothing. Their parameters ar
 """
 
 import math
-from collections.abc import Iterator, Mapping
+from collections.abc import Awaitable, Callable, Iterator, Mapping
 from contextlib import contextmanager
+from functools import partial
 from typing import Any, Final
 
 import orjson
@@ -14,13 +15,13 @@ from trinamo.base import OperatingError
 from trinamo.cluster import TableRecord
 from trinamo.cluster.past import HistoryBounds, Past, PastItem, moment_of, read_bounds
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope, Signer, Tree
 from trinamo.gateway.database import StoredItem, Table, Unread
 from trinamo.model.backups.backup_errors import ambiguous_time
 from trinamo.model.backups.backups import Window
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.keys import encode_key_parameter
-from trinamo.model.tables.specs import table_address
+from trinamo.model.tables.specs import TableAddress, table_address
 from trinamo.model.values.items import decode_item
 from trinamo.model.values.validation import read_attributes
 from trinamo.node.node import Node
@@ -35,9 +36,30 @@ INTERVALS: Final = 200  # into which `changes` divides its period
 ITEM_CHANGES_MAX: Final = 100
 
 Query = Mapping[str, str]
+Authorize = Callable[[Signer, str, str, Tree], Awaitable[None]]
+"""Raises `ApiError` if policies deny a signer an operation in a Region, with these parameters."""
 
 
-async def show_past(cluster: LiveCluster, region: str, query: Query) -> dict[str, Any]:
+def past_routes(cluster: LiveCluster, region: str, authorize: Authorize) -> list[Route]:
+    async def guarded(
+        show: Callable[[LiveCluster, str, Query], Awaitable[Tree]], request: ControlRequest
+    ) -> Tree:
+        """The signer must be allowed to read the same items as they are now."""
+        query = request.parameters
+        if request.signer is not None and "table" in query:
+            operation, key = ("GetItem", {"Key": _key(query)}) if "key" in query else ("Scan", {})
+            with _one_line():
+                _address(live_node(cluster), region, query)
+                await authorize(request.signer, region, operation, {"TableName": query["table"], **key})
+        return await show(cluster, region, query)
+
+    return [
+        Route("GET", "past", partial(guarded, _show_past), Scope.OWN_ACCOUNT, "reading the past"),
+        Route("GET", "changes", partial(guarded, _show_changes), Scope.OWN_ACCOUNT, "reading the past"),
+    ]
+
+
+async def _show_past(cluster: LiveCluster, region: str, query: Query) -> Tree:
     """Return a page of items, each as it was at a time and as it is. Raises `BadControlRequest`."""
     _check_names("past", query, "at", "key", "changed", "after")
     with _one_line():
@@ -65,7 +87,7 @@ async def show_past(cluster: LiveCluster, region: str, query: Query) -> dict[str
     return {"at": at, "items": items, "next": following and following.hex()}
 
 
-async def show_changes(cluster: LiveCluster, region: str, query: Query) -> dict[str, Any]:
+async def _show_changes(cluster: LiveCluster, region: str, query: Query) -> Tree:
     """Return the window of a table, and the times at which it or one item has changed. Raises `BadControlRequest`."""
     _check_names("changes", query, "since", "key")
     with _one_line():
@@ -95,14 +117,8 @@ class _Source:
 
     @classmethod
     async def find(cls, node: Node, region: str, query: Query) -> "_Source":
-        """Return the table of a query. If that has an `account`, the table must belong to it."""
-        backups, account = node.database.backups, query.get("account")
-        address = table_address(query["table"], account or DEFAULT_ACCOUNT, region)
-        if account is not None and backups.namespace(account, region) != backups.namespace(
-            address.account, region
-        ):
-            raise BadControlRequest("the table belongs to another account")
-        window = (await backups.describe_recovery(address)).window
+        address = _address(node, region, query)
+        window = (await node.database.backups.describe_recovery(address)).window
         table = await node.database.tables.get(address)
         routes = node.view.routes.get(table.table_id)
         if window is None or routes is None or routes.record.history_since_us is None:
@@ -137,13 +153,7 @@ class _Source:
                 return bytes.fromhex(query.get("after", "")), b""
             except ValueError:
                 raise BadControlRequest("after must be the next of an earlier answer") from None
-        try:
-            key = orjson.loads(query["key"])
-        except orjson.JSONDecodeError:
-            key = None
-        if not isinstance(key, dict) or not all(isinstance(value, dict) for value in key.values()):
-            raise BadControlRequest('the key must be in DynamoDB\'s JSON, such as {"id": {"S": "text"}}')
-        read = read_attributes(key)
+        read = read_attributes(_key(query))
         if read.error is not None:
             raise BadControlRequest(read.error.text)
         start = encode_key_parameter(self._table.spec.keys, read.tree)
@@ -180,6 +190,25 @@ class _Source:
         return list(first.values())
 
 
+def _address(node: Node, region: str, query: Query) -> TableAddress:
+    """Return the table of a query. If that has an `account`, the table must belong to it."""
+    namespace, account = node.database.backups.namespace, query.get("account")
+    address = table_address(query["table"], account or DEFAULT_ACCOUNT, region)
+    if account is not None and namespace(account, region) != namespace(address.account, region):
+        raise BadControlRequest("the table belongs to another account")
+    return address
+
+
+def _key(query: Query) -> Tree:
+    try:
+        key = orjson.loads(query["key"])
+    except orjson.JSONDecodeError:
+        key = None
+    if not isinstance(key, dict) or not all(isinstance(value, dict) for value in key.values()):
+        raise BadControlRequest('the key must be in DynamoDB\'s JSON, such as {"id": {"S": "text"}}')
+    return key
+
+
 def _check_names(route: str, query: Query, *optional: str) -> None:
     if "table" not in query or query.keys() - {"table", "account", *optional}:
         raise BadControlRequest(f"{route} takes ?table=orders, and optionally {', '.join(optional)}")
@@ -200,6 +229,8 @@ def _one_line() -> Iterator[None]:
     try:
         yield
     except ApiError as error:
-        raise BadControlRequest(error.message or error.code) from error
+        raise BadControlRequest(
+            error.message or (error.members or {}).get("Message") or error.code
+        ) from error
     except OperatingError as error:
         raise BadControlRequest(f"the past cannot be read: {error}") from error

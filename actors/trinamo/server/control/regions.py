@@ -10,7 +10,7 @@ from trinamo.cluster.global_tables import journal_of, members_of, witness_of
 from trinamo.cluster.tasks import for_each
 from trinamo.faults import Fault
 from trinamo.faults.regions import RegionFaults
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope, Tree
 from trinamo.model.tables.keys import decode_key
 from trinamo.model.tables.specs import TableStatus
 from trinamo.model.values.items import decode_item
@@ -24,6 +24,13 @@ LOST_SHOWN: Final = 20
 
 States = dict[str, list[ReplicationState]]
 """The states of the partitions that have answered, by the Region of their table."""
+
+
+def region_routes(cluster: LiveCluster) -> list[Route]:
+    async def show(request: ControlRequest) -> Tree:
+        return await show_regions(cluster, request.parameters)
+
+    return [Route("GET", "regions", show, Scope.OWN_ACCOUNT, "the list of global tables")]
 
 
 async def show_regions(cluster: LiveCluster, query: dict[str, Any]) -> dict[str, Any]:

@@ -157,14 +157,21 @@ class Snapshots:
     async def require(self, id_: str) -> None:
         """Raise `BadControlRequest` if no process has this snapshot."""
         if id_ not in self._snapshots and not any(await elsewhere(self._cluster, "find snapshot", id=id_)):
-            raise _no_snapshot(id_)
+            raise no_snapshot(id_)
+
+    async def is_of(self, id_: str, account: str) -> bool:
+        """Whether there is such a snapshot, and it has only the tables of this account."""
+        if id_ in self._snapshots:
+            return self._snapshots[id_].account == account
+        found = await elsewhere(self._cluster, "find snapshot", id=id_)
+        return any(each["account"] == account for each in found if each)
 
     async def _fetch(self, id_: str) -> _Snapshot:
         """Return a temporary copy of a snapshot of another process. Raises `BadControlRequest` or an `OperatingError`."""
         processes = self._cluster.processes
         found = next(filter(None, await elsewhere(self._cluster, "find snapshot", id=id_)), None)
         if processes is None or found is None:
-            raise _no_snapshot(id_)
+            raise no_snapshot(id_)
         spool = Spool(self._directory)
         while spool.end < found["end"]:
             spool.append(await processes.call(found["node"], "read snapshot", id=id_, position=spool.end))
@@ -193,13 +200,18 @@ class Snapshots:
     def read(self, id_: str, position: int) -> bytes:
         """Return one record of a snapshot's spool, for another process. Raises `BadControlRequest`."""
         if id_ not in self._snapshots:
-            raise _no_snapshot(id_)
+            raise no_snapshot(id_)
         spool = self._snapshots[id_].spool
         return next(spool.read(position, spool.end))
 
     def remove(self, id_: str) -> None:
         """Remove a snapshot of this process, if it still exists."""
         self._snapshots.pop(id_, None)
+
+    def remove_of(self, account: str) -> None:
+        """Remove the snapshots of this process that have only the tables of an account."""
+        for id_ in [id_ for id_, each in self._snapshots.items() if each.account == account]:
+            self.remove(id_)
 
     def clear(self) -> None:
         """Remove all snapshots of this process."""
@@ -211,7 +223,7 @@ class Snapshots:
         await elsewhere(self._cluster, "clear snapshots")
 
 
-def _no_snapshot(id_: str) -> BadControlRequest:
+def no_snapshot(id_: str) -> BadControlRequest:
     return BadControlRequest(f"there is no snapshot {id_!r}")
 
 

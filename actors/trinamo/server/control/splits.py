@@ -1,11 +1,12 @@
 """Splits a partition of a table or of a global index when the user asks for it."""
 
 from collections.abc import Sequence
+from functools import partial
 from typing import Any, Final
 
 from trinamo.base import OperatingError
 from trinamo.cluster import PartitionRecord
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope, Tree
 from trinamo.model.indexes.global_index_keys import partition_prefix_of
 from trinamo.model.indexes.indexes import IndexKey, make_partitioned_index
 from trinamo.model.requests.errors import ApiError
@@ -17,6 +18,33 @@ from trinamo.server.control.live_cluster import LiveCluster, live_node
 from trinamo.supervisor.splits.split_points import find_split_key
 
 CHECK_S: Final = 0.5
+_MEMBERS: Final = ("table", "key", "index", "region")
+
+
+def split_routes(cluster: LiveCluster) -> list[Route]:
+    return [Route("POST", "split", partial(_split, cluster), Scope.OWN_ACCOUNT, "a split")]
+
+
+async def _split(cluster: LiveCluster, request: ControlRequest) -> Tree:
+    body = request.parameters
+    table, key, index, region = map(body.get, _MEMBERS)
+    if (
+        not isinstance(table, str)
+        or not isinstance(key, dict | None)
+        or not isinstance(index, str | None)
+        or not isinstance(region, str | None)
+        or body.keys() - _MEMBERS
+    ):
+        raise BadControlRequest(
+            'split takes {"table": "orders"}, and optionally a "key", an "index" and a "region"'
+        )
+    partitions = await split_table(cluster, table, key, index, region, request.confined_to)
+    return {
+        "partitions": [
+            {"id": each.partition, "range": [each.start.hex(), each.end.hex()], "replicas": each.replicas}
+            for each in partitions
+        ]
+    }
 
 
 async def split_table(
@@ -25,16 +53,17 @@ async def split_table(
     key: dict[str, Any] | None = None,
     index: str | None = None,
     region: str | None = None,
+    account: str | None = None,
 ) -> list[PartitionRecord]:
     """Split the partition with `key` before that key, or else the largest partition in the middle.
 
-    It is a partition of the table, or of its global index `index`. `region` chooses among tables of that name.
+    It is a partition of the table, or of its global index `index`. `region` and `account` choose among tables of that name.
     Returns both parts when the split is complete. Raises
     `BadControlRequest`.
     """
     node = live_node(cluster)
     named = (each for each in node.view.tables.values() if each.spec.name == table and each.is_visible)
-    named = (each for each in named if region or not each.is_journal)
+    named = (each for each in named if (region or not each.is_journal) and account in (None, each.owner))
     record = next((each for each in named if node.config.shared or region in (None, each.region)), None)
     if record is None:
         raise BadControlRequest(f"there is no table {table!r}" + (f" in {region}" if region else ""))

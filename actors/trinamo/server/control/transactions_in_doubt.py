@@ -5,12 +5,13 @@ milliseconds. If it takes seconds, the coordinator has failed, or partitions can
 """
 
 from collections import Counter
-from typing import Any, Final
+from typing import Final
 
 import attrs
 
 from trinamo.base import OperatingError, PartitionId
 from trinamo.cluster.tasks import for_each
+from trinamo.gateway.control_routes import ControlRequest, Route, Scope, Tree
 from trinamo.server.control.live_cluster import LiveCluster, everywhere, live_node
 
 SHOWN_MAX: Final = 100
@@ -33,8 +34,15 @@ class _InDoubt:
         return int.from_bytes(self.id[:8]) / 1e6
 
 
-async def transactions_in_doubt(cluster: LiveCluster) -> dict[str, Any]:
-    """Return the number of transactions in doubt, and the oldest `SHOWN_MAX`, as a tree for JSON."""
+def transaction_routes(cluster: LiveCluster) -> list[Route]:
+    async def show(request: ControlRequest) -> Tree:
+        return await transactions_in_doubt(cluster, request.confined_to)
+
+    return [Route("GET", "transactions", show, Scope.OWN_ACCOUNT, "the list of locks")]
+
+
+async def transactions_in_doubt(cluster: LiveCluster, account: str | None = None) -> Tree:
+    """Return the number of transactions in doubt, and the oldest `SHOWN_MAX`. `account` selects the tables."""
     if not cluster.nodes:
         return {"count": 0, "transactions": []}
     node = live_node(cluster)
@@ -46,8 +54,8 @@ async def transactions_in_doubt(cluster: LiveCluster) -> dict[str, Any]:
                 newest[partition] = applied, locked
     for partition, (_, locked) in newest.items():
         table = node.view.tables_of.get(partition)
-        if table is None:
-            continue  # it was deleted
+        if table is None or account not in (None, table.owner):
+            continue  # it was deleted, or is not to be shown
         for id_, ledger_key, count in locked:
             transaction = found.setdefault(id_, _InDoubt(id_, ledger_key))
             transaction.tables[table.spec.name] += count

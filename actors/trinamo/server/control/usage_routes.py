@@ -1,8 +1,8 @@
 """The control requests `/_trinamo/usage`: the report, recordings, and clearing (docs/usage.md)."""
 
-from typing import Any, Final
+from typing import Final
 
-from trinamo.gateway.control_routes import SIGNER, Act, BadControlRequest
+from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope, Tree
 from trinamo.server.control.usage import ClusterUsage
 from trinamo.usage.costs import RUNS, RUNS_MAX
 from trinamo.usage.meter import RECORDINGS_MAX
@@ -11,20 +11,20 @@ from trinamo.usage.snapshot import PARTS
 _PARAMETERS: Final = ("table", "account", "region", "runs", "series", "recording")
 _NAME_SIZE_MAX: Final = 64
 
-Tree = dict[str, Any]
 
-
-def usage_routes(usage: ClusterUsage, *, shared: bool) -> dict[tuple[str, str], Act]:
+def usage_routes(usage: ClusterUsage, *, shared: bool) -> list[Route]:
     """In a `shared` cluster all accounts and Regions have the same tables, and so the same usage."""
 
-    async def show(query: Tree) -> Tree:
+    async def show(request: ControlRequest) -> Tree:
+        query = request.parameters
         for name in query:
             if name not in _PARAMETERS:
                 raise BadControlRequest(f"usage takes {', '.join(_PARAMETERS)}, not {name!r}")
-        runs, recording = _runs(query.get("runs", str(RUNS))), query.get("recording")
+        runs = _runs(query.get("runs", str(RUNS)))
+        recording = _recording(request, query["recording"]) if "recording" in query else None
         if recording is not None and not usage.meter.is_recording(recording):
             raise BadControlRequest(
-                f"there is no recording {recording!r}; only the last {RECORDINGS_MAX} are kept"
+                f"there is no recording {query['recording']!r}; only the last {RECORDINGS_MAX} are kept"
             )
         selection = {name: query.get(name) for name in (("table",) if shared else _PARAMETERS[:3])}
         series = query.get("series", "0") not in ("0", "false")
@@ -33,25 +33,33 @@ def usage_routes(usage: ClusterUsage, *, shared: bool) -> dict[tuple[str, str], 
         snapshot = await usage.snapshot(parts, recording=recording, **selection)
         return usage.report(snapshot, runs=runs, series=series, **selection)
 
-    async def record(body: Tree) -> Tree:
-        body.pop(SIGNER, None)  # a recording has all accounts, and each reads its own
+    async def record(request: ControlRequest) -> Tree:
+        body = request.parameters
         name = next(iter(body.values()), None)
         if list(body) not in (["begin"], ["end"]) or not (
             isinstance(name, str) and 0 < len(name) <= _NAME_SIZE_MAX
         ):
             raise BadControlRequest('usage takes {"begin": "NAME"} or {"end": "NAME"}, for a recording')
         await usage.wait_for_replication()
-        await usage.record_everywhere(body)
+        await usage.record_everywhere(dict.fromkeys(body, _recording(request, name)))
         return {}
 
-    async def clear(body: Tree) -> Tree:
-        account = body.pop(SIGNER, None)
-        if body:
+    async def clear(request: ControlRequest) -> Tree:
+        if body := request.parameters:
             raise BadControlRequest(f"usage is cleared with {{}}, not {next(iter(body))!r}")
-        await usage.clear(None if shared else account, keep_load=True)
+        await usage.clear(None if shared else request.account, keep_load=True)
         return {}
 
-    return {("GET", "usage"): show, ("POST", "usage"): record, ("DELETE", "usage"): clear}
+    return [
+        Route("GET", "usage", show, Scope.OWN_ACCOUNT),
+        Route("POST", "usage", record, Scope.OWN_ACCOUNT),
+        Route("DELETE", "usage", clear, Scope.OWN_ACCOUNT),
+    ]
+
+
+def _recording(request: ControlRequest, name: str) -> str:
+    """Return the name of a recording in the meter. An account cannot end or restart those of others."""
+    return name if request.confined_to is None else f"{request.confined_to}/{name}"
 
 
 def _runs(text: str) -> int:

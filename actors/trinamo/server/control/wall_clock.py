@@ -6,7 +6,7 @@ from typing import Any, Final
 
 from trinamo.base import OperatingError, PartitionId
 from trinamo.base.log import Logger
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope, Tree
 from trinamo.model.streams.streams import RETENTION_S
 from trinamo.server.control.live_cluster import LiveCluster, everywhere, live_node
 from trinamo.world import move_on_at
@@ -82,6 +82,21 @@ class WallClock:
             if record.expiry is not None and record.is_visible:
                 yield from (route.partition for route in record.partitions)
                 yield from (split.partition.partition for split in record.splits)
+
+
+def clock_routes(clock: WallClock) -> list[Route]:
+    async def show(_: ControlRequest) -> Tree:
+        return {"offset_s": clock.offset_s}
+
+    async def advance(request: ControlRequest) -> Tree:
+        if list(request.parameters) != ["advance"]:
+            raise BadControlRequest('the clock takes {"advance": "3d"}, or a number of seconds')
+        return {"offset_s": await clock.advance(parse_duration(request.parameters["advance"]))}
+
+    return [
+        Route("GET", "clock", show, Scope.OWN_ACCOUNT, "the clock"),
+        Route("POST", "clock", advance, Scope.WHOLE_CLUSTER, "the clock"),
+    ]
 
 
 def parse_duration(value: Any) -> float:

@@ -76,6 +76,15 @@ def read_credentials(path: Path) -> Credentials:
     return found
 
 
+def accounts_of(keys: Credentials) -> set[str]:
+    """Return the accounts that have keys."""
+    return {
+        secret.principal.account if isinstance(secret, PrincipalSecret) else caller.account
+        for key, secret in keys.items()
+        if (caller := caller_of(key, DEFAULT_REGION)) is not None
+    }
+
+
 def _check_spelling(path: Path, profile: str, settings: Mapping[str, str]) -> None:
     """Refuse what may be meant as a policy. Ignoring it would leave a key that may do everything."""
     where = f"{path}: profile {profile}"

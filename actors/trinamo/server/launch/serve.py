@@ -24,7 +24,7 @@ from trinamo.base import StorageDamaged, StorageError
 from trinamo.base.log import Logger, load_structlog
 from trinamo.console.pages import console_page
 from trinamo.gateway.connections import CONNECTIONS_MAX
-from trinamo.gateway.control_routes import ControlPolicy
+from trinamo.gateway.control_router import ControlPolicy
 from trinamo.gateway.dispatcher import Dispatcher
 from trinamo.gateway.http import Admission, HttpServer
 from trinamo.gateway.http.request_log import Observe, RequestLog
@@ -155,7 +155,7 @@ async def _run(
         entrance=entrance,
     )
     if credentials is not None:
-        policy = attrs.evolve(policy, authenticate=admission.authenticate)
+        policy = with_signatures(policy, config, admission, credentials)
     request_log = RequestLog(cluster.clock, service.observe)
     control = make_router(cluster, policy, lambda: server.statistics(), request_log)
     budget = MemoryBudget(cluster.clock, config.memory)
@@ -343,6 +343,16 @@ def control_policy(
         listener.exposed,
     )
     return ControlPolicy(web, token, listener.exposed)
+
+
+def with_signatures(
+    policy: ControlPolicy, config: Config, admission: Admission, keys: Credentials
+) -> ControlPolicy:
+    """Return the policy for a server with the keys of `--auth`."""
+    from trinamo.server.launch.credentials import accounts_of
+
+    one_owner = config.shared or len(accounts_of(keys)) == 1
+    return attrs.evolve(policy, authenticate=admission.authenticate, one_owner=one_owner)
 
 
 def single_cause(error: BaseException) -> BaseException:

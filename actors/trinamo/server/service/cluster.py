@@ -17,7 +17,7 @@ from trinamo.cluster.records import Topology
 from trinamo.cluster.topology import with_leaving_node
 from trinamo.faults import InvalidFault
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
-from trinamo.gateway.control_routes import Act, BadControlRequest
+from trinamo.gateway.control_routes import BadControlRequest, RouteTable
 from trinamo.gateway.http.protocol import Handle
 from trinamo.node.kinesis import sink_of
 from trinamo.node.node import Node, NodeConfig
@@ -29,7 +29,6 @@ from trinamo.server.control.live_cluster import everywhere, live_node
 from trinamo.server.control.request_barrier import RequestBarrier
 from trinamo.server.control.snapshots import Snapshots, reset_catalog
 from trinamo.server.control.usage import ClusterUsage
-from trinamo.server.control.usage_routes import usage_routes
 from trinamo.server.control.wall_clock import WallClock
 from trinamo.server.layers.advice.advising import Advising
 from trinamo.server.layers.authorization.permissions import Permissions
@@ -44,6 +43,7 @@ from trinamo.server.nodes.request_router import RequestRouter
 from trinamo.server.nodes.rpc_methods import functions_of_process
 from trinamo.server.nodes.single_node import JoinedNode, LaunchedNode, SingleNode
 from trinamo.server.rpc import Processes
+from trinamo.server.service.control_api import routes_of
 from trinamo.server.triggers.checkpoints import Checkpoints
 from trinamo.server.triggers.shard_reader import TriggerContext
 from trinamo.server.triggers.triggers import Triggers
@@ -120,14 +120,11 @@ class Cluster:
         self.start_fast = self.router.start_fast
         self.handle: Handle = self.layers.handle
         """Answers a request of a client, even if nodes crash meanwhile."""
-        self.routes: dict[tuple[str, str], Act] = {("GET", "regions"): self.show_regions}
-        """The control requests of features (`Routes`)."""
-        self.routes |= usage_routes(self.usage, shared=config.shared)
         self.advising = Advising(self)
         self.permissions = Permissions(
             self, authenticates=config.auth is not None, older_wording=config.wording == "older"
         )
-        self.routes |= self.permissions.routes
+        self.routes = RouteTable(routes_of(self))
         self._nursery: trio.Nursery | None = None
 
     def _deploy(self, single: SingleNode | None, machines: Machines | None) -> Deployment:

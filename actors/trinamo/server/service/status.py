@@ -13,11 +13,13 @@ if TYPE_CHECKING:
     from trinamo.server.service.cluster import Cluster
 
 
-def cluster_status(cluster: "Cluster", others: Iterable[NodeReport] = ()) -> dict[str, Any]:
-    """Return the present status as a tree for JSON. `others` are the reports of other processes."""
+def cluster_status(
+    cluster: "Cluster", others: Iterable[NodeReport] = (), account: str | None = None
+) -> dict[str, Any]:
+    """Return the present status as a tree for JSON. `others` are the reports of other processes. `account` selects tables."""
     view = live_node(cluster).view if cluster.nodes else None
     reports = {report.node: report for report in (*map(report_of, cluster.slots), *others)}
-    known = () if view is None else view.tables.values()
+    known = [] if view is None else [each for each in view.tables.values() if account in (None, each.owner)]
     tables = sorted((record for record in known if _is_listed(record)), key=lambda record: record.catalog_key)
     system = PartitionRecord(SYSTEM_PARTITION, b"", b"", SYSTEM_EPOCH, ())
     found = [reports[node] for node in cluster.node_ids if node in reports]

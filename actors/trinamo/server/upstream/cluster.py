@@ -12,7 +12,7 @@ from trinamo.cluster.records import Topology
 from trinamo.faults import Fault, Kind
 from trinamo.faults.verbs import read_verb
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_routes import BadControlRequest, ControlRequest
 from trinamo.gateway.http.protocol import ApiRequest
 from trinamo.gateway.operations.tables.describe_endpoints import endpoints_of
 from trinamo.gateway.request_faults import Billing
@@ -52,13 +52,9 @@ class UpstreamCluster(Cluster):
         super().__init__(config, clock=clock)
         self.faults = _RequestFaults(self, self._injector)
         self.layers.replace_engine(self._answer)
-        self.routes |= {
-            ("GET", "health"): self._health,
-            ("GET", "cluster"): self._status,
-            ("GET", "transactions"): partial(_refuse, "the list of locks"),
-            ("POST", "split"): partial(_refuse, "a split"),
-            ("POST", "clock"): partial(_refuse, "the clock"),
-        }
+        self.routes.without_nodes = needs_nodes
+        self.routes.replace("GET", "health", self._health)
+        self.routes.replace("GET", "cluster", self._status)
         self._engine: RemoteEngine
         self._billing: dict[str, Billing] = {}
         self._history = WriteLog()
@@ -152,13 +148,13 @@ class UpstreamCluster(Cluster):
 
     # -- views ------------------------------------------------------------------------------------------------
 
-    async def _health(self, _: Tree) -> Tree:
+    async def _health(self, _: ControlRequest) -> Tree:
         problem = await self._engine.forwarder.find_problem(HEALTH_S)
         if problem is None:
             return {"status": "ok", "nodes": 0}
         return {"status": "failing", "nodes": 0, "problems": [problem]}
 
-    async def _status(self, _: Tree) -> Tree:
+    async def _status(self, _: ControlRequest) -> Tree:
         place = {"account": DEFAULT_ACCOUNT, "region": self.config.region}
         return {
             "upstream": self._engine.show(),
@@ -168,10 +164,6 @@ class UpstreamCluster(Cluster):
             "ledger": {"partitions": []},
             "hidden_partitions": [],
         }
-
-
-async def _refuse(what: str, _: Tree) -> NoReturn:
-    raise needs_nodes(what)
 
 
 class _Baselines(Snapshots):

@@ -7,7 +7,7 @@ that can perform requests, which is also the one that answers control requests.
 from typing import TYPE_CHECKING, Any, Protocol
 
 from trinamo.base import OperatingError, Stopped
-from trinamo.gateway.control_routes import Act, BadControlRequest
+from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope
 from trinamo.server.control.live_cluster import LiveCluster, elsewhere
 from trinamo.server.control.usage import ClusterUsage
 from trinamo.server.layers.chain import Layers, Place
@@ -20,7 +20,6 @@ class WatchedCluster(LiveCluster, Protocol):
     """The part of `Cluster` that the adviser needs."""
 
     layers: Layers
-    routes: dict[tuple[str, str], Act]
     usage: ClusterUsage
 
     @property
@@ -33,11 +32,16 @@ class Advising:
     def __init__(self, cluster: WatchedCluster) -> None:
         self._cluster = cluster
         self._watcher: Watcher | None = None
-        cluster.routes["GET", "advice"] = self._show
-        cluster.routes["POST", "advice"] = self._start_everywhere
-        cluster.routes["DELETE", "advice"] = self._stop_everywhere
         if cluster.processes is not None:
             cluster.processes.functions |= {"switch adviser": self._switch, "observe": self._observe}
+
+    def routes(self) -> list[Route]:
+        """One adviser watches all accounts, and a start discards their findings."""
+        return [
+            Route("GET", "advice", self._show, Scope.OWN_ACCOUNT),
+            Route("POST", "advice", self._start_everywhere, Scope.WHOLE_CLUSTER),
+            Route("DELETE", "advice", self._stop_everywhere, Scope.WHOLE_CLUSTER),
+        ]
 
     def start(self) -> None:
         """Begin to watch in this process, without earlier findings."""
@@ -49,20 +53,20 @@ class Advising:
             self._watcher.pass_on = self._pass_on
         cluster.layers.set(Place.ADVISER, self._watcher.layer)
 
-    async def _show(self, query: dict[str, Any]) -> dict[str, Any]:
+    async def _show(self, request: ControlRequest) -> dict[str, Any]:
         if self._watcher is None:
             return {"watching": False, "requests": 0, "dropped": 0, "findings": []}
-        advice = self._watcher.advice()
+        advice, query = self._watcher.advice(), request.parameters
         if "account" in query:
             advice["findings"] = [each for each in advice["findings"] if each["account"] == query["account"]]
         return {"watching": True, **advice}
 
-    async def _start_everywhere(self, body: dict[str, Any]) -> dict[str, Any]:
-        if body:
+    async def _start_everywhere(self, request: ControlRequest) -> dict[str, Any]:
+        if body := request.parameters:
             raise BadControlRequest(f"advice takes no members, so not {', '.join(body)}")
         return await self._switch_everywhere(on=True)
 
-    async def _stop_everywhere(self, _: dict[str, Any]) -> dict[str, Any]:
+    async def _stop_everywhere(self, _: ControlRequest) -> dict[str, Any]:
         return await self._switch_everywhere(on=False)
 
     async def _switch_everywhere(self, *, on: bool) -> dict[str, Any]:

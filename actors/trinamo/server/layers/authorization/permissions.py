@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, Final, Protocol, cast
 
 from trinamo.base import OperatingError
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
-from trinamo.gateway.control_routes import SIGNER, Act, BadControlRequest
+from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.gateway.http.keyring import ISSUED_PREFIX, PrincipalSecret, unknown_key
 from trinamo.gateway.http.protocol import ApiRequest, Entrance, Handle, JudgedRequest
 from trinamo.gateway.http.sigv4 import Credentials, Secret
@@ -66,14 +66,6 @@ class Permissions:
         self._issued: dict[str, Tree] = {}
         self._acting: dict[str, tuple[Tree, Principal]] = {}
         self._refusals: deque[Tree] = deque(maxlen=REFUSALS_MAX)
-        self.routes: dict[tuple[str, str], Act] = {
-            ("POST", "credentials"): self.issue,
-            ("POST", "acting"): self.act_as,
-            ("DELETE", "acting"): self.stop_acting,
-            ("GET", "policy"): self.least_policy,
-            ("DELETE", "policy"): self.forget_seen,
-            ("GET", "permissions"): self.show,
-        }
         if cluster.processes is not None:
             cluster.processes.functions |= {_CHANGE: self._apply, _SHOW: self._show_here}
         self._place_layer()
@@ -89,25 +81,24 @@ class Permissions:
 
     # -- the control API ----------------------------------------------------------------------------------------
 
-    async def issue(self, body: Tree) -> Tree:
+    async def issue(self, body: Tree, signer: str | None) -> Tree:
         """`{"policy": {...}}`, and perhaps `context`, `boundary`, `principal` and `account`."""
-        described = self._described("credentials", body)
+        described = self._described("credentials", body, signer)
         key = ISSUED_PREFIX + base64.b32encode(self._random.randbytes(10)).decode()[:10]
         secret = base64.b64encode(self._random.randbytes(30)).decode()
         await self._change(issued={key: {"secret": secret, "described": described}})
         return {"AccessKeyId": key, "SecretAccessKey": secret}
 
-    async def act_as(self, body: Tree) -> Tree:
+    async def act_as(self, body: Tree, signer: str | None) -> Tree:
         """The same body. From now on that principal stands in for all keys without one, or for those of the signer's account."""
-        scope = body.get(SIGNER) or _EVERY_ACCOUNT
+        scope = signer or _EVERY_ACCOUNT
         before = self._acting[scope][0] if scope in self._acting else None
-        if not await self._change(acting={scope: self._described("acting", body)}):
+        if not await self._change(acting={scope: self._described("acting", body, signer)}):
             await self._change(acting={scope: before})
             raise BadControlRequest("a process does not answer, and would not judge its requests: try again")
         return {}
 
-    async def stop_acting(self, body: Tree) -> Tree:
-        signer = body.get(SIGNER)
+    async def stop_acting(self, signer: str | None) -> Tree:
         await self._change(acting=dict.fromkeys([signer] if signer else [_EVERY_ACCOUNT, *self._acting]))
         return {}
 
@@ -125,8 +116,8 @@ class Permissions:
         ]
         return least_policy((action, resource) for _, action, resource in seen)
 
-    async def forget_seen(self, body: Tree) -> Tree:
-        await self._change(forget=body.get(SIGNER) or _EVERY_ACCOUNT)
+    async def forget_seen(self, signer: str | None) -> Tree:
+        await self._change(forget=signer or _EVERY_ACCOUNT)
         return {}
 
     async def show(self, query: Tree) -> Tree:
@@ -149,15 +140,15 @@ class Permissions:
             )[-REFUSALS_MAX:],
         }
 
-    async def reset(self, *, keep_keys: bool) -> None:
+    async def reset(self, account: str | None = None, *, keep_keys: bool) -> None:
         """Forget what was seen and refused, and the issued keys. Acting goes on: a test may reset inside `acting_as`."""
-        await self._change(forget=_EVERY_ACCOUNT, issued={} if keep_keys else dict.fromkeys(self._issued))
+        keys = [key for key, each in self._issued.items() if account in (None, each["described"]["account"])]
+        await self._change(forget=account or _EVERY_ACCOUNT, issued={} if keep_keys else dict.fromkeys(keys))
 
-    def _described(self, route: str, body: Tree) -> Tree:
+    def _described(self, route: str, described: Tree, signer: str | None) -> Tree:
         """Return the checked description of a principal, with its account. Raises `BadControlRequest`."""
         from trinamo.permissions.condition_keys import Origin, origin_of
 
-        signer, described = body.get(SIGNER), {name: each for name, each in body.items() if name != SIGNER}
         if described.get("policy") is None:
             raise BadControlRequest(
                 f'{route} takes {{"policy": {{"Version": "2012-10-17", "Statement": [...]}}}}'

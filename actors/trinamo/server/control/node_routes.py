@@ -1,0 +1,24 @@
+"""The control requests `/_trinamo/nodes`, which add and remove nodes."""
+
+from typing import TYPE_CHECKING
+
+from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope, Tree
+
+if TYPE_CHECKING:
+    from trinamo.server.service.cluster import Cluster
+
+
+def node_routes(cluster: "Cluster") -> list[Route]:
+    async def add(request: ControlRequest) -> Tree:
+        if request.parameters:
+            raise BadControlRequest(f"nodes takes {{}}, not {next(iter(request.parameters))!r}")
+        return {"node": await cluster.add_node()}
+
+    async def remove(request: ControlRequest) -> Tree:
+        await cluster.remove_node(request.path["id"])
+        return {"removed": request.path["id"]}
+
+    return [
+        Route("POST", "nodes", add, Scope.WHOLE_CLUSTER, "adding a node"),
+        Route("DELETE", "nodes/{id}", remove, Scope.WHOLE_CLUSTER, "removing a node"),
+    ]

@@ -1,0 +1,64 @@
+"""The control requests that reset tables, take snapshots of them, and restore them."""
+
+from typing import TYPE_CHECKING
+
+from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope, Tree
+from trinamo.server.control.snapshots import no_snapshot
+
+if TYPE_CHECKING:
+    from trinamo.server.service.cluster import Cluster
+
+
+def reset_routes(cluster: "Cluster") -> list[Route]:
+    async def may_use(request: ControlRequest, id_: str) -> bool:
+        return request.confined_to is None or await cluster.snapshots.is_of(id_, request.confined_to)
+
+    async def reset(request: ControlRequest) -> Tree:
+        body, account = request.parameters, request.confined_to
+        if list(body) == ["snapshot"] and isinstance(id_ := body["snapshot"], str):
+            if not await may_use(request, id_):
+                raise no_snapshot(id_)
+            await cluster.reset(account, snapshot=id_)
+            return {}
+        await cluster.reset(*_namespace("reset", request))
+        if not body:
+            await cluster.permissions.stop_acting(account)  # of a test run that was killed
+            if account is not None:
+                cluster.snapshots.remove_of(account)
+                await cluster.permissions.reset(account, keep_keys=False)
+        return {}
+
+    async def take(request: ControlRequest) -> Tree:
+        return {"id": await cluster.snapshots.take(*_namespace("snapshot", request))}
+
+    async def restore(request: ControlRequest) -> Tree:
+        if list(request.parameters) != ["id"] or not isinstance(id_ := request.parameters["id"], str):
+            raise BadControlRequest('restore takes {"id": "s1"}, the id that snapshot answered')
+        if not await may_use(request, id_):
+            raise no_snapshot(id_)
+        await cluster.snapshots.restore(id_)
+        return {}
+
+    async def remove(request: ControlRequest) -> Tree:
+        if await may_use(request, request.path["id"]):
+            cluster.snapshots.remove(request.path["id"])
+        return {}
+
+    return [
+        Route("POST", "reset", reset, Scope.OWN_ACCOUNT),
+        Route("POST", "snapshot", take, Scope.OWN_ACCOUNT, "a snapshot"),
+        # With an upstream, these two work on what the fixtures of pytest have written.
+        Route("POST", "restore", restore, Scope.OWN_ACCOUNT),
+        Route("DELETE", "snapshot/{id}", remove, Scope.OWN_ACCOUNT),
+    ]
+
+
+def _namespace(operation: str, request: ControlRequest) -> tuple[str | None, str | None]:
+    """Return the account and the Region whose tables a request means. None means any."""
+    body = request.parameters
+    for name, value in body.items():
+        if name not in ("account", "region"):
+            raise BadControlRequest(f"{operation} takes account and region, not {name!r}")
+        if not isinstance(value, str | None):
+            raise BadControlRequest(f"the {name} must be a string")
+    return request.confined_to or body.get("account"), body.get("region")

@@ -1,0 +1,49 @@
+"""The control requests for the state of the engine. An upstream or a comparison replaces their handlers."""
+
+from typing import TYPE_CHECKING
+
+from trinamo.gateway.control_routes import (
+    ControlRequest,
+    Route,
+    Scope,
+    Tree,
+    json_response,
+    not_found_if_empty,
+)
+from trinamo.gateway.http.responses import Answer
+from trinamo.server.control.live_cluster import elsewhere
+from trinamo.server.nodes.node_report import NodeReport
+from trinamo.server.service.health import HealthCheck
+from trinamo.server.service.status import cluster_status
+
+if TYPE_CHECKING:
+    from trinamo.server.service.cluster import Cluster
+
+
+def status_routes(cluster: "Cluster") -> list[Route]:
+    async def read_others() -> list[NodeReport]:
+        others = await elsewhere(cluster, "show")
+        return [NodeReport.from_tree(tree) for shown in others for tree in shown["nodes"]]
+
+    async def health(_: ControlRequest) -> Tree:
+        return await HealthCheck(cluster, read_others).run()
+
+    async def status(request: ControlRequest) -> Tree:
+        return cluster_status(cluster, await read_others(), request.confined_to)
+
+    async def differences(_: ControlRequest) -> Tree:
+        return {}
+
+    not_compared = not_found_if_empty("there are no differences to show without --compare")
+    return [
+        Route("GET", "health", health, Scope.PUBLIC, respond=health_response),
+        Route("GET", "cluster", status, Scope.OWN_ACCOUNT),
+        Route("GET", "differences", differences, Scope.WHOLE_CLUSTER, respond=not_compared),
+    ]
+
+
+async def health_response(request: ControlRequest, health: Tree) -> Answer:
+    status = 503 if "problems" in health else 200
+    if request.confined_to is not None:
+        health.pop("problems", None)  # they name tables
+    return json_response(status, health)
