@@ -181,8 +181,10 @@ class FastPath:
         """Return a table with its partitions, None if that needs a wait. Requests that arrive together look it up once."""
         named = name, given.account, given.region
         found = self._found.get(named)
-        if found is None and (table := self._tables.get_nowait(table_address(*named))) is not None:
-            found = self._found[named] = table, self._view.routes[table.table_id]
+        if found is None:
+            address = table_address(*named)  # the general path decides about an ARN of another Region
+            if address.region == given.region and (table := self._tables.get_nowait(address)) is not None:
+                found = self._found[named] = table, self._view.routes[table.table_id]
         return found
 
     def _send(self, call: _Call) -> None:

@@ -32,6 +32,7 @@ from trinamo.gateway.fast_path import FastPath
 from trinamo.gateway.http.protocol import ApiRequest
 from trinamo.gateway.isolation import isolated
 from trinamo.gateway.operations import perform
+from trinamo.gateway.other_regions import other_region_error
 from trinamo.lsm import GroupCommit, Store
 from trinamo.node.lag_faults import NO_LAGS, LagFaults
 from trinamo.node.network_faults import NodeClock
@@ -167,13 +168,14 @@ class Node:
             charge_replicated=self._charge_replicated,
         )
         self.supervisor = Supervisor(context)
+        self._namespace = config.namespace
         self.database = ClusterDatabase(
             world.clock,
             self.catalog,
             self.router,
             self.transactions,
             settled=config.settled,
-            namespace=config.namespace,
+            namespace=self._namespace,
             isolated=config.isolated,
             throttling=config.throttling,
             is_delayed=lag_faults.delays_index,
@@ -237,6 +239,7 @@ class Node:
                 request.region,
                 request.parameters,
                 large=request.large,
+                refusal=other_region_error(request, self._namespace),
             )
         finally:
             self._requests -= 1

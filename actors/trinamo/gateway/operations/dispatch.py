@@ -44,11 +44,19 @@ def _read_large(shape: Structure, parameters: Any) -> Request:
 
 
 async def perform(
-    database: Database, name: str, account: str, region: str, parameters: Any, *, large: bool = False
+    database: Database,
+    name: str,
+    account: str,
+    region: str,
+    parameters: Any,
+    *,
+    large: bool = False,
+    refusal: ApiError | None = None,
 ) -> bytes:
     """Perform an operation and return the JSON of its answer. Raises `ApiError`.
 
     `parameters` is the decoded JSON of the request. It is changed in place. If it is `large`, it is checked in a worker thread.
+    A `refusal` is raised once the request has been found to have the right shape.
     """
     if name not in _imported:
         import_all_operations()
@@ -59,4 +67,6 @@ async def perform(
         request = await run_in_turn(lambda: _read_large(operation.shape, parameters))
     else:
         request = read_request(operation.shape, parameters)
+    if refusal is not None:
+        raise refusal
     return await operation.perform(database, Caller(account, region), request)
