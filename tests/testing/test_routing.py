@@ -315,6 +315,35 @@ def test_settings_give_all_tests_their_tables_mode_and_account(tmp_path):
     assert "4 passed in" in (printed := pytest_run(tmp_path)), printed
 
 
+WITH_POLICIES = """
+import boto3
+import pytest
+from botocore.exceptions import ClientError
+
+from tables import ids, put
+
+ARN = "arn:aws:dynamodb:us-east-1:210987654321:table/notes-test"
+READER = {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "dynamodb:Scan", "Resource": ARN}]}
+
+
+def test_a_key_sees_the_tables_of_the_account_under_its_policy(dynamodb_cluster):
+    put(boto3.client("dynamodb", "us-east-1"), "notes-test", "a")
+    key, secret = dynamodb_cluster.credentials(READER).values()
+    reader = boto3.client("dynamodb", "us-east-1", aws_access_key_id=key, aws_secret_access_key=secret)
+    assert ids(reader, "notes-test") == ["a"]
+    with pytest.raises(ClientError, match="not authorized to perform: dynamodb:PutItem"):
+        put(reader, "notes-test", "b")
+"""
+
+
+def test_an_issued_key_keeps_its_policy_at_a_running_server_with_an_account(tmp_path):
+    files = {"pyproject.toml": SETTINGS, "infra/my template.yaml": TEMPLATE, "test_a.py": WITH_POLICIES}
+    write(tmp_path, files)
+    with cluster_in_thread(nodes=1) as server:
+        printed = pytest_run(tmp_path, f"-odynamodb_endpoint={server.url}")
+    assert "1 passed in" in printed, printed
+
+
 def test_a_running_server_answers_the_tests_and_is_left_as_it_was(tmp_path):
     write(tmp_path, {"pyproject.toml": SETTINGS, "infra/my template.yaml": TEMPLATE})
     with cluster_in_thread() as server:

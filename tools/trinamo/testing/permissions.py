@@ -33,10 +33,12 @@ class PrincipalOptions(TypedDict, total=False):
     """The name or ARN of its role, by which policies of resources know it."""
 
 
-def _described(policy: "GivenPolicy", options: PrincipalOptions) -> Tree:
+def _described(policy: "GivenPolicy", options: PrincipalOptions, account: str | None = None) -> Tree:
     from trinamo.templates.policy_files import describe_principal
 
-    return describe_principal(policy, **options)
+    names_account = options.get("principal", "").startswith("arn:")
+    given: Tree = {"account": None if names_account else account, **options}
+    return describe_principal(policy, **given)
 
 
 class _Blocks(list[Tree]):
@@ -61,6 +63,9 @@ def _explain(error: BaseException, shown: Tree) -> None:
 class PermissionMethods:
     """For clusters whose methods block."""
 
+    _account: str | None = None
+    """The account of the tests' tables, if the server does not know it. Principals belong to that account."""
+
     def _control_request(self, method: str, name: str, body: Tree) -> Tree:
         """Perform a request to `/_trinamo/{name}`. The `body` of a GET is its query."""
         raise NotImplementedError
@@ -76,7 +81,7 @@ class PermissionMethods:
         `policy` is a document, its JSON, its file, a list of these, or a template. Keys from `credentials` keep their own
         policy, and `request` and `load` have none. Raises `ValueError` for a policy that cannot be evaluated.
         """
-        described = _described(policy, options)
+        described = _described(policy, options, self._account)
         with _CHANGING_BLOCKS:
             self._control_request("POST", "acting", described)
             self._acting.append(described)
@@ -92,7 +97,7 @@ class PermissionMethods:
 
     def credentials(self, policy: "GivenPolicy", **options: Unpack[PrincipalOptions]) -> dict[str, str]:
         """Return the `AccessKeyId` and `SecretAccessKey` of a new key whose requests are judged by a policy."""
-        return self._control_request("POST", "credentials", _described(policy, options))
+        return self._control_request("POST", "credentials", _described(policy, options, self._account))
 
     def least_policy(self, *, clear: bool = False) -> Tree:
         """Return the smallest policy that allows what clients have asked for since the last reset, or the last `clear`."""

@@ -47,6 +47,7 @@ class RunningCluster(ControlMethods):
         self.faults = _Faults(self)
         key = account or os.environ.get("AWS_ACCESS_KEY_ID") or KEY
         self._credentials = Credentials(key, os.environ.get("AWS_SECRET_ACCESS_KEY") or KEY)
+        self._account = account
         self._region = region
         self.caller = {"credentials": self._credentials, "region": region}
         """Selects the same tables for `trinamo.client`."""

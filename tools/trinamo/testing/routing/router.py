@@ -46,7 +46,7 @@ class SdkRouter:
         self.kept: Collection[str] = ()
         """The endpoints whose requests are never routed."""
         self.account: str | None = None
-        """The access key with which routed requests are signed, in place of their own."""
+        """The access key with which routed requests are signed, in place of their own, unless that is an issued key."""
         self._cluster = cluster
         self._in_process = in_process
         self._configured = {value.rstrip("/") for value in os.environ.values() if value.startswith("http")}

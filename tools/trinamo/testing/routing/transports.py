@@ -36,8 +36,9 @@ def is_replaced(client: Any) -> bool:
 
 
 def supply_credentials(client: Any, context: dict[str, Any], key: str | None) -> None:
-    """Have a request signed with `key`, or with any key if the client has found none."""
-    if key is None and client._request_signer._credentials is not None:
+    """Have a request signed with `key`, or with any key if the client has found none. An issued key stays, with its policy."""
+    own = client._request_signer._credentials
+    if own is not None and (key is None or _is_issued(own)):
         return
     kind = Credentials
     if is_async(client):
@@ -45,6 +46,14 @@ def supply_credentials(client: Any, context: dict[str, Any], key: str | None) ->
 
         kind = AioCredentials
     context.setdefault("signing", {})["request_credentials"] = kind(key or KEY, KEY)
+
+
+def _is_issued(credentials: Any) -> bool:
+    from trinamo.gateway.http.keyring import is_issued
+
+    # Refreshable credentials would fetch a new key if they were asked, so this reads the one that they have.
+    members = getattr(credentials, "__dict__", {})
+    return is_issued(members.get("access_key") or members.get("_access_key") or "")
 
 
 def in_process(client: Any, cluster: "ThreadCluster") -> Any:
