@@ -73,7 +73,7 @@ async def test_a_batch_replaces_items_that_are_larger_than_a_frame_together(auto
         batch = request(
             "BatchWriteItem", {"RequestItems": {"tab": writes}, "ReturnConsumedCapacity": "TOTAL"}
         )
-        status, body = response(await cluster.router.answer(batch, gateway))
+        status, body = response(await cluster.own_nodes.router.answer(batch, gateway))
         assert status == 200
         answer = json.loads(body)
         assert answer["UnprocessedItems"] == {}

@@ -60,8 +60,8 @@ class Table:
 
     def empty(self, name: str) -> None:
         """Replace the storage of a crashed node by a new one, as after the loss of its disk."""
-        self.cluster.slot(name).storage = MemoryStorage()
-        slots = [self.cluster.slot(each) for each in ("n1", "n2", "n3")]
+        self.cluster.own_nodes.slot(name).storage = MemoryStorage()
+        slots = [self.cluster.own_nodes.slot(each) for each in ("n1", "n2", "n3")]
         record_new_stores({slot.id: slot.storage for slot in slots})
 
 
@@ -228,7 +228,7 @@ async def test_a_table_that_was_created_while_a_node_was_down_starts_there_as_us
     autojump_clock: object,
 ) -> None:
     async with running() as cluster:
-        record_new_stores({slot.id: slot.storage for slot in map(cluster.slot, ("n1", "n2", "n3"))})
+        record_new_stores({slot.id: slot.storage for slot in map(cluster.own_nodes.slot, ("n1", "n2", "n3"))})
         await crash(cluster, "n3")
         await cluster.nodes[0].database.tables.create(HERE, spec())
         await cluster.nodes[0].database.tables.get(HERE)
@@ -242,7 +242,7 @@ async def test_a_table_that_was_created_while_a_node_was_down_starts_there_as_us
 async def test_a_replica_whose_vote_is_not_readable_rejoins(autojump_clock: object) -> None:
     async with table() as one:
         await crash(one.cluster, "n3")
-        engine: Any = one.cluster.slot("n3").storage.open()
+        engine: Any = one.cluster.own_nodes.slot("n3").storage.open()
         batch = engine.batch(Family.LOG)
         batch.put(hard_state_key(one.partition), b"damaged")
         engine.write(batch)
@@ -264,7 +264,7 @@ async def test_a_replica_whose_log_lost_its_end_rejoins(autojump_clock: object) 
         await one.until_equal()
         last = node(one.cluster, "n3").host.replicas[one.partition].core.last_index
         await crash(one.cluster, "n3")
-        engine: Any = one.cluster.slot("n3").storage.open()
+        engine: Any = one.cluster.own_nodes.slot("n3").storage.open()
         data = engine.batch(Family.DATA)
         data.delete_range(b"", b"\xff" * 9)
         engine.write(data)  # what was not flushed is lost as well

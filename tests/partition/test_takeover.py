@@ -43,7 +43,7 @@ class Group:
 
     async def lose(self, name: str) -> None:
         """Restart a node without the data of the table. It keeps the catalog, so that only one group is tested."""
-        slot = self.cluster.slot(name)
+        slot = self.cluster.own_nodes.slot(name)
         if slot.alive:
             await crash(self.cluster, name)
         store = Store.open(slot.storage)

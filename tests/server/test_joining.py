@@ -195,7 +195,7 @@ async def test_a_node_that_was_removed_ends_and_its_name_is_not_used_again(nurse
             await two.cluster.add_node()
         await start(nursery, "n4", join="n1")
         await two.cluster.remove_node("n3")
-        await three.cluster.wait_removed()
+        await three.cluster.own_nodes.wait_removed()
         assert not three.cluster.nodes[0].host.replicas
         await three.stop()
         with pytest.raises(JoinFailed, match="n3 was removed, and its name cannot be used again"):

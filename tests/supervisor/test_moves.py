@@ -90,8 +90,8 @@ async def _begin_slow_move(one: Group, *target: NodeId) -> None:
 
 async def _lose_data(cluster: Cluster, name: str, last: PartitionId) -> None:
     await crash(cluster, name)
-    cluster.slot(name).storage = MemoryStorage()
-    Store.open(cluster.slot(name).storage).record_older_partitions(last)
+    cluster.own_nodes.slot(name).storage = MemoryStorage()
+    Store.open(cluster.own_nodes.slot(name).storage).record_older_partitions(last)
     await restart(cluster, name)
 
 
@@ -111,7 +111,7 @@ async def test_a_replica_that_does_not_fit_on_a_node_is_placed_on_another(
     autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch, full: NodeId, other: NodeId
 ) -> None:
     async with group() as one:
-        monkeypatch.setattr(one.cluster.slot(full).storage, "almost_full", lambda: True)
+        monkeypatch.setattr(one.cluster.own_nodes.slot(full).storage, "almost_full", lambda: True)
         await one.cluster.nodes[0].catalog.change_topology(lambda topology: with_leaving_node(topology, N3))
         await one.until_on(N1, N2, other)
         await one.until(lambda: N3 not in one.cluster.nodes[0].view.topology.node_ids)

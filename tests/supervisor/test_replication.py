@@ -1,5 +1,7 @@
 """Stamps, tombstones and resyncs: Regions converge whatever happens between them."""
 
+from functools import partial
+
 import pytest
 import time_machine
 import trio
@@ -242,7 +244,7 @@ async def test_only_the_last_lost_writes_are_kept_and_large_items_are_left_out(a
                 await table.put(region, f"k{number}", region * (2000 if number == 101 else 1))
             await trio.sleep(0.01)
         table.faults.clear()
-        show = table.cluster._cluster.show_regions
+        show = partial(table.cluster._cluster.routes.perform, "GET", "regions")
         (shown,) = (await show({"lost": "100"}))["tables"]
         assert (shown["lost_writes"], len(shown["last_lost_writes"])) == (102, 100)
         assert shown["last_lost_writes"][0]["lost"].keys() == {"region", "time"}

@@ -42,7 +42,7 @@ def comparing(url, records):
 
 
 def shown(cluster):
-    return cluster._cluster.differences.show()
+    return cluster._cluster.engine.differences.show()
 
 
 def paths(cluster):
@@ -166,7 +166,7 @@ async def test_a_changed_item_is_found_and_its_file_repeats_it_offline(engine, t
             [{"path": "Item", "trinamo": "(missing)", "other": key()}],
         )
         assert shown(cluster)["not_compared"]["an earlier write has succeeded at only one of both"] == 1
-        files = [cluster._cluster.differences.file(number) for number in (1, 2, 3)]
+        files = [cluster._cluster.engine.differences.file(number) for number in (1, 2, 3)]
     assert [each["operation"] for each in files[0]["requests"]] == [
         "CreateTable",
         "BatchWriteItem",
@@ -210,7 +210,7 @@ async def test_another_order_is_a_difference_where_one_was_asked_for(engine, tmp
         await fill_events(cluster)
         await cluster.request(operation, read)
         assert paths(cluster) == []
-        mirror = cluster._cluster.mirror
+        mirror = cluster._cluster.engine.mirror
         send = mirror.engine.send
 
         async def backwards(operation, parameters):
@@ -245,7 +245,7 @@ async def test_a_write_that_is_nested_too_deeply_to_be_kept_is_counted(engine, t
 async def test_a_write_that_is_cancelled_between_both_makes_no_difference(engine, tmp_path):
     async with comparing(engine.url, tmp_path) as cluster:
         await cluster.load(table("orders"))
-        mirror = cluster._cluster.mirror
+        mirror = cluster._cluster.engine.mirror
         send = mirror.engine.send
         with trio.CancelScope() as scope:
 
@@ -301,7 +301,7 @@ def test_real_differences_of_moto_are_named_and_repeated_by_the_command(moto_url
             await cluster.request("PutItem", {"TableName": "orders", "Item": key() | {"n": {"N": "1.50"}}})
             await cluster.request("GetItem", GET)
             assert ("GetItem", "Item.n.N") in paths(cluster)
-            return await cluster._cluster.finish()
+            return await cluster._cluster.engine.finish()
 
     monkeypatch.chdir(tmp_path)
     assert "to repeat it offline: trinamo replay trinamo-difference.json" in trio.run(run)

@@ -247,8 +247,8 @@ async def test_clients_never_see_the_prefix_or_other_tables(engine, tmp_path):
         error = await error_of(cluster, "DescribeTable", {"TableName": "zebras"})
         assert error.message == "Requested resource not found: Table: zebras not found"
         assert (await error_of(cluster, "CreateTable", table("ab"))).code == "ValidationException"
-        await cluster._cluster.finish()
-        await neighbour._cluster.finish()
+        await cluster._cluster.engine.finish()
+        await neighbour._cluster.engine.finish()
     assert names(engine) == ["orders", "zebras"]
     assert engine.request("ListBackups", {})["BackupSummaries"] == []
     assert list(tmp_path.iterdir()) == []

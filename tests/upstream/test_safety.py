@@ -260,7 +260,7 @@ async def test_the_tables_of_a_run_that_has_ended_are_nobodys(engine, tmp_path, 
     url = as_remote(engine.url) if is_remote else engine.url
     async with front(url, tmp_path) as cluster:
         await cluster.load(table("orders"))
-        stay, later = await cluster._cluster.finish()
+        stay, later = await cluster._cluster.engine.finish()
         assert stay == f"these tables stay at {url}: orders"
         assert ("no reset of a later run" in later, "--allow-writes" in later) == (True, is_remote)
     async with front(url, tmp_path) as cluster:

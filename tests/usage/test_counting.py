@@ -149,7 +149,7 @@ async def test_the_fast_path_counts_the_indexes_of_an_old_item_with_many_values(
         many = KEY | item(state="new") | {"list": {"L": [{"NULL": True}] * 50_000}}
         await cluster.ask("PutItem", {"TableName": "orders", "Item": many})
         written = cluster.meter.snapshot().total(WRITE_UNITS, index="by-state")
-        cluster.layers.replace_engine(None)  # the general path would fail
+        cluster.layers.set_engine(None)  # the general path would fail
         assert await send(cluster, "DeleteItem", {"TableName": "orders", "Key": KEY}, fast=True) == {}
         assert cluster.meter.snapshot().total(WRITE_UNITS, index="by-state") == 2 * written > 100
 

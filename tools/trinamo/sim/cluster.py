@@ -92,6 +92,7 @@ class SimulatedCluster:
             s3=MemoryStore(BUCKET),
         )
         cluster = self._cluster = Cluster(config, bounds=knobs.bounds, clock=SimulatedClock(), machines=self)
+        self._engine = cluster.require_nodes()
         cluster.node_config = attrs.evolve(cluster.node_config, sink=lambda _: self._kinesis)
         self._control = make_router(cluster, ControlPolicy(), lambda: ServerStatistics(0, 0, 0, 0, 0, 0))
         self.catalog = CatalogView(Topology.of_new_cluster(()))
@@ -287,11 +288,11 @@ class SimulatedCluster:
                     operation, service, parameters, DEFAULT_ACCOUNT, region, key=parameters[ACCESS_KEY]
                 )
                 answer = await self._cluster.permissions.answer(
-                    partial(self._cluster.router.answer, gateway=gateway), request
+                    partial(self._engine.router.answer, gateway=gateway), request
                 )
             else:
                 answer = await self._try_fast_path(request, gateway) if is_fast else None
-            answer = answer or await self._cluster.router.answer(request, gateway)
+            answer = answer or await self._engine.router.answer(request, gateway)
         if isinstance(answer, ApiError):
             raise answer
         return answer
@@ -303,7 +304,7 @@ class SimulatedCluster:
     async def _try_fast_path(self, request: ApiRequest, gateway: Node | None) -> bytes | ApiError | None:
         sender, receiver = trio.open_memory_channel[bytes | ApiError | None](2)  # a crash may add an answer
         if not self.knobs.waves:
-            self._cluster.start_fast([(request, sender.send_nowait)], gateway)
+            self._engine.router.start_fast([(request, sender.send_nowait)], gateway)
         elif gateway in self._arriving:
             self._arriving[gateway].append((request, sender.send_nowait))
         else:
@@ -317,7 +318,9 @@ class SimulatedCluster:
         requests = self._arriving.pop(gateway)
         try:
             with _unknown_after_crash():
-                self._cluster.start_fast(requests, gateway if gateway is not None and gateway.alive else None)
+                self._engine.router.start_fast(
+                    requests, gateway if gateway is not None and gateway.alive else None
+                )
         except ApiError as unknown:
             for _, done in requests:
                 done(unknown)

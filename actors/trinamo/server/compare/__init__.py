@@ -1,4 +1,4 @@
 """Sends each request to another endpoint too (`--compare`), and lists the answers that differ.
 
-Of its sibling packages it may import `upstream`, `service` and `control`.
+Of its sibling packages it may import `control`, `nodes`, `service` and `upstream`.
 """

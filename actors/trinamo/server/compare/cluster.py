@@ -1,47 +1,61 @@
-"""The service of `--compare`: a cluster with nodes, whose requests also go to another endpoint."""
+"""The engine of `--compare`: our nodes, whose requests also go to another endpoint."""
 
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
 from pathlib import Path
 
 import trio
 
 from trinamo.gateway.control_routes import BadControlRequest, ControlRequest
+from trinamo.gateway.http.protocol import ApiRequest
+from trinamo.model.requests.errors import ApiError
 from trinamo.server.compare.comparison import Comparison, Local
 from trinamo.server.compare.differences import Differences, report
 from trinamo.server.compare.mirror import Mirror
-from trinamo.server.config import Config
 from trinamo.server.control.snapshots import Snapshots
+from trinamo.server.nodes.engine import Nodes
 from trinamo.server.service.cluster import Cluster
 from trinamo.server.service.status import cluster_status
 from trinamo.server.upstream.engine import open_engine
 from trinamo.server.upstream.history import WriteLog
 from trinamo.server.upstream.names import Tree
-from trinamo.world import Clock
 
 
-class ComparedCluster(Cluster):
-    """Resets and snapshots apply to the other endpoint too. Differences outlast them."""
+class Compared:
+    """A `ServiceEngine`. Resets and snapshots apply to the other endpoint too. Differences outlast them."""
 
-    def __init__(self, config: Config, *, clock: Clock | None = None) -> None:
+    def __init__(self, cluster: Cluster) -> None:
+        config = cluster.config
         assert config.compare is not None
         assert config.compare.temporary, "a comparison touches no table of others"
-        super().__init__(config, clock=clock)
+        self._cluster = cluster
+        self.own_nodes = Nodes(cluster)
         self._remote = config.compare
         self.differences = Differences(self._remote.target, {"wording": config.wording})
         self.reports_at_end = True
-        self.snapshots = _MirroredSnapshots(self)
-        self.routes.replace("GET", "differences", self._show)
-        self.routes.replace("GET", "cluster", self._status)
+        self.snapshots = _MirroredSnapshots(cluster, self)
+        self.views = {"differences": self._show, "cluster": self._status}
         self.mirror: Mirror
         self.comparison: Comparison
 
-    async def run(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
-        is_realistic = self.config.mode == "realistic"
-        local = Local(self.clock, self.wall_clock.now, lambda: self.faults.active, is_realistic)
-        async with open_engine(self._remote, self.clock) as engine:
-            self.mirror = Mirror(engine, self.clock)
+    @asynccontextmanager
+    async def open(self) -> AsyncIterator[None]:
+        cluster = self._cluster
+        is_realistic = cluster.config.mode == "realistic"
+        local = Local(cluster.clock, cluster.wall_clock.now, lambda: cluster.faults.active, is_realistic)
+        async with open_engine(self._remote, cluster.clock) as engine, self.own_nodes.open():
+            self.mirror = Mirror(engine, cluster.clock)
             self.comparison = Comparison(local, self.mirror, self.differences)
-            self.layers.wrap_engine(self.comparison.answer)
-            await super().run(task_status=task_status)
+            yield
+
+    async def start(self, nursery: trio.Nursery) -> None:
+        await self.own_nodes.start(nursery)
+
+    async def answer(self, request: ApiRequest) -> bytes | ApiError:
+        return await self.comparison.answer(self.own_nodes.answer, request)
+
+    async def take_baseline(self) -> str:
+        return await self.snapshots.take()
 
     async def finish(self) -> list[str]:
         lines = await self.mirror.engine.finish()
@@ -49,17 +63,17 @@ class ComparedCluster(Cluster):
             lines += report([self.differences.show()], self.differences.file(1), Path())
         return lines
 
-    async def _remove_tables(self, account: str | None, region: str | None) -> None:
+    async def remove_tables(self, account: str | None, region: str | None) -> None:
         if account is not None or region is not None:
             raise BadControlRequest("with --compare all accounts and Regions have the same tables")
         async with self.comparison.turn:
-            await super()._remove_tables(account, region)
+            await self.own_nodes.remove_tables(account, region)
             self.comparison.reads.clear()
             await self.mirror.reset()
 
     async def _status(self, _: ControlRequest) -> Tree:
         count = len(self.differences.show()["differences"])
-        return cluster_status(self) | {"compare": self.mirror.engine.show() | {"differences": count}}
+        return cluster_status(self._cluster) | {"compare": self.mirror.engine.show() | {"differences": count}}
 
     async def _show(self, request: ControlRequest) -> Tree:
         query = request.parameters
@@ -75,9 +89,9 @@ class ComparedCluster(Cluster):
 class _MirroredSnapshots(Snapshots):
     """The other endpoint returns to a snapshot by the writes that have led to it."""
 
-    def __init__(self, cluster: ComparedCluster) -> None:
+    def __init__(self, cluster: Cluster, compared: Compared) -> None:
         super().__init__(cluster)
-        self._compared = cluster
+        self._compared = compared
         self._states: dict[str, tuple[WriteLog, dict[str, str]]] = {}
 
     async def take(self, account: str | None = None, region: str | None = None) -> str:

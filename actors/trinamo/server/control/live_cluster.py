@@ -15,6 +15,10 @@ class NeedsNodes(BadControlRequest, InvalidFault):
     """The service runs on another engine, and so cannot do this."""
 
 
+def needs_nodes(what: str = "this") -> NeedsNodes:
+    return NeedsNodes(f"{what} needs Trinamo's own nodes, and with an upstream there are none")
+
+
 class LiveCluster(Protocol):
     """A cluster whose nodes may crash and restart. Some may run in other processes."""
 

@@ -1,4 +1,4 @@
-"""Chooses the kind of cluster for a configuration. Those with another endpoint are imported on first use."""
+"""Chooses the engine of a cluster for a configuration. Those with another endpoint are imported on first use."""
 
 from trinamo.server.config import Config
 from trinamo.server.nodes.single_node import SingleNode
@@ -8,11 +8,11 @@ from trinamo.world import Clock
 
 def open_cluster(config: Config, *, single: SingleNode | None = None, clock: Clock | None = None) -> Cluster:
     if config.upstream is not None:
-        from trinamo.server.upstream.cluster import UpstreamCluster
+        from trinamo.server.upstream.cluster import Upstream
 
-        return UpstreamCluster(config, clock=clock)
+        return Cluster(config, clock=clock, engine=Upstream)
     if config.compare is not None:
-        from trinamo.server.compare.cluster import ComparedCluster
+        from trinamo.server.compare.cluster import Compared
 
-        return ComparedCluster(config, clock=clock)
+        return Cluster(config, clock=clock, engine=Compared)
     return Cluster(config, single=single, clock=clock)

@@ -167,7 +167,7 @@ async def _run(
         cluster.handle,
         control.answer,
         # A request that leaves the fast path is admitted again, and its signature could expire in between.
-        start_fast=cluster.start_fast if credentials is None and config.upstream is None else None,
+        start_fast=cluster.start_fast if credentials is None else None,
         web_policy=policy.web,
         budget=budget,
         connections_max=connections_max,
@@ -190,7 +190,8 @@ async def _run(
     serving = trio.Event()
     async with trio.open_nursery() as process:
         process.start_soon(_stop_on_signal, signals, (server, calls), serving, process.cancel_scope)
-        process.start_soon(_stop_when_removed, cluster, (server, calls))
+        if service.single is not None:
+            process.start_soon(_stop_when_removed, cluster, (server, calls))
         await _start(cluster, process)
         if service.single is not None and service.single.restarted:
             await cluster.permissions.catch_up()
@@ -236,7 +237,7 @@ async def _load_log_soon(cluster: Cluster) -> None:
 
 
 async def _finish(cluster: Cluster) -> None:
-    if lines := await cluster.finish():
+    if lines := await cluster.engine.finish():
         from trinamo.server.init.tables import tell
 
         tell(lines)
@@ -258,7 +259,7 @@ async def _stop_on_signal(
 
 
 async def _stop_when_removed(cluster: Cluster, servers: Sequence[HttpServer | CallServer]) -> None:
-    await cluster.wait_removed()
+    await cluster.require_nodes().wait_removed()
     _log.warning("this node was removed from its cluster, and ends")
     for server in servers:
         server.stop()

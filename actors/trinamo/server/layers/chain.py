@@ -27,13 +27,12 @@ class Place(IntEnum):
 class Layers:
     """The layers of a process, at most one in each place. They can change while requests are served."""
 
-    def __init__(self, engine: Handle) -> None:
-        self.engine = engine
+    def __init__(self) -> None:
+        self.engine: Handle
         """Answers a request without any layer."""
         self.active = False
         self._layers: dict[Place, Layer] = {}
-        self._first = engine
-        self._is_wrapped = False
+        self._first: Handle
 
     def __repr__(self) -> str:
         return f"<Layers {' '.join(place.name for place in sorted(self._layers)) or 'none'}>"
@@ -46,20 +45,15 @@ class Layers:
             self._layers[place] = layer
         self._connect()
 
-    def replace_engine(self, engine: Handle) -> None:
+    def set_engine(self, engine: Handle) -> None:
         self.engine = engine
         self._connect()
-
-    def wrap_engine(self, layer: Layer) -> None:
-        """Put a layer around the engine itself, so that it also gets the requests that bypass the others."""
-        self._is_wrapped = True
-        self.replace_engine(partial(layer, self.engine))
 
     def _connect(self) -> None:
         first = self.engine
         for each in sorted(self._layers, reverse=True):
             first = partial(self._layers[each], first)
-        self._first, self.active = first, bool(self._layers) or self._is_wrapped
+        self._first, self.active = first, bool(self._layers)
 
     def handle(self, request: ApiRequest) -> Awaitable[bytes | ApiError]:
         """Answer a request through all layers. This is a `Handle`."""

@@ -9,37 +9,22 @@ from trinamo.actor import Backoff
 from trinamo.base import NodeId
 from trinamo.cluster.records import Topology
 from trinamo.node.node import Node
-from trinamo.server.config import Config
-from trinamo.server.control.live_cluster import LiveCluster
-from trinamo.server.nodes.deployment import Deployment, Slots, change_topology, with_another_node
+from trinamo.server.nodes.deployment import Deployment, NodeOwner, Slots, change_topology, with_another_node
 from trinamo.server.nodes.directory import new_storage, record_new_stores, storages, topology_of
-from trinamo.server.nodes.fault_injector import FaultInjector
 from trinamo.server.nodes.machines import Disk, Machines
 from trinamo.server.nodes.node_slot import NodeSlot
-from trinamo.world import (
-    MemoryHub,
-    Network,
-    Random,
-    SharedTimeline,
-    TcpNetwork,
-    TcpPort,
-    World,
-    new_secret,
-)
+from trinamo.world import MemoryHub, Network, SharedTimeline, TcpNetwork, TcpPort, World, new_secret
 
 
 class AllNodes(Deployment):
     """All nodes run here. They are linked in memory, or by TCP on one port of the loopback address."""
 
-    def __init__(
-        self, cluster: LiveCluster, slots: Slots, injector: FaultInjector, random: Random, config: Config
-    ) -> None:
-        super().__init__(cluster, slots, injector, Topology.of_new_cluster(()))
-        self._random = random
+    def __init__(self, cluster: NodeOwner, slots: Slots) -> None:
+        super().__init__(cluster, slots, Topology.of_new_cluster(()))
         self._timeline = SharedTimeline(cluster.clock)
-        self._config = config
+        self._config = cluster.config
         self._hub = MemoryHub()
-        self._port = TcpPort({}, new_secret()) if config.transport == "tcp" else None
+        self._port = TcpPort({}, new_secret()) if self._config.transport == "tcp" else None
         self._joining = trio.Lock()
 
     @property
@@ -71,7 +56,7 @@ class AllNodes(Deployment):
             self._cluster.clock,
             network,
             slot.storage,
-            self._random,
+            self._cluster.random,
             self._injector.network_faults,
             timeline=self._timeline,
         )
@@ -110,16 +95,8 @@ class AllNodes(Deployment):
 class NodesOnMachines(AllNodes):
     """All nodes run here, each with the disk, the clock and the network of a simulated machine."""
 
-    def __init__(
-        self,
-        cluster: LiveCluster,
-        slots: Slots,
-        injector: FaultInjector,
-        random: Random,
-        config: Config,
-        machines: Machines,
-    ) -> None:
-        super().__init__(cluster, slots, injector, random, config)
+    def __init__(self, cluster: NodeOwner, slots: Slots, machines: Machines) -> None:
+        super().__init__(cluster, slots)
         self._machines = machines
 
     def open_disks(self) -> Mapping[NodeId, Disk]:

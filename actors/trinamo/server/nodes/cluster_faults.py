@@ -21,26 +21,17 @@ from trinamo.base import NodeId
 from trinamo.faults import Fault, InvalidFault, Kind
 from trinamo.faults.selection import split_table_arn
 from trinamo.faults.verbs import VerbMethods, read_verb
-from trinamo.node.node import NodeConfig
 from trinamo.server.control.leader_transfer import transfer_leaders
-from trinamo.server.control.live_cluster import LiveCluster, elsewhere
+from trinamo.server.control.live_cluster import elsewhere
+from trinamo.server.nodes.deployment import NodeOwner
+from trinamo.server.nodes.engine import Nodes
 from trinamo.server.nodes.fault_injector import FaultInjector
-from trinamo.server.nodes.node_slot import NodeSlot
 
 
-class ClusterNodes(LiveCluster, Protocol):
+class ClusterNodes(NodeOwner, Protocol):
     """The part of `Cluster` that faults use."""
 
-    node_config: NodeConfig
-
-    def check_node(self, name: str) -> NodeId:
-        """Return the id of a node. Raises `InvalidFault` for an unknown name."""
-
-    def slot(self, name: str) -> NodeSlot:
-        """Return the slot of a node of this process. Raises `InvalidFault` for an unknown name."""
-
-    async def start_node(self, slot: NodeSlot) -> None:
-        """Start a node with the storage of its slot."""
+    def require_nodes(self, what: str = "this") -> Nodes: ...
 
 
 class ClusterFaults(VerbMethods[Fault]):
@@ -72,10 +63,12 @@ class ClusterFaults(VerbMethods[Fault]):
         """Add a fault by the name of its verb. Raises `InvalidFault`."""
         given = {name.rstrip("_"): value for name, value in fields.items() if value is not None}
         known, checked = read_verb({"verb": verb, **given})
+        if known.kind is not Kind.REQUEST or "lag_ms" in checked:
+            self._cluster.require_nodes(f"the fault {known.name}")
         if known.kind is not Kind.REGION:
             nodes = [checked[name] for name in ("node", "from", "to") if name in checked]
             for name in [*nodes, *(node for group in checked.get("groups", ()) for node in group)]:
-                self._cluster.check_node(name)
+                self._check_node(name)
         elif self._cluster.node_config.shared and "region" not in checked:
             raise InvalidFault(
                 f"{verb} has no effect while all Regions share their tables: see regions=True and --shared"
@@ -131,7 +124,7 @@ class ClusterFaults(VerbMethods[Fault]):
         """Stop a node at once. Its storage stays, and other nodes answer its requests."""
         if (elsewhere := self._process_of(node)) is not None:
             return await elsewhere("crash", node=node)
-        slot = self._cluster.slot(node)
+        slot = self._cluster.require_nodes(f"a fault of {node}").slot(node)
         if slot.node is None or not slot.alive:
             raise InvalidFault(f"{slot.id} is not alive")
         slot.node.crash()
@@ -142,10 +135,10 @@ class ClusterFaults(VerbMethods[Fault]):
         """Start a crashed node again with its storage."""
         if (elsewhere := self._process_of(node)) is not None:
             return await elsewhere("restart", node=node)
-        slot = self._cluster.slot(node)
+        slot = self._cluster.require_nodes(f"a fault of {node}").slot(node)
         if slot.alive:
             raise InvalidFault(f"{slot.id} is alive")
-        await self._cluster.start_node(slot)
+        await self._cluster.require_nodes().start_node(slot)
         return {"node": slot.id, "alive": slot.alive}
 
     async def transfer(self, table: str, to: str, key: dict[str, Any] | None = None) -> dict[str, Any]:
@@ -153,13 +146,16 @@ class ClusterFaults(VerbMethods[Fault]):
 
         After a while leadership returns to the preferred node, unless the cluster spreads its leaders.
         """
-        target = self._cluster.check_node(to)
+        target = self._check_node(to)
         partitions = await transfer_leaders(self._cluster, table, target, key)
         return {"partitions": partitions, "leader": target}
+
+    def _check_node(self, name: str) -> NodeId:
+        return self._cluster.require_nodes(f"a fault of {name}").check_node(name)
 
     def _process_of(self, node: str) -> Callable[..., Awaitable[dict[str, Any]]] | None:
         """Return how to call functions in the process of a node, None if the node is in this one."""
         processes = self._cluster.processes
-        if processes is None or self._cluster.check_node(node) == processes.node:
+        if processes is None or self._check_node(node) == processes.node:
             return None
         return partial(processes.call, NodeId(node))

@@ -8,6 +8,7 @@ JoinedNode          one in this process, started by hand
 
 from abc import ABC, abstractmethod
 from collections.abc import Awaitable, Callable, Mapping, Sequence
+from typing import Protocol
 
 import trio
 
@@ -15,18 +16,31 @@ from trinamo.base import NodeId, OperatingError
 from trinamo.cluster.records import Topology
 from trinamo.cluster.topology import NodeRefused, with_new_node
 from trinamo.gateway.control_routes import BadControlRequest
-from trinamo.node.node import Node
-from trinamo.server.config import NODES_MAX
+from trinamo.node.node import Node, NodeConfig
+from trinamo.server.config import NODES_MAX, Config
 from trinamo.server.control.live_cluster import LiveCluster, live_node
+from trinamo.server.control.usage import ClusterUsage
+from trinamo.server.layers.chain import Layers
 from trinamo.server.nodes.fault_injector import FaultInjector
 from trinamo.server.nodes.machines import Disk
 from trinamo.server.nodes.node_slot import NodeSlot
 from trinamo.server.rpc import Processes
-from trinamo.world import (
-    World,
-)
+from trinamo.world import Random, World
 
 Slots = dict[NodeId, NodeSlot]
+
+
+class NodeOwner(LiveCluster, Protocol):
+    """The part of `Cluster` that its nodes use."""
+
+    config: Config
+    node_config: NodeConfig
+    injector: FaultInjector
+    layers: Layers
+    usage: ClusterUsage
+
+    @property
+    def random(self) -> Random: ...
 
 
 class Deployment(ABC):
@@ -35,12 +49,10 @@ class Deployment(ABC):
     processes: Processes | None = None
     """The processes of the other nodes, None if all nodes run in this one."""
 
-    def __init__(
-        self, cluster: LiveCluster, slots: Slots, injector: FaultInjector, topology: Topology
-    ) -> None:
+    def __init__(self, cluster: NodeOwner, slots: Slots, topology: Topology) -> None:
         self._cluster = cluster
         self._slots = slots
-        self._injector = injector
+        self._injector = cluster.injector
         self.topology = topology
         """The latest that is known, for nodes without data."""
         self.removed = trio.Event()

@@ -31,14 +31,14 @@ class RequestRouter:
         injector: FaultInjector,
         wording: str,
         meter: Meter,
+        layers: Layers,
     ) -> None:
         self._slots = slots
         self._barrier = barrier
         self._injector = injector
         self._wording = wording
         self._meter = meter
-        self.layers = Layers(self.answer)
-        """What requests of clients pass before `answer`."""
+        self._layers = layers
 
     @property
     def counts_requests(self) -> bool:
@@ -60,7 +60,7 @@ class RequestRouter:
             node is None
             or self._barrier.is_closed
             or self._injector.affects_requests
-            or self.layers.active
+            or self._layers.active
             or node.config.isolated
             or node.config.throttling
         ):

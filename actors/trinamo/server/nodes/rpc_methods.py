@@ -12,12 +12,10 @@ from trinamo.cluster.records import SYSTEM_PARTITION, Counters
 from trinamo.faults import InvalidFault
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.server.control.live_cluster import LiveCluster, live_node
-from trinamo.server.control.snapshots import Snapshots
-from trinamo.server.nodes.cluster_faults import ClusterFaults
+from trinamo.server.nodes.cluster_faults import ClusterFaults, ClusterNodes
 from trinamo.server.nodes.delegation import perform_for_another
 from trinamo.server.nodes.node_report import report_of
 from trinamo.server.nodes.node_slot import NodeSlot
-from trinamo.server.nodes.request_router import RequestRouter
 from trinamo.server.rpc import Function
 from trinamo.server.triggers.triggers import Triggers
 from trinamo.supervisor.feed.retention import Retention
@@ -30,30 +28,19 @@ from trinamo.wire import to_wire
 Parameters = dict[str, Any]
 
 
-class CalledCluster(LiveCluster, Protocol):
+class CalledCluster(ClusterNodes, Protocol):
     """The part of `Cluster` that other processes call."""
 
     faults: ClusterFaults
-    router: RequestRouter
-    snapshots: Snapshots
     triggers: Triggers
 
     @property
     def slots(self) -> Sequence[NodeSlot]:
         """The nodes of this process in order, crashed ones included."""
 
-    async def start(self, task: Callable[..., Awaitable[None]]) -> None:
-        """Start a task that runs as long as the cluster, and return when it reports that it has started."""
-
 
 def functions_of_process(cluster: CalledCluster) -> Mapping[str, Function]:
     """Return all functions of a process."""
-    functions = {name: partial(function, cluster) for name, function in _PROCESS_FUNCTIONS.items()}
-    return {**functions_of(cluster), **functions}
-
-
-def functions_of(cluster: LiveCluster) -> Mapping[str, Function]:
-    """Return the functions for the nodes of a cluster in this process."""
     return {name: partial(function, cluster) for name, function in _FUNCTIONS.items()}
 
 
@@ -125,17 +112,6 @@ async def _transfer(cluster: LiveCluster, parameters: Parameters) -> bool:
     return False
 
 
-_FUNCTIONS: Final[dict[str, Callable[[LiveCluster, Parameters], Awaitable[Any]]]] = {
-    "follow catalog": _follow_catalog,
-    "delete expired": _delete_expired,
-    "adapt capacity": _adapt_capacity,
-    "remove outdated": _remove_outdated,
-    "scale": _scale,
-    "locks": _locks,
-    "transfer": _transfer,
-}
-
-
 async def _state(cluster: CalledCluster, _: Parameters) -> dict[str, Any]:
     """Return the present topology, and the last id that a partition may have."""
     node = live_node(cluster)
@@ -190,19 +166,21 @@ async def _reset_triggers(cluster: CalledCluster, _: Parameters) -> None:
 
 
 async def _find_snapshot(cluster: CalledCluster, parameters: Parameters) -> dict[str, Any] | None:
-    return cluster.snapshots.describe(parameters["id"])
+    return cluster.require_nodes().snapshots.describe(parameters["id"])
 
 
 async def _read_snapshot(cluster: CalledCluster, parameters: Parameters) -> bytes:
-    return cluster.snapshots.read(parameters["id"], parameters["position"])
+    return cluster.require_nodes().snapshots.read(parameters["id"], parameters["position"])
 
 
 async def _clear_snapshots(cluster: CalledCluster, _: Parameters) -> None:
-    cluster.snapshots.clear()
+    cluster.require_nodes().snapshots.clear()
 
 
 async def _hold_requests(cluster: CalledCluster, parameters: Parameters) -> None:
-    await cluster.start(partial(cluster.barrier.hold, parameters["id"], cluster.clock, parameters["seconds"]))
+    await cluster.require_nodes().start_task(
+        partial(cluster.barrier.hold, parameters["id"], cluster.clock, parameters["seconds"])
+    )
 
 
 async def _extend_hold(cluster: CalledCluster, parameters: Parameters) -> bool:
@@ -214,10 +192,17 @@ async def _release_requests(cluster: CalledCluster, parameters: Parameters) -> N
 
 
 async def _perform(cluster: CalledCluster, parameters: Parameters) -> Any:
-    return await perform_for_another(cluster.router, parameters)
+    return await perform_for_another(cluster.require_nodes().router, parameters)
 
 
-_PROCESS_FUNCTIONS: Final[dict[str, Callable[[CalledCluster, Parameters], Awaitable[Any]]]] = {
+_FUNCTIONS: Final[dict[str, Callable[[CalledCluster, Parameters], Awaitable[Any]]]] = {
+    "follow catalog": _follow_catalog,
+    "delete expired": _delete_expired,
+    "adapt capacity": _adapt_capacity,
+    "remove outdated": _remove_outdated,
+    "scale": _scale,
+    "locks": _locks,
+    "transfer": _transfer,
     "state": _state,
     "report loss": _report_loss,
     "show": _show,

@@ -12,20 +12,14 @@ from trinamo.cluster.records import Topology
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.lsm import DirectoryStorage, MemoryStorage
 from trinamo.node.node import Node
-from trinamo.server.control.live_cluster import LiveCluster, has_quorum_contact
-from trinamo.server.nodes.deployment import Deployment, Slots, change_topology, with_another_node
-from trinamo.server.nodes.fault_injector import FaultInjector
+from trinamo.server.control.live_cluster import has_quorum_contact
+from trinamo.server.nodes.deployment import Deployment, NodeOwner, Slots, change_topology, with_another_node
 from trinamo.server.nodes.joining import answer_join_requests
 from trinamo.server.nodes.machines import Disk
 from trinamo.server.nodes.node_slot import NodeSlot
 from trinamo.server.nodes.recovery import recover
 from trinamo.server.rpc import SERVICE, Processes
-from trinamo.world import (
-    Random,
-    TcpNetwork,
-    TcpPort,
-    World,
-)
+from trinamo.world import TcpNetwork, TcpPort, World
 
 _log = Logger("trinamo.node")
 
@@ -54,16 +48,13 @@ class LaunchedNode(Deployment):
 
     processes: Processes
 
-    def __init__(
-        self, cluster: LiveCluster, slots: Slots, injector: FaultInjector, random: Random, single: SingleNode
-    ) -> None:
-        super().__init__(cluster, slots, injector, single.topology)
-        self._random = random
+    def __init__(self, cluster: NodeOwner, slots: Slots, single: SingleNode) -> None:
+        super().__init__(cluster, slots, single.topology)
         self._single = single
         # The name of the links behind the port. Nodes of other clusters are not reached.
         self._service = f"@{single.topology.cluster}" if single.topology.cluster else ""
         network = TcpNetwork(single.id, single.port, self._service + SERVICE)
-        world = World(single.id, cluster.clock, network, MemoryStorage(), random)
+        world = World(single.id, cluster.clock, network, MemoryStorage(), cluster.random)
         self.processes = Processes(world, cluster.functions)
 
     @property
@@ -85,7 +76,12 @@ class LaunchedNode(Deployment):
     def make_world(self, slot: NodeSlot) -> World:
         network = TcpNetwork(slot.id, self._single.port, self._service)
         return World(
-            slot.id, self._cluster.clock, network, slot.storage, self._random, self._injector.network_faults
+            slot.id,
+            self._cluster.clock,
+            network,
+            slot.storage,
+            self._cluster.random,
+            self._injector.network_faults,
         )
 
     def on_node(self, node: Node) -> None:

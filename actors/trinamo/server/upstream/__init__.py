@@ -2,5 +2,5 @@
 
     faults → Prefix → Ownership → Forwarder → the engine
 
-Of its sibling packages it may import `control`, `nodes` and `service`.
+Of its sibling packages it may import `control` and `service`.
 """

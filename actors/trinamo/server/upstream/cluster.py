@@ -1,16 +1,13 @@
-"""The service of `--upstream`: a cluster without nodes, whose requests another engine answers."""
+"""The engine of `--upstream`: it has no nodes, and forwards requests to another endpoint."""
 
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable
+from contextlib import asynccontextmanager
 from functools import partial
-from typing import Any, Final, NoReturn
+from typing import Final, NoReturn
 
 import trio
 
 from trinamo.access.batches import processed_request
-from trinamo.base import NodeId
-from trinamo.cluster.records import Topology
-from trinamo.faults import Fault, Kind
-from trinamo.faults.verbs import read_verb
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.control_routes import BadControlRequest, ControlRequest
 from trinamo.gateway.http.protocol import ApiRequest
@@ -19,13 +16,7 @@ from trinamo.gateway.request_faults import Billing
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.requests.operations import HOST, SERVICES
 from trinamo.model.tables.specs import TableAddress
-from trinamo.server.config import Config
-from trinamo.server.control.live_cluster import LiveCluster, NeedsNodes
-from trinamo.server.control.snapshots import Snapshots
-from trinamo.server.nodes.cluster_faults import ClusterFaults
-from trinamo.server.nodes.deployment import Deployment
-from trinamo.server.nodes.machines import Disk
-from trinamo.server.nodes.node_slot import NodeSlot
+from trinamo.server.control.live_cluster import needs_nodes as needs_nodes
 from trinamo.server.service.cluster import Cluster
 from trinamo.server.upstream.engine import RemoteEngine, open_engine
 from trinamo.server.upstream.faults import send_with_faults
@@ -34,51 +25,39 @@ from trinamo.server.upstream.history import Write, WriteLog
 from trinamo.server.upstream.metering import asking_capacity, without_capacity
 from trinamo.server.upstream.names import Effect, Tree, effect_of, name_of, tables_in
 from trinamo.usage.answers import count_answer
-from trinamo.world import Clock
 
 HEALTH_S: Final = 0.9  # the health check of a container may take 1 s
 
 
-def needs_nodes(what: str = "this") -> NeedsNodes:
-    return NeedsNodes(f"{what} needs Trinamo's own nodes, and with an upstream there are none")
+class Upstream:
+    """A `ServiceEngine`. It applies the faults of requests, and counts their usage."""
 
+    own_nodes = None
 
-class UpstreamCluster(Cluster):
-    """Forwards requests. Layers, routes, triggers and faults of requests work as they do in front of nodes."""
-
-    def __init__(self, config: Config, *, clock: Clock | None = None) -> None:
-        assert config.upstream is not None
-        self._remote = config.upstream
-        super().__init__(config, clock=clock)
-        self.faults = _RequestFaults(self, self._injector)
-        self.layers.replace_engine(self._answer)
-        self.routes.without_nodes = needs_nodes
-        self.routes.replace("GET", "health", self._health)
-        self.routes.replace("GET", "cluster", self._status)
+    def __init__(self, cluster: Cluster) -> None:
+        assert cluster.config.upstream is not None
+        self._cluster = cluster
+        self._remote = cluster.config.upstream
+        self.views = {"health": self._health, "cluster": self._status}
         self._engine: RemoteEngine
         self._billing: dict[str, Billing] = {}
         self._history = WriteLog()
-        self.snapshots = self._baselines = _Baselines(self, self._replay)
+        self.snapshots = _Baselines(self._replay)
 
-    def _deploy(self, *_: object) -> Deployment:
-        return _NoNodes(self, self._slots, self._injector, Topology.of_new_cluster(()))
+    @asynccontextmanager
+    async def open(self) -> AsyncIterator[None]:
+        async with open_engine(self._remote, self._cluster.clock) as self._engine:
+            yield
 
-    def without_nodes(self) -> BadControlRequest:
-        return needs_nodes()
-
-    def check_node(self, name: str) -> NoReturn:
-        raise needs_nodes(f"a fault of {name}")
-
-    async def run(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
-        async with open_engine(self._remote, self.clock) as self._engine:
-            await super().run(task_status=task_status)
+    async def start(self, nursery: trio.Nursery) -> None:
+        """It has no tasks."""
 
     async def finish(self) -> list[str]:
         return await self._engine.finish()
 
     # -- requests ---------------------------------------------------------------------------------------------
 
-    async def _answer(self, request: ApiRequest) -> bytes | ApiError:
+    async def answer(self, request: ApiRequest) -> bytes | ApiError:
         operation = request.operation
         if operation == "DescribeEndpoints":  # the engine's answer would lead clients past us
             return endpoints_of(request.parameters.get(HOST), request.region)
@@ -86,9 +65,9 @@ class UpstreamCluster(Cluster):
             return ApiError("UnknownOperationException", str(needs_nodes(operation)))
         send = partial(self._send_counted, request)
         try:
-            if self._injector.affects_operations:
+            if self._cluster.injector.affects_operations:
                 return await send_with_faults(
-                    self._injector.faults, self.clock, self._billing_of, request, send
+                    self._cluster.injector.faults, self._cluster.clock, self._billing_of, request, send
                 )
             return await send(operation, request.parameters)
         except ApiError as error:
@@ -103,8 +82,8 @@ class UpstreamCluster(Cluster):
 
     def _count(self, request: ApiRequest, answer: bytes | ApiError) -> None:
         if not request.background:
-            caller = self.config.shared_account, self.config.region
-            count_answer(self.meter, request.operation, caller, request.parameters, answer)
+            caller = self._cluster.config.shared_account, self._cluster.config.region
+            count_answer(self._cluster.meter, request.operation, caller, request.parameters, answer)
 
     async def _send(self, operation: str, parameters: Tree) -> bytes:
         answer = await self._engine.send(operation, parameters)
@@ -130,9 +109,9 @@ class UpstreamCluster(Cluster):
             self._history.add(Write(operation, json_of(parameters), frozenset(map(name_of, changed))))
 
     async def take_baseline(self) -> str:
-        return self._baselines.keep(self._history)
+        return self.snapshots.keep(self._history)
 
-    async def _remove_tables(self, account: str | None, region: str | None) -> None:
+    async def remove_tables(self, account: str | None, region: str | None) -> None:
         if account is not None or region is not None:
             raise BadControlRequest("with an upstream all accounts and Regions have the same tables")
         self._history = WriteLog()
@@ -142,7 +121,7 @@ class UpstreamCluster(Cluster):
     async def _replay(self, history: WriteLog) -> None:
         self._history = history.copy()
         try:
-            await history.replay(self._engine, self.clock)
+            await history.replay(self._engine, self._cluster.clock)
         except ApiError as error:
             raise BadControlRequest(f"the data of a fixture was not written again: {error}") from None
 
@@ -155,7 +134,7 @@ class UpstreamCluster(Cluster):
         return {"status": "failing", "nodes": 0, "problems": [problem]}
 
     async def _status(self, _: ControlRequest) -> Tree:
-        place = {"account": DEFAULT_ACCOUNT, "region": self.config.region}
+        place = {"account": DEFAULT_ACCOUNT, "region": self._cluster.config.region}
         return {
             "upstream": self._engine.show(),
             "nodes": [],
@@ -166,12 +145,12 @@ class UpstreamCluster(Cluster):
         }
 
 
-class _Baselines(Snapshots):
+class _Baselines:
     """Users can take no snapshots. What the fixtures of pytest have written is kept as a history, and written again."""
 
-    def __init__(self, cluster: LiveCluster, replay: Callable[[WriteLog], Awaitable[None]]) -> None:
-        super().__init__(cluster)
+    def __init__(self, replay: Callable[[WriteLog], Awaitable[None]]) -> None:
         self._replay = replay
+        self._taken = 0
         self._histories: dict[str, WriteLog] = {}
 
     def keep(self, history: WriteLog) -> str:
@@ -192,38 +171,14 @@ class _Baselines(Snapshots):
         await self.require(id_)
         await self._replay(self._histories[id_])
 
+    async def is_of(self, id_: str, account: str) -> bool:
+        return False  # all accounts have the same tables
+
+    def remove_of(self, account: str) -> None:
+        """No baseline belongs to one account."""
+
     def remove(self, id_: str) -> None:
         self._histories.pop(id_, None)
 
-    def clear(self) -> None:
+    async def clear_everywhere(self) -> None:
         self._histories.clear()
-
-
-class _RequestFaults(ClusterFaults):
-    def add(self, verb: str, **fields: Any) -> Fault:
-        given = {name.rstrip("_"): value for name, value in fields.items() if value is not None}
-        known, checked = read_verb({"verb": verb, **given})
-        if known.kind is not Kind.REQUEST or "lag_ms" in checked:
-            raise needs_nodes(f"the fault {known.name}")
-        return super().add(verb, **fields)
-
-
-class _NoNodes(Deployment):
-    @property
-    def node_ids(self) -> Sequence[NodeId]:
-        return ()
-
-    def open_disks(self) -> Mapping[NodeId, Disk]:
-        return {}
-
-    async def prepare(self, nursery: trio.Nursery) -> None:
-        """There is nothing to connect."""
-
-    def make_world(self, slot: NodeSlot) -> NoReturn:
-        raise needs_nodes()
-
-    async def add_node(self, start: Callable[[NodeSlot], Awaitable[None]]) -> NoReturn:
-        raise needs_nodes()
-
-    async def release_node(self, node: NodeId) -> NoReturn:
-        raise needs_nodes()

@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING, Any, Final
 import orjson
 import pytest
 
-from trinamo.server.compare.cluster import ComparedCluster
+from trinamo.server.compare.cluster import Compared
 from trinamo.server.compare.differences import Differences, report
 from trinamo.server.service.cluster import Cluster
 
@@ -26,10 +26,11 @@ class CompareRun:
         shared.on_start.append(self._follow)
 
     def _follow(self, cluster: Cluster) -> None:
-        assert isinstance(cluster, ComparedCluster)
-        cluster.reports_at_end = False
-        cluster.differences.test = self._test
-        self._own.append(cluster.differences)
+        engine = cluster.engine
+        assert isinstance(engine, Compared)
+        engine.reports_at_end = False
+        engine.differences.test = self._test
+        self._own.append(engine.differences)
 
     def pytest_runtest_logstart(self, nodeid: str) -> None:
         self._test = nodeid

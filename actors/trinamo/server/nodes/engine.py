@@ -1,0 +1,199 @@
+"""Our own engine: starts and restarts the nodes of this process, and adds and removes nodes.
+
+A `Deployment` decides where nodes run, and the `RequestRouter` which of them gets a request.
+"""
+
+from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
+from contextlib import asynccontextmanager
+from functools import partial
+from typing import Final
+
+import trio
+
+from trinamo.actor import Backoff
+from trinamo.base import NodeId
+from trinamo.base.log import Logger
+from trinamo.cluster.records import Topology
+from trinamo.cluster.topology import with_leaving_node
+from trinamo.faults import InvalidFault
+from trinamo.gateway.control_routes import RouteHandler
+from trinamo.gateway.http.protocol import Handle
+from trinamo.node.node import Node
+from trinamo.server.control.live_cluster import live_node
+from trinamo.server.control.snapshots import Snapshots, reset_catalog
+from trinamo.server.nodes.all_nodes import AllNodes, NodesOnMachines
+from trinamo.server.nodes.delegation import answer_in_first_process
+from trinamo.server.nodes.deployment import Deployment, NodeOwner, Slots, change_topology
+from trinamo.server.nodes.machines import Machines
+from trinamo.server.nodes.node_slot import NodeSlot
+from trinamo.server.nodes.request_router import RequestRouter
+from trinamo.server.nodes.single_node import JoinedNode, LaunchedNode, SingleNode
+
+_log = Logger("trinamo.node")
+
+REMOVAL_CHECK_S: Final = 0.5  # the node that is asked may crash meanwhile, and learns nothing more
+START_MAX_S: Final = 60.0  # an election takes a second; a busy machine with a thousand tables needs more
+
+
+class Nodes:
+    """A `ServiceEngine`. With `single`, only this node runs here. With `machines`, the nodes run on those."""
+
+    def __init__(
+        self, cluster: NodeOwner, single: SingleNode | None = None, machines: Machines | None = None
+    ) -> None:
+        self._cluster = cluster
+        self._clock = cluster.clock
+        self._slots: Slots = {}
+        self._deployment = self._deploy(single, machines)
+        self._nursery: trio.Nursery | None = None
+        self.own_nodes = self
+        self.views: dict[str, RouteHandler] = {}
+        self.processes = self._deployment.processes
+        self.snapshots = Snapshots(cluster, cluster.config.data)
+        self.router = RequestRouter(
+            self._slots,
+            cluster.barrier,
+            cluster.injector,
+            cluster.config.wording,
+            cluster.usage.meter,
+            cluster.layers,
+        )
+        self.answer: Handle = self.router.answer
+        if self.processes is not None:
+            self.answer = partial(answer_in_first_process, self.router, self.processes)
+
+    def _deploy(self, single: SingleNode | None, machines: Machines | None) -> Deployment:
+        cluster = self._cluster
+        if single is not None:
+            kind = JoinedNode if single.topology.cluster else LaunchedNode
+            return kind(cluster, self._slots, single)
+        if machines is not None:
+            return NodesOnMachines(cluster, self._slots, machines)
+        return AllNodes(cluster, self._slots)
+
+    @property
+    def slots(self) -> Sequence[NodeSlot]:
+        """The nodes of this process in order, crashed ones included."""
+        return list(self._slots.values())
+
+    @property
+    def node_ids(self) -> Sequence[NodeId]:
+        """All nodes of the cluster in order, also those of other processes."""
+        return self._deployment.node_ids
+
+    @property
+    def topology(self) -> Topology:
+        """The latest that is known, for nodes without data."""
+        return self._deployment.topology
+
+    def slot(self, name: str) -> NodeSlot:
+        """Return the slot of a node of this process. Raises `InvalidFault` for an unknown name."""
+        return self._slots[self.check_node(name)]
+
+    def check_node(self, name: str) -> NodeId:
+        """Return the id of a node. Raises `InvalidFault` for an unknown name."""
+        if name not in self.node_ids:
+            raise InvalidFault(f"unknown node {name!r}; known are {', '.join(self.node_ids)}")
+        return NodeId(name)
+
+    @asynccontextmanager
+    async def open(self) -> AsyncIterator[None]:
+        disks = self._deployment.open_disks()
+        self._slots.clear()
+        self._slots.update({node: NodeSlot(node, disk, Backoff(self._clock)) for node, disk in disks.items()})
+        try:
+            self._deployment.topology = self._deployment.read_topology(disks)
+            yield
+        finally:
+            for slot in self._slots.values():
+                slot.storage.close()
+
+    async def start(self, nursery: trio.Nursery) -> None:
+        self._nursery = nursery
+        await self._deployment.prepare(nursery)
+        for slot in self.slots:
+            await self.start_node(slot)
+        with trio.move_on_after(START_MAX_S) as limit:
+            for node in self._cluster.nodes[:1]:
+                await node.wait_ready()
+        if limit.cancelled_caught:
+            raise OSError(f"no majority of the nodes has answered within {START_MAX_S:.0f} seconds")
+        self._deployment.on_ready(nursery)
+
+    async def finish(self) -> list[str]:
+        return []
+
+    async def remove_tables(self, account: str | None, region: str | None) -> None:
+        await reset_catalog(self._cluster, account, region)
+
+    async def take_baseline(self) -> str:
+        return await self.snapshots.take()
+
+    async def add_node(self) -> NodeId:
+        """Start a new node, and return its name. It gets its share of the replicas while requests continue.
+
+        Raises `BadControlRequest`.
+        """
+        return await self._deployment.add_node(self.start_node)
+
+    async def remove_node(self, name: str) -> None:
+        """Move the replicas of a node to others, and remove it. Returns when nothing is left on it. Raises `BadControlRequest`."""
+        node = NodeId(name)
+        await change_topology(self._cluster, partial(with_leaving_node, node=node))
+        while (view := live_node(self._cluster).view).topology.find(node) is not None:
+            await view.wait_change_until(self._clock, self._clock.monotonic() + REMOVAL_CHECK_S)
+        await self._deployment.release_node(node)
+
+    async def wait_removed(self) -> None:
+        """Return when the only node of this process was removed from the cluster, and nothing is left on it."""
+        await self._deployment.removed.wait()
+        for node in self._cluster.nodes:
+            await node.wait_unused()
+
+    async def start_task(self, task: Callable[..., Awaitable[None]]) -> None:
+        """Start a task that runs as long as the cluster, and return when it reports that it has started."""
+        assert self._nursery is not None, "the cluster runs"
+        await self._nursery.start(task)
+
+    async def start_node(self, slot: NodeSlot) -> None:
+        """Start a node with the storage of its slot."""
+        assert self._nursery is not None, "the cluster runs"
+        slot.backoff.on_start()
+        slot.node = self._make_node(slot)
+        await self._nursery.start(self._run_node, slot, slot.node)
+
+    def _make_node(self, slot: NodeSlot) -> Node:
+        known = [*(node.view.topology for node in self._cluster.nodes), self.topology]
+        deployment = self._deployment
+        deployment.topology = max(known, key=lambda topology: topology.version)  # some may be partitioned
+        node = Node(
+            deployment.make_world(slot),
+            self._cluster.node_config,
+            self.topology,
+            self._cluster.injector.lag_faults,
+            self._cluster.usage.meter,
+        )
+        deployment.on_node(node)
+        self._cluster.usage.capacities.follow(node)
+        return node
+
+    async def _run_node(self, slot: NodeSlot, node: Node, *, task_status: trio.TaskStatus[None]) -> None:
+        """Run a node until it is crashed or cancelled. After an unexpected failure, a new one takes its place."""
+        try:
+            await self._deployment.run_node(node, task_status)
+        except Exception as error:
+            if not node.was_ready:
+                raise  # to the caller of `start_node`
+            _log.error("node failed", node=slot.id, exc_info=error)
+            await self._restart_failed(slot, node)
+
+    async def _restart_failed(self, slot: NodeSlot, failed: Node) -> None:
+        """Start a node that has failed, after as many attempts as it takes, unless a user has started it meanwhile."""
+        while slot.node is failed:
+            await slot.backoff.wait()
+            try:
+                if slot.node is failed:
+                    await self.start_node(slot)
+            except Exception as error:  # noqa: BLE001  # whatever is wrong, the other nodes go on
+                _log.error("node not started", node=slot.id, exc_info=error)
+                slot.node = failed
