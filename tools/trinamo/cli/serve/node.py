@@ -19,6 +19,7 @@ from trinamo.cli.serve.server import (
     throttling_option,
     write_warnings_to_stderr,
 )
+from trinamo.cli.serve.settings import read_config
 
 if TYPE_CHECKING:
     from trinamo.world import Tls
@@ -69,17 +70,11 @@ def node(
     listen: str,
     http: str,
     join: str | None,
-    data: Path | None,
-    durability: str | None,
-    history_bytes: int | None,
     tls_cert: Path | None,
     tls_key: Path | None,
     tls_ca: Path | None,
-    auth: Path | None,
-    s3: str | None,
-    throttling: bool,
-    partition_limit: int,
     control_token: str | None,
+    **settings: Any,
 ) -> None:
     """Run one node of a cluster until Ctrl-C.
 
@@ -92,16 +87,12 @@ def node(
     import trio
 
     from trinamo.base import NodeId
-    from trinamo.server.config import Config
     from trinamo.server.launch.node_server import NodeOptions, serve_node
-    from trinamo.world import Durability, parse_address
+    from trinamo.world import parse_address
 
-    chosen: dict[str, Any] = {"durability": Durability(durability)} if durability else {}
-    chosen |= {} if history_bytes is None else {"history_bytes": history_bytes}
-    chosen |= {"throttling": throttling, "partition_limit": partition_limit}
     try:
         options = NodeOptions(
-            config=Config(data=data, auth=auth, s3=s3, spread_leaders=True, **chosen),
+            config=read_config(spread_leaders=True, **settings),
             node=NodeId(name),
             listen=parse_address(listen),
             http=parse_address(http),

@@ -1,40 +1,14 @@
 """The options of `trinamo dev` that name another endpoint."""
 
-from collections.abc import Callable, Collection
-from typing import Any, Final, TypeVar
+from collections.abc import Collection
+from typing import Any, Final
 
 import click
 from click.core import ParameterSource
 
-F = TypeVar("F", bound=Callable[..., Any])
+from trinamo.cli.serve.settings import Setting
 
-NEED_NODES: Final = frozenset(
-    [
-        "data",
-        "durability",
-        "history_bytes",
-        "kinesis_endpoint",
-        "mode",
-        "nodes",
-        "partition_limit",
-        "partitions",
-        "processes",
-        "replace_after",
-        "replicas",
-        "s3",
-        "shard_hours",
-        "split_bytes",
-        "split_heat",
-        "spread_leaders",
-        "stream_bytes",
-        "throttling",
-        "transport",
-        "wording",
-    ]
-)
-"""The parameters of `trinamo dev` that are refused with `--upstream`."""
-
-_OPTIONS: Final = (
+REMOTE_OPTIONS: Final = (
     click.option(
         "--upstream",
         metavar="URL|aws://REGION",
@@ -53,28 +27,24 @@ _OPTIONS: Final = (
 )
 
 
-def remote_options(command: F) -> F:
-    for option in reversed(_OPTIONS):
-        command = option(command)
-    return command
-
-
 def read_remote(upstream: str | None, compare: str | None, allow_writes: bool) -> dict[str, Any]:
     """Return the fields of `Config`. Raises `ValueError`."""
     if upstream is not None:
-        _refuse(NEED_NODES | {"compare"}, "needs Trinamo's own nodes, and with --upstream there are none")
-        return {"upstream": _remote("--upstream", upstream, allow_writes=allow_writes)}
+        options = click.get_current_context().command.params
+        names = [each.name for each in options if isinstance(each, Setting) and each.needs_nodes]
+        _refuse([*names, "compare"], "needs Trinamo's own nodes, and with --upstream there are none")
+        return {"upstream": _remote("--upstream", upstream, allow_writes=allow_writes), "shared": True}
     if allow_writes:
         raise ValueError("--allow-writes needs --upstream; --compare only uses tables of its own")
     if compare is not None:
         _refuse(
             {"data", "processes"}, "does not work with --compare, which begins without tables in one process"
         )
-        return {"compare": _remote("--compare", compare, temporary=True)}
+        return {"compare": _remote("--compare", compare, temporary=True), "shared": True}
     return {}
 
 
-def _refuse(names: Collection[str], reason: str) -> None:
+def _refuse(names: Collection[str | None], reason: str) -> None:
     context = click.get_current_context()
     for parameter in context.command.params:
         name = parameter.name or ""

@@ -7,18 +7,20 @@ from pathlib import Path
 
 import click
 
-data_option = click.option(
+from trinamo.cli.serve.settings import setting
+
+data_option = setting(
     "--data",
     type=click.Path(path_type=Path, file_okay=False),
     help="A directory for the data. [default: in memory]",
 )
-history_bytes_option = click.option(
+history_bytes_option = setting(
     "--history-bytes",
     type=int,
     help="The limit for the earlier versions of items that point-in-time recovery keeps, all replicas of this command"
     " together. Beyond it the earliest restorable time moves forward. [default: 256 MiB; 8 GiB with --data]",
 )
-durability_option = click.option(
+durability_option = setting(
     "--durability",
     type=click.Choice(["os", "fsync"]),
     help="With --data: acknowledged writes survive a crash of the process (os) or of the machine (fsync). [default: os]",
@@ -28,20 +30,19 @@ auth_option = click.option(
     type=click.Path(path_type=Path, exists=True, dir_okay=False),
     help="Verify signatures; the keys are in this AWS credentials file. [default: any signature is accepted]",
 )
-s3_option = click.option(
+s3_option = setting(
     "--s3",
     metavar="DIR|URL",
     help="The buckets of exports and imports: the folders of a directory, or those of an S3 server. [default: none]",
 )
-throttling_option = click.option(
+throttling_option = setting(
     "--throttling",
     is_flag=True,
     help="Refuse requests beyond the capacity of a table, an index or a partition, as DynamoDB does.",
 )
-partition_limit_option = click.option(
+partition_limit_option = setting(
     "--partition-limit",
     type=int,
-    default=1000,
     show_default=True,
     metavar="WRITES",
     help="With --throttling: the write units a second that a partition accepts, and a third of its read units.",

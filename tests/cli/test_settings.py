@@ -1,0 +1,61 @@
+"""Claims about the options that become fields of `Config`."""
+
+import click
+import pytest
+
+from cli.calls import output_of
+from trinamo.cli.serve.dev import read_dev_server
+from trinamo.cli.serve.dev_options import dev_options
+from trinamo.server.config import Config
+from trinamo.world import Durability
+
+
+@click.command()
+@dev_options
+@click.argument("program")
+def another_command(program, **values):
+    return read_dev_server(**values)
+
+
+def server_of(*flags):
+    return another_command.main([*flags, "make"], standalone_mode=False)
+
+
+def test_without_options_a_server_has_the_defaults_of_config():
+    assert server_of().config == Config()
+
+
+def test_another_command_gets_the_options_of_dev_by_name(tmp_path):
+    flags = "--port 0 --processes --replace-after 7 --split-heat 0 --throttling --chaos --durability fsync"
+    server = server_of(*flags.split(), "--data", str(tmp_path))
+    assert server.port == 0
+    assert server.config == Config(
+        processes=True,
+        spread_leaders=True,
+        replace_after_s=7,
+        split_heat=0,
+        throttling=True,
+        chaos_rate=0.05,
+        data=tmp_path,
+        durability=Durability.FSYNC,
+    )
+
+
+def test_only_options_that_need_nodes_are_refused_with_an_upstream():
+    upstream = "--upstream", "http://127.0.0.1:1"  # nothing is sent
+    assert server_of(*upstream, "--memory", str(1 << 30)).config.shared
+    with pytest.raises(click.UsageError, match="--replace-after needs Trinamo's own nodes"):
+        server_of(*upstream, "--replace-after", "300")
+
+
+@pytest.mark.parametrize("command", ["dev", "node"])
+def test_the_help_shows_the_defaults_of_config(command):
+    shown = " ".join(" ".join(output_of(command, "--help")).split())
+    assert f"read units. [default: {Config().partition_limit}]" in shown
+
+
+def test_nodes_get_the_settings_of_the_same_name_and_their_share_of_the_limits():
+    config = Config(nodes=4, throttling=True, partition_limit=7, stream_bytes=400, history_bytes=800)
+    of_nodes = config.node_config()
+    assert (of_nodes.partition_limit, of_nodes.feed_bytes_max, of_nodes.history_bytes_max) == (7, 100, 200)
+    assert config.node_config(alone=True).history_bytes_max == 800

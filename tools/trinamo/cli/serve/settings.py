@@ -1,0 +1,42 @@
+"""Options whose values become the fields of `Config` with the same names. Only `Config` has their defaults."""
+
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Any, TypeVar
+
+import click
+
+if TYPE_CHECKING:
+    from click.types import OptionHelpExtra
+
+    from trinamo.server.config import Config
+
+F = TypeVar("F", bound=Callable[..., Any])
+
+
+class Setting(click.Option):
+    """An option whose help shows the default of `Config`. If it `needs_nodes`, it is refused with `--upstream`."""
+
+    def __init__(self, *names: Any, needs_nodes: bool = True, **more: Any) -> None:
+        super().__init__(*names, **more)
+        self.needs_nodes = needs_nodes
+
+    def get_help_extra(self, ctx: click.Context) -> "OptionHelpExtra":
+        extra = super().get_help_extra(ctx)
+        if self.show_default:
+            extra["default"] = str(getattr(read_config(), self.name or ""))
+        return extra
+
+
+def setting(*names: str, **more: Any) -> Callable[[F], F]:
+    """Like `click.option`, for a `Setting`."""
+    return click.option(*names, cls=Setting, **more)
+
+
+def read_config(*, durability: str | None = None, **values: Any) -> "Config":
+    """Return the configuration with these values of options. None means the default. Raises `ValueError`."""
+    from trinamo.server.config import Config
+    from trinamo.world import Durability
+
+    if durability is not None:
+        values["durability"] = Durability(durability)
+    return Config(**{name: value for name, value in values.items() if value is not None})
