@@ -1,9 +1,11 @@
 """What a test asks of the cluster: with the mark, with `mock_dynamodb`, or in the settings of its project."""
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from os import PathLike
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
+
+from trinamo.model.requests.limits import PARTITION_WRITE_UNITS
 
 if TYPE_CHECKING:
     from trinamo.templates import Declared
@@ -11,17 +13,22 @@ if TYPE_CHECKING:
 
 OPTIONS: Final = "_trinamo_options"
 """The attribute of a decorated function or class. With it the plugin also routes the requests of a test's fixtures."""
-PARTITION_LIMIT: Final = 1_000
+_GOES_WITH: Final = {"account": "mode", "partition_limit": "throttling"}
+"""These options are left open only if the other one is."""
 
 
 class Kind(NamedTuple):
-    """The options that a running cluster cannot change."""
+    """The options that a running cluster cannot change. Each is also a field of `Options`."""
 
     mode: "Mode" = "settled"
     account: str | None = None
     throttling: bool = False
-    partition_limit: int = PARTITION_LIMIT
+    partition_limit: int = PARTITION_WRITE_UNITS
     regions: bool = False
+
+    def settings(self) -> dict[str, Any]:
+        """Return the options that are fields of the server's `Config`. Those left out here have other names there."""
+        return {name: value for name, value in self._asdict().items() if name not in ("account", "regions")}
 
 
 class Options(NamedTuple):
@@ -46,12 +53,14 @@ class Options(NamedTuple):
             raise ValueError(f"mode of {self.origin} is settled or realistic, not {self.mode!r}")
         if self.account is not None and not re.fullmatch(r"'[0-9]{12}'", repr(self.account)):
             raise ValueError(f"account of {self.origin} is a string of twelve digits, not {self.account!r}")
-        for name, value in ("throttling", self.throttling), ("regions", self.regions):
-            if value is not None and not isinstance(value, bool):
+        for name, default in Kind._field_defaults.items():
+            if isinstance(default, bool) and not isinstance(value := getattr(self, name), bool | None):
                 raise ValueError(f"{name} of {self.origin} is True or False, not {value!r}")
         if (limit := self.partition_limit) is not None:
-            if type(limit) is not int or not 1 <= limit <= PARTITION_LIMIT:
-                raise ValueError(f"partition_limit of {self.origin} is from 1 to 1000, not {limit!r}")
+            if type(limit) is not int or not 1 <= limit <= PARTITION_WRITE_UNITS:
+                raise ValueError(
+                    f"partition_limit of {self.origin} is from 1 to {PARTITION_WRITE_UNITS}, not {limit!r}"
+                )
             if not self.throttling:
                 raise ValueError(f"partition_limit of {self.origin} needs throttling=True")
         return self._replace(tables=tuple(self.tables))
@@ -60,3 +69,20 @@ class Options(NamedTuple):
         """Return the kind of cluster that the options ask for. What they leave open is as in `otherwise`."""
         given = {name: getattr(self, name) for name in Kind._fields}
         return otherwise._replace(**{name: value for name, value in given.items() if value is not None})
+
+    def completed_by(self, other: "Options") -> "Options":
+        """Return the options, with those of `other` for what they leave open about the kind of cluster."""
+        names = [name for name in Kind._fields if getattr(self, _GOES_WITH.get(name, name)) is None]
+        return self._replace(**{name: getattr(other, name) for name in names})
+
+    @classmethod
+    def of_mark(cls, args: Sequence[object], kwargs: Mapping[str, Any]) -> "Options":
+        """Return the checked options of a mark `dynamodb` with these arguments. Raises `ValueError`."""
+        if args or (unknown := kwargs.keys() - MARK_KEYWORDS):
+            known = f"{', '.join(MARK_KEYWORDS[:-1])} and {MARK_KEYWORDS[-1]}"
+            wrong = "positional arguments" if args else ", ".join(sorted(unknown))
+            raise ValueError(f"the mark dynamodb takes the keywords {known}, not {wrong}")
+        return cls("the mark dynamodb", **kwargs).checked()
+
+
+MARK_KEYWORDS: Final = tuple(name for name in Options._fields if name not in ("origin", "account", "s3"))

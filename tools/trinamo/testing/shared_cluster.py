@@ -243,7 +243,7 @@ class SharedCluster:
                 )
 
     def _start(self, kind: Kind) -> "BlockingCluster":
-        mode, account, throttling, partition_limit, regions = kind
+        account, throttling, regions = kind.account, kind.throttling, kind.regions
         if self._socket is None and throttling:
             raise WrongOptions(f"a test cannot change the server at {self.url}: start that with --throttling")
         if self._socket is None and kind._replace(regions=False) != self.defaults.kind(Kind()):
@@ -278,16 +278,13 @@ class SharedCluster:
 
             cluster = self._in_thread = self._running.enter_context(
                 cluster_in_thread(
-                    mode=mode,
                     seed=self.seed,
                     shared=True,
                     account=account,
                     address=self._socket,
                     s3=self.defaults.s3,
-                    throttling=throttling,
-                    partition_limit=partition_limit,
                     regions=regions,
-                    _remote=remote,
+                    _settings=kind.settings() | remote,
                 )
             )
             for prepare in self.on_start:

@@ -16,6 +16,7 @@ from trinamo.base.log import Logger
 from trinamo.faults import Fault
 from trinamo.faults.verbs import VerbMethods
 from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.model.requests.limits import PARTITION_WRITE_UNITS
 from trinamo.s3.choice import StoreChoice
 from trinamo.server.config import Config
 from trinamo.server.nodes.cluster_faults import ClusterFaults
@@ -305,9 +306,9 @@ def cluster_in_thread(
     account: str | None = None,
     s3: StoreChoice = None,
     throttling: bool = False,
-    partition_limit: int = 1000,
+    partition_limit: int = PARTITION_WRITE_UNITS,
     regions: bool = False,
-    _remote: Mapping[str, Any] | None = None,
+    _settings: Mapping[str, Any] | None = None,
 ) -> Iterator[ThreadCluster]:
     """Run a cluster in memory, in a thread, until the end of the block. The arguments are those of `cluster`.
 
@@ -321,7 +322,7 @@ def cluster_in_thread(
     }
     chosen |= {"throttling": throttling, "partition_limit": partition_limit}
     chosen |= {"shared": shared and not regions, "one_account": shared and regions}
-    chosen |= _remote or {}
+    chosen |= _settings or {}
     thread = _Thread(
         {"nodes": nodes, "partitions": partitions, "mode": mode, "seed": seed, **chosen},
         address,

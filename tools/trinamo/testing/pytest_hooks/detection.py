@@ -19,9 +19,10 @@ from functools import cached_property
 from pathlib import Path
 from typing import Final
 
+from trinamo.testing.options import MARK_KEYWORDS
+
 WIDE_FIXTURES: Final = frozenset({"dynamodb_class", "dynamodb_module", "dynamodb_session"})
 FIXTURES: Final = WIDE_FIXTURES | {"dynamodb", "dynamodb_url", "dynamodb_cluster", "dynamodb_faults"}
-MARK_KEYWORDS: Final = ("tables", "parameters", "mode", "throttling", "partition_limit", "regions")
 
 _CONFTEST: Final = "conftest.py"
 _WORD: Final = re.compile(rb"dynamodb\w*")

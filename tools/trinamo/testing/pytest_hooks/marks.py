@@ -4,8 +4,8 @@ from typing import Any, Final
 
 import pytest
 
-from trinamo.testing.options import OPTIONS, Options
-from trinamo.testing.pytest_hooks.detection import MARK_KEYWORDS, names_mark
+from trinamo.testing.options import MARK_KEYWORDS, OPTIONS, Options
+from trinamo.testing.pytest_hooks.detection import names_mark
 
 MARK: Final = (
     f"dynamodb({', '.join(MARK_KEYWORDS)}): tables to create before the test (CreateTable requests, or files of"

@@ -18,7 +18,7 @@ import pytest
 
 from trinamo.testing import environment
 from trinamo.testing.options import Options
-from trinamo.testing.pytest_hooks.detection import MARK_KEYWORDS, WIDE_FIXTURES, Project
+from trinamo.testing.pytest_hooks.detection import WIDE_FIXTURES, Project
 from trinamo.testing.pytest_hooks.marks import (
     BLOCK_FIXTURE,
     RUN_FIXTURE,
@@ -195,14 +195,8 @@ class Run:
     def _baseline(self, node: Any) -> Iterator["BlockingCluster"]:
         """Keep what is written before the next test, for the tests of a class, a module or the session."""
         options = _options_of(node)
-        if options.mode is None and self._item is not None:
-            of_test = _options_of(self._item)
-            options = options._replace(mode=of_test.mode, account=of_test.account)
-        if options.throttling is None and self._item is not None:
-            of_test = _options_of(self._item)
-            options = options._replace(throttling=of_test.throttling, partition_limit=of_test.partition_limit)
-        if options.regions is None and self._item is not None:
-            options = options._replace(regions=_options_of(self._item).regions)
+        if self._item is not None:
+            options = options.completed_by(_options_of(self._item))
         with ExitStack() as stack:
             with _usage_errors():
                 cluster = stack.enter_context(self.shared.baseline(options))
@@ -253,13 +247,8 @@ def _options_of(node: Any) -> Options:
     mark = mark_of(node)
     if mark is None:
         return decorator_of(node) or Options("the test")
-    if unknown := mark.kwargs.keys() - MARK_KEYWORDS or mark.args:
-        wrong = ", ".join(sorted(unknown)) if not mark.args else "positional arguments"
-        raise pytest.UsageError(
-            f"the mark dynamodb takes the keywords tables, parameters, mode, throttling, partition_limit and regions, not {wrong}"
-        )
     try:
-        return Options("the mark dynamodb", **mark.kwargs).checked()
+        return Options.of_mark(mark.args, mark.kwargs)
     except ValueError as error:
         raise pytest.UsageError(str(error)) from None
 
