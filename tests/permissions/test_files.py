@@ -265,3 +265,14 @@ def test_a_boundary_alone_limits_a_key_of_the_auth_file(tmp_path):
     (tmp_path / "keys").write_text(f"{KEY}boundary = {json.dumps(policy(allow('Scan')))}")
     principal = read_credentials(tmp_path / "keys")["a"].principal
     assert (principal.policy, principal.boundary.statements[0].actions) == (None, ("dynamodb:scan",))
+
+
+@pytest.mark.parametrize(("version", "expected"), [({}, DENIED), ({"Version": "2012-10-17"}, "")])
+def test_variables_in_a_policy_of_sam_need_its_version(cluster, version, expected):
+    own = allow(Condition={"StringEquals": {"dynamodb:LeadingKeys": "${aws:PrincipalTag/tenant}"}})
+    function = {
+        "Type": "AWS::Serverless::Function",
+        "Properties": {"Policies": {**version, "Statement": own}},
+    }
+    issued = cluster.credentials({"Resources": {"App": function}}, context={"aws:PrincipalTag/tenant": "bob"})
+    assert Caller(cluster, issued["AccessKeyId"]).code("GetItem", get("bob")) == expected

@@ -168,7 +168,7 @@ def _of_sam(properties: Node, function: str) -> Iterator[Tree]:
         if isinstance(policy.value, str):
             yield from managed(policy)
         elif "Statement" in policy.value:
-            yield {"Version": VERSION, **document_of(policy, function)}
+            yield document_of(policy, function)  # SAM adds no Version, so variables need one in the template
         else:
             yield from _of_policy_templates(policy)
     if any(event()["Type"].value == "DynamoDB" for _, event in properties["Events"].entries()):
