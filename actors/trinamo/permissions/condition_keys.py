@@ -12,6 +12,11 @@ PARTITION_KEYS: Final = {
 }
 """With the position of the attribute in the partition key."""
 FULL_TABLE_SCAN: Final = "dynamodb:fulltablescan"
+OF_TARGETS: Final = {
+    "application-autoscaling:service-namespace": "ServiceNamespace",
+    "application-autoscaling:scalable-dimension": "ScalableDimension",
+}
+"""With the member of the request that has the value."""
 RESOURCE_TAG: Final = "aws:resourcetag/"
 REQUEST_TAG: Final = "aws:requesttag/"
 
@@ -32,7 +37,7 @@ def _names(prefix: str, names: str, origin: Origin) -> dict[str, Origin]:
 
 
 _ORIGINS: Final = {
-    **dict.fromkeys(PARTITION_KEYS, Origin.REQUEST),
+    **dict.fromkeys([*PARTITION_KEYS, *OF_TARGETS], Origin.REQUEST),
     **_names(
         "dynamodb",
         """Attributes Select ReturnValues ReturnConsumedCapacity EnclosingOperation FullTableScan FisActionId

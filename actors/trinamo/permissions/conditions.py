@@ -108,7 +108,8 @@ class Condition:
         if self.name == _NULL:
             return any(_truth(text.written) != bool(found) for text in self.wanted)
         if not found:
-            return self.if_exists or (self.quantifier == FOR_ALL if self.quantifier else kind.negated)
+            # After a quantifier, IfExists applies to each value, so ForAnyValue is false without one.
+            return self.quantifier == FOR_ALL if self.quantifier else self.if_exists or kind.negated
         filled = [text.filled(values, as_pattern=kind.has_wildcards) for text in self.wanted]
         wanted = {kind.read(each) for each in filled if each is not None}
         results = (_matches(kind, value, wanted) != kind.negated for value in found)

@@ -2,8 +2,9 @@
 
 1. A Deny that applies refuses, in whichever policy.
 2. Within an account, an Allow in the caller's policy or the resource's is enough. One that names the whole account leaves it to
-   the account's own policies. Across accounts both must allow. A boundary must always allow.
-3. If a statement may or may not apply, and the result depends on it, the request is refused.
+   the account's own policies. Across accounts both must allow, and only some operations are supported.
+3. A boundary must allow too, unless the resource's policy grants the action to a user or a session of its own account by ARN.
+4. If a statement may or may not apply, and the result depends on it, the request is refused.
 """
 
 from typing import Final, NamedTuple
@@ -12,7 +13,7 @@ import attrs
 
 from trinamo.access.namespaces import SEPARATE, Namespace
 from trinamo.base import frozen
-from trinamo.model.requests.errors import ApiError, foreign_resource
+from trinamo.model.requests.errors import ApiError, foreign_resource, validation
 from trinamo.permissions.condition_keys import PARTITION_KEYS
 from trinamo.permissions.conditions import FOR_ALL, Condition
 from trinamo.permissions.errors import Undecided
@@ -26,6 +27,12 @@ DENIED: Final = "AccessDeniedException"
 _IDENTITY: Final = "identity-based policy"
 _RESOURCE: Final = "resource-based policy"
 _BOUNDARY: Final = "permissions boundary"
+_ACROSS_ACCOUNTS: Final = frozenset(
+    """GetItem PutItem UpdateItem DeleteItem Query Scan SearchVectors BatchGetItem BatchWriteItem TransactGetItems
+    TransactWriteItems DescribeTable UpdateTable DeleteTable TagResource UntagResource ListTagsOfResource DescribeStream
+    GetShardIterator GetRecords""".split()  # noqa: SIM905 - a list would take twenty lines
+)
+_OWNER_ONLY: Final = "This action is only supported by accounts that match the resource owner\u2019s account."
 _SHOWN_MAX: Final = 120  # characters of the values of a key
 
 
@@ -85,8 +92,20 @@ class Case:
         required = []  # of each list, one policy must allow
         if principal.policy is not None:
             required.append([identity] if self.is_foreign else [identity, resource])
-        required += [[resource]] * self.is_foreign + [[boundary]] * (principal.boundary is not None)
+        if self.is_foreign:
+            required.append([resource])
+        if principal.boundary is not None:
+            required.append([boundary, self._findings(_RESOURCE, self._direct_grants(), values)])
         return self._without_deny(required, [identity, resource, boundary], values)
+
+    def _direct_grants(self) -> Policy | None:
+        """Return the Allows of the resource's policy that name the caller itself: a user, or the session of a role."""
+        policy = self.resource.policy
+        if policy is None or self.is_foreign:
+            return None
+        allows = (each for each in policy.statements if not each.denies and not each.not_principal)
+        direct = tuple(each for each in allows if self.principal.signer in (each.principals or ()))
+        return attrs.evolve(policy, statements=direct)
 
     def _without_deny(
         self, required: list[list[_Findings]], found: list[_Findings], values: Values
@@ -109,6 +128,9 @@ class Case:
         for kind, doubt in [*doubts, *((each.kind, each.deny_doubt) for each in found)]:
             if doubt is not None:
                 return self._undecided(kind, *doubt)
+        if self.is_foreign and self.call.operation not in _ACROSS_ACCOUNTS:
+            why = f"{self.call.operation} is not supported across accounts, whatever the policies allow"
+            return Decision(validation(_OWNER_ONLY), f"{action} denied: {why}")
         if self.is_foreign and self.resource.has_managed_key:
             ending = "because its table is encrypted with an AWS managed key"
             return self._refusal(ending, ": other accounts cannot use the key aws/dynamodb")
@@ -118,7 +140,7 @@ class Case:
             for each in allowing
             if each.allow
         ]
-        return Decision(None, f"{action} allowed by {' and '.join(by)}" if by else "")
+        return Decision(None, f"{action} allowed by {' and '.join(dict.fromkeys(by))}" if by else "")
 
     def _undecided(self, kind: str, statement: Statement, why: Undecided) -> Decision:
         reason = f"{statement.label} in the {kind} cannot be evaluated: {why}"
@@ -161,6 +183,10 @@ class Case:
         if statement.principals is None:
             return True
         principal = self.principal
+        if statement.not_principal and statement.denies and principal.kind != "root":
+            # The root of the account exempts nobody else, and nobody with a boundary is exempt.
+            is_listed = not statement.principals.isdisjoint(("*", principal.arn, principal.signer))
+            return not is_listed or principal.boundary is not None
         names = "*", principal.arn, principal.signer, principal.account
         root = f":iam::{principal.account}:root"
         return (

@@ -18,7 +18,11 @@ from trinamo.base import frozen
 from trinamo.model.requests.arns import aws_partition, make_arn
 from trinamo.model.requests.errors import validation
 from trinamo.model.requests.limits import TABLE_ARN_LENGTH_MAX
-from trinamo.model.requests.operations import AUTO_SCALING_TARGETS
+from trinamo.model.requests.operations import (
+    AUTO_SCALING_PREFIX,
+    AUTO_SCALING_SIGNING_NAME,
+    AUTO_SCALING_TARGETS,
+)
 from trinamo.model.tables.specs import TableAddress
 from trinamo.permissions.errors import Undecided
 
@@ -65,6 +69,7 @@ class Need:
 
     `part` is what the action is for: the request, the keys of one table in a batch, or an element of a transaction.
     `items` are the items that the part puts, and the keys that it names. None stands for one that is malformed.
+    `scaled_in` is the account and Region of the caller if the resource is a scalable target.
     """
 
     action: str
@@ -74,6 +79,7 @@ class Need:
     statement: "Statement | None" = None
     arn: str = ANY_RESOURCE
     items: Sequence[Tree | None] = ()
+    scaled_in: tuple[str, str] | None = None
 
     @property
     def resource(self) -> str:
@@ -82,7 +88,7 @@ class Need:
     @property
     def lasting_resource(self) -> str:
         """Its ARN without the label of a stream or the id of a backup, which are others after each deployment."""
-        if _BULK_OPERATION in self.arn:
+        if _BULK_OPERATION in self.arn or self.scaled_in is not None:
             return f"{self.arn.partition('/')[0]}/*"
         if self.table is None or not self.suffix or self.named("index"):
             return self.resource
@@ -121,8 +127,6 @@ def needs_of(
 
     `parts` are the request's `accesses`, if they have been read already.
     """
-    if call.operation in AUTO_SCALING_TARGETS:
-        return [Need(call.operation)]
     locate = namespace.seen_from(call.region).locate
     parts = [
         part if part.table is None else part._replace(table=locate(part.table))
@@ -175,6 +179,20 @@ def _of_bulk_operation(call: Call, _: Sequence[Access]) -> Iterator[Need]:
     if len(arn) > TABLE_ARN_LENGTH_MAX:
         raise malformed("BulkOperationArn is too long")
     yield Need(f"dynamodb:{call.operation}", arn=arn)
+
+
+def _of_scaling(call: Call, _: Sequence[Access]) -> Iterator[Need]:
+    """Only the catalog knows the ARN of a target that is named by its table. Until then it has a star for its id."""
+    name = call.operation.removeprefix(AUTO_SCALING_PREFIX)
+    if name.startswith(("Describe", "Get")):
+        yield Need(call.operation)
+        return
+    arn = make_arn(AUTO_SCALING_SIGNING_NAME, call.region, call.account, "scalable-target/*")
+    if name in ("TagResource", "UntagResource", "ListTagsForResource"):
+        arn = member(call.parameters, "ResourceARN", str)
+        if len(arn) > TABLE_ARN_LENGTH_MAX:
+            raise malformed("ResourceARN is too long")
+    yield Need(call.operation, part=call.parameters, arn=arn, scaled_in=(call.account, call.region))
 
 
 def _of_global_table(call: Call, parts: Sequence[Access]) -> Iterator[Need]:
@@ -250,6 +268,7 @@ _FINDERS: Final[Mapping[str, Callable[[Call, Sequence[Access]], Iterator[Need]]]
     **dict.fromkeys(operations_with(Trait.TRANSACTION), _of_transaction),
     **dict.fromkeys(operations_with(Trait.STATEMENTS), _of_statements),
     **dict.fromkeys(_LISTED, _of_list),
+    **dict.fromkeys(AUTO_SCALING_TARGETS, _of_scaling),
     **dict.fromkeys(("ListContributorInsights", "ListBulkOperations"), _without_resource),
     **dict.fromkeys(("DescribeBulkOperation", "CancelBulkOperation"), _of_bulk_operation),
     **dict.fromkeys(("RestoreTableFromBackup", "RestoreTableToPointInTime"), _of_restore),

@@ -9,7 +9,6 @@ import attrs
 import orjson
 
 from trinamo.base import frozen
-from trinamo.model.requests.errors import invalid_parameters
 from trinamo.model.settings.policy_documents import OF_DOCUMENT, VERSIONS, listed, repetition_in
 from trinamo.permissions.conditions import Condition, Unevaluable, check_keys, read_conditions
 from trinamo.permissions.errors import BadPolicy
@@ -73,14 +72,6 @@ def read_policy(given: Any, *, of_resource: bool = False) -> Policy:
             except BadPolicy as error:
                 raise BadPolicy(f"{label}: {error}") from None
     return _policy_of(statements)
-
-
-def check_resource_policy(text: str) -> None:
-    """Check that the policy of a table or stream can be evaluated. Raises `ApiError`."""
-    try:
-        read_policy(text, of_resource=True)
-    except BadPolicy as error:
-        raise invalid_parameters(f"Invalid policy document: {error}") from None
 
 
 def _tree_of(document: Any) -> dict[str, Any]:

@@ -22,7 +22,13 @@ from trinamo.model.requests.errors import ApiError, resource_not_found, validati
 from trinamo.model.values.binaries import decode_binary, encode_binary
 from trinamo.model.values.numbers import canonical
 from trinamo.model.values.validation import read_attributes
-from trinamo.permissions.condition_keys import FULL_TABLE_SCAN, PARTITION_KEYS, REQUEST_TAG, RESOURCE_TAG
+from trinamo.permissions.condition_keys import (
+    FULL_TABLE_SCAN,
+    OF_TARGETS,
+    PARTITION_KEYS,
+    REQUEST_TAG,
+    RESOURCE_TAG,
+)
 from trinamo.permissions.errors import Undecided
 from trinamo.permissions.needs import Call, Need, malformed, member
 from trinamo.permissions.policies import Policy
@@ -59,13 +65,17 @@ _CONSTANT: Final = {
 
 @frozen
 class Resource:
-    """What decisions use of a table, an index or a stream. `partition_key` is None if it does not exist."""
+    """What decisions use of a table, an index or a stream. `partition_key` is None if it does not exist.
+
+    A scalable target that exists has `tags` and an `arn`.
+    """
 
     policy: Policy | None = None
     partition_key: Sequence[str] | None = None
     tags: Mapping[str, str] = attrs.field(factory=dict)
     has_managed_key: bool = False
     table_exists: bool = False
+    arn: str | None = None
 
 
 class RequestValues:
@@ -96,6 +106,9 @@ class RequestValues:
             return _tag(self._resource.tags, key.removeprefix(RESOURCE_TAG))
         if key.startswith(REQUEST_TAG):
             return _tag(self._request_tags(), key.removeprefix(REQUEST_TAG))
+        if key in OF_TARGETS:
+            has_them = self._need.scaled_in is not None and not self._action.endswith("Resource")
+            return [member(self._need.part, OF_TARGETS[key], str)] if has_them else ()
         match key:
             case "aws:tagkeys" if self._action == "UntagResource":
                 return _texts(self._need.part, "TagKeys")
@@ -112,6 +125,9 @@ class RequestValues:
         return [_CONSTANT[key]] if key in _CONSTANT else self._principal.values(key)
 
     def _request_tags(self) -> dict[str, str]:
+        if self._need.scaled_in is not None and self._action in ("RegisterScalableTarget", "TagResource"):
+            given = member(self._need.part, "Tags", dict, {})
+            return {name: member(given, name, str) for name in given}
         if self._action not in ("CreateTable", "TagResource") or self._need.part is None:
             return {}
         tags = member(self._need.part, "Tags", list, [])

@@ -44,18 +44,19 @@ def arns(client: Any, name: str) -> Iterator[list[str]]:
 
 @fact("integrations.40", "integrations.41", "integrations.42", "integrations.45")
 def test_policies_of_tables_and_streams_are_kept(client: Any, arns: list[str]) -> None:
-    for arn in arns:
+    actions = [("GetItem", "PutItem"), ("GetRecords", "DescribeStream")]
+    for arn, (first, second) in zip(arns, actions, strict=True):
         resource = {"ResourceArn": arn}
         assert call(client, "DeleteResourcePolicy", resource) == {}
         revisions = [
             call(client, "PutResourcePolicy", {**resource, "Policy": policy(f"dynamodb:{action}")})[
                 "RevisionId"
             ]
-            for action in ("GetItem", "GetItem", "PutItem")
+            for action in (first, first, second)
         ]
         assert revisions[0] == revisions[1]
         assert int(revisions[1]) < int(revisions[2])
-        expected = {"Policy": policy("dynamodb:PutItem"), "RevisionId": revisions[2]}
+        expected = {"Policy": policy(f"dynamodb:{second}"), "RevisionId": revisions[2]}
         assert call(client, "GetResourcePolicy", resource) == expected
         assert call(client, "DeleteResourcePolicy", resource) == {"RevisionId": revisions[2]}
         assert code_and_text(refusal(client, "GetResourcePolicy", resource)) == (PNF, NONE + arn)
@@ -232,7 +233,7 @@ def test_a_policy_allows_another_account_some_operations(
     one.put_resource_policy(ResourceArn=shared, Policy=document)
     assert result(lambda: two.get_item(**asked, Key=item(1))) == get
     assert result(lambda: two.put_item(**asked, Item=item(1))) == put
-    assert result(lambda: two.delete_resource_policy(ResourceArn=shared)) in (DENIED, put)
+    assert result(lambda: two.delete_resource_policy(ResourceArn=shared)) in (DENIED, VE)
     assert result(lambda: one.put_item(**asked, Item=item(1))) == ""
 
 

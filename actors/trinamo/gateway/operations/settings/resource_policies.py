@@ -16,7 +16,7 @@ from trinamo.model.settings.policy_documents import canonical_document, shown_do
 from trinamo.model.settings.resource_policies import policy_not_found, policy_of, with_policy
 from trinamo.model.streams.streams import read_stream_arn
 from trinamo.model.tables.specs import ResourcePolicy, TableAddress, TableSpec, table_address
-from trinamo.permissions.policies import check_resource_policy
+from trinamo.permissions.resource_policies import check_resource_policy
 
 _ARN: Final = Member("ResourceArn", String(1, 1283), required=True)  # API model
 _EXPECTED: Final = Member("ExpectedRevisionId", String(1, 255))
@@ -44,7 +44,7 @@ class _Resource(NamedTuple):
 async def _put(database: Database, caller: Caller, request: Request) -> bytes:
     resource = _resource(database, caller, request)
     document = canonical_document(request["Policy"], aws_partition(resource.table.region))
-    check_resource_policy(document)
+    check_resource_policy(document, of_stream=resource.stream is not None)
     _, new = await _change(database, resource, request, document)
     return _revision(new)
 

@@ -20,7 +20,7 @@ from trinamo.model.tables.create_table import table_spec
 async def _perform(database: Database, caller: Caller, request: Request) -> bytes:
     spec = table_spec(request, aws_partition(caller.region))
     if spec.resource_policy is not None:
-        from trinamo.permissions.policies import check_resource_policy
+        from trinamo.permissions.resource_policies import check_resource_policy
 
         check_resource_policy(spec.resource_policy.document)
     address = await control_address(database, caller, request["TableName"])

@@ -85,13 +85,15 @@ class Authorization:
         resources: dict[str, Resource] = {}
         for need in needs:
             if isinstance(need, Need) and need.resource not in resources:
-                resources[need.resource] = Resource() if need.table is None else await self.find(need, keys)
-        return [
-            Case(call, need, principal, resources[need.resource], self.now, self.namespace)
-            if isinstance(need, Need)
-            else need
-            for need in needs
-        ]
+                is_known = need.table is not None or need.scaled_in is not None
+                resources[need.resource] = await self.find(need, keys) if is_known else Resource()
+
+        def case_of(need: Need) -> Case:
+            resource = resources[need.resource]
+            found = need if resource.arn is None else attrs.evolve(need, arn=resource.arn)
+            return Case(call, found, principal, resource, self.now, self.namespace)
+
+        return [case_of(need) if isinstance(need, Need) else need for need in needs]
 
     def _check_shape(self) -> None:
         """Raise the service's own error for members of a wrong type or size, which comes before any other."""

@@ -1,4 +1,4 @@
-"""What policies need to know of a table: from the catalog of a node, or by asking an engine."""
+"""What policies need to know of a table or a scalable target: from the catalog of a node, or by asking an engine."""
 
 from collections.abc import Mapping
 from typing import Any, Final
@@ -6,6 +6,7 @@ from typing import Any, Final
 from trinamo.access.schemas import TableSchema
 from trinamo.gateway.http.protocol import Handle
 from trinamo.model.requests.errors import ApiError
+from trinamo.model.requests.operations import AUTO_SCALING_PREFIX
 from trinamo.model.settings.encryption import uses_managed_key
 from trinamo.model.settings.resource_policies import policy_of
 from trinamo.model.settings.tags import tags_of
@@ -75,3 +76,26 @@ async def ask_for_resource(engine: Handle, need: Need, keys: frozenset[str]) -> 
     return Resource(
         policy, TableSchema.of(described).partition_key(need.named("index")), tags, table_exists=True
     )
+
+
+async def ask_for_target(engine: Handle, need: Need) -> Resource:
+    """Return the scalable target of a need as an engine describes it now. Raises `ApiError` if it does not say."""
+    owner, given = need.scaled_in, need.part
+    assert owner is not None
+
+    async def ask(operation: str, **parameters: Any) -> Mapping[str, Any]:
+        try:
+            return await call(engine, AUTO_SCALING_PREFIX + operation, parameters, owner)
+        except ApiError as error:
+            if error.code in (*_ABSENT, "ValidationException", "SerializationException"):
+                return {}  # the request itself will get this error
+            raise
+
+    arn = need.arn
+    if not need.action.endswith("Resource"):  # the operations on tags give the ARN
+        named = {name: given.get(name) for name in ("ServiceNamespace", "ScalableDimension")}
+        found = await ask("DescribeScalableTargets", ResourceIds=[given.get("ResourceId")], **named)
+        if not found.get("ScalableTargets"):
+            return Resource()
+        arn = found["ScalableTargets"][0]["ScalableTargetARN"]
+    return Resource(tags=(await ask("ListTagsForResource", ResourceARN=arn)).get("Tags", {}), arn=arn)

@@ -288,9 +288,14 @@ class Permissions:
         return next((node for node in nodes if is_alone and node.view.counters is not None), None)
 
     async def _find(self, need: "Need", keys: frozenset[str]) -> "Resource":
-        from trinamo.server.layers.authorization.described_resources import ask_for_resource, resource_of
+        from trinamo.server.layers.authorization.described_resources import (
+            ask_for_resource,
+            ask_for_target,
+            resource_of,
+        )
 
-        assert need.table is not None
+        if need.table is None:
+            return await ask_for_target(self._cluster.layers.engine, need)
         if (node := self._node()) is None:
             return await ask_for_resource(self._cluster.layers.engine, need, keys)
         with suppress(OperatingError):

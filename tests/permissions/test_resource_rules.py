@@ -1,0 +1,119 @@
+"""Which policies a table or a stream accepts, and what they grant to users, sessions and other accounts."""
+
+import json
+
+import pytest
+
+from dynamodb.facts import fact
+from permissions.requests import ACCOUNT, ARN, DENIED, DOCS, allow, caller_with, deny, get, policy, query
+from trinamo.model.requests.errors import ApiError
+from trinamo.testing import cluster_in_thread
+
+IAM, OTHER = f"arn:aws:iam::{ACCOUNT}:", "7" * 12
+SESSION = f"arn:aws:sts::{ACCOUNT}:assumed-role/app/trinamo"
+ANN = {"AWS": IAM + "user/ann"}
+
+
+def attach(cluster, *statements, arn=ARN + "docs"):
+    cluster.request("PutResourcePolicy", {"ResourceArn": arn, "Policy": json.dumps(policy(*statements))})
+
+
+@fact("access.42")
+@pytest.mark.parametrize(
+    ("named", "principal", "expected"),
+    [
+        (IAM + "user/ann", "user/ann", ""),
+        (SESSION, "app", ""),
+        (IAM + "role/app", "app", DENIED),
+        (ACCOUNT, "user/ann", DENIED),
+    ],
+)
+def test_a_silent_boundary_limits_no_grant_to_a_user_or_session(cluster, named, principal, expected):
+    attach(cluster, allow("GetItem", Principal={"AWS": named}))
+    caller = caller_with(cluster, allow(), principal=principal, boundary=policy(allow("PutItem")))
+    assert caller.code("GetItem", get("ann")) == expected
+    assert caller.code("Query", query("ann")) == DENIED
+    caller = caller_with(cluster, allow(), principal=principal, boundary=policy(deny("GetItem")))
+    assert caller.code("GetItem", get("ann")) == DENIED
+
+
+@fact("access.45")
+def test_not_principal_exempts_only_those_that_it_names_and_nobody_with_a_boundary(cluster):
+    attach(cluster, deny("GetItem", NotPrincipal={"AWS": [ACCOUNT, IAM + "role/app", SESSION]}))
+    callers = [
+        {"principal": "app"},
+        {"principal": "other"},
+        {"principal": "app", "boundary": policy(allow())},
+    ]
+    codes = [caller_with(cluster, allow(), **each).code("GetItem", get("ann")) for each in callers]
+    assert codes == ["", DENIED, DENIED]
+
+
+@fact("access.50")
+def test_for_any_value_is_false_for_a_missing_key_also_with_if_exists(cluster):
+    condition = {"ForAnyValue:StringLikeIfExists": {"dynamodb:LeadingKeys": "a*"}}
+    caller = caller_with(cluster, allow(Condition=condition))
+    assert caller.code("Query", query("ann")) == ""
+    assert caller.code("Scan", {"TableName": "docs"}) == DENIED
+
+
+@fact("access.76")
+def test_another_account_has_only_the_operations_that_aws_supports_for_it():
+    with cluster_in_thread(nodes=1) as cluster:
+        cluster.request("CreateTable", DOCS)
+        attach(cluster, allow(Principal={"AWS": OTHER}))
+        guest, table = caller_with(cluster, allow(), account=OTHER), {"TableName": ARN + "docs"}
+        assert [guest.code(operation, table) for operation in ("Scan", "DescribeTable")] == ["", ""]
+        select = {"Statement": f'SELECT * FROM "{ARN}docs"'}
+        for operation, parameters in [
+            ("DescribeContinuousBackups", table),
+            ("CreateBackup", table | {"BackupName": "stolen"}),
+            ("DeleteResourcePolicy", {"ResourceArn": ARN + "docs"}),
+            ("ExecuteStatement", select),
+            ("ExecuteTransaction", {"TransactStatements": [select]}),
+        ]:
+            answer = guest.ask(operation, parameters)
+            assert answer["Code"] == "ValidationException"
+            assert "only supported by accounts that match the resource owner" in answer["message"]
+        [response] = guest.ask("BatchExecuteStatement", {"Statements": [select]})["Responses"]
+        assert "only supported by accounts" in response["Error"]["Message"]
+
+
+@fact("access.77")
+@pytest.mark.parametrize(
+    ("of_stream", "statement", "text"),
+    [
+        (
+            False,
+            allow("Query describestream ListStreams"),
+            '"dynamodb:describestream", "dynamodb:ListStreams"',
+        ),
+        (True, allow("GetRecords PutItem"), 'action names are invalid: "dynamodb:PutItem"$'),
+        (False, deny() | {"Action": "kms:*"}, "inconsistent with specified vendor"),
+        (False, allow("Scan", ARN + "docs/stream/*"), r'relative-id "table/docs/stream/\*" is invalid'),
+        (True, allow("GetRecords", ARN + "docs"), 'relative-id "table/docs" is invalid'),
+        (
+            False,
+            allow(Principal={"Service": ["glue.amazonaws.com", "sns.amazonaws.com"]}),
+            "service principal",
+        ),
+        (False, allow(NotPrincipal=ANN), "NotPrincipal is only supported with the Effect Deny"),
+        (False, allow("Get* Query", [ARN + "docs/index/*", ARN + "stream"]), None),
+        (False, allow(Principal={"Service": "redshift.amazonaws.com"}), None),
+        (True, allow("GetRecords DescribeStream", [ARN + "docs/*", ARN + "docs/stream/2030"]), None),
+    ],
+)
+def test_a_policy_must_suit_its_resource(cluster, of_stream, statement, text):
+    described = cluster.request("DescribeTable", {"TableName": "docs"})["Table"]
+    arn = described["LatestStreamArn" if of_stream else "TableArn"]
+    if "NotPrincipal" not in statement:
+        statement = {"Principal": ANN} | statement
+    if text is None:
+        attach(cluster, statement, arn=arn)
+        return
+    with pytest.raises(ApiError, match=text):
+        attach(cluster, statement, arn=arn)
+    if not of_stream:
+        new = DOCS | {"TableName": "other", "ResourcePolicy": json.dumps(policy(statement))}
+        with pytest.raises(ApiError, match=text):
+            cluster.request("CreateTable", new)
