@@ -181,7 +181,10 @@ async def test_a_deletion_that_cannot_deliver_warns_and_at_last_counts_the_write
         with capture_logs() as logs:
             await table.call(EU, "DeleteTable")
             await until_gone(table)
-        assert warnings_in(logs)[0] == "deleted replica is still draining"
+        assert warnings_in(logs)[:2] == [
+            "stopped waiting for a change of a table to take effect",
+            "deleted replica is still draining",
+        ]
         assert [each["key"] for each in await table.cluster.lost_writes(NAME)] == [key("a")]
 
 
