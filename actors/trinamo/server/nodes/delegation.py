@@ -26,8 +26,9 @@ async def answer_in_first_process(
         if not lost_contact:
             return answer  # otherwise it certainly had no effect
     nodes = processes.before if router.can_perform else processes.others
+    given = attrs.asdict(request, recurse=False, filter=lambda field, _: field.init)  # without its cache
     try:
-        tree = await processes.call_first(nodes, "perform", **attrs.asdict(request, recurse=False))
+        tree = await processes.call_first(nodes, "perform", **given)
     except OperatingError as error:
         return await router.answer(request) if error.outcome_known else internal_server_error()
     return _answer_of(tree)
