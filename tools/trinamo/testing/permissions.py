@@ -1,5 +1,6 @@
 """The methods of test clusters for permissions. Each kind of cluster only says how it performs a control request."""
 
+import re
 import threading
 from collections.abc import AsyncIterator, Iterator, Mapping
 from contextlib import asynccontextmanager, contextmanager
@@ -37,7 +38,8 @@ def _described(policy: "GivenPolicy", options: PrincipalOptions, account: str | 
     from trinamo.templates.policy_files import describe_principal
 
     names_account = options.get("principal", "").startswith("arn:")
-    given: Tree = {"account": None if names_account else account, **options}
+    is_account = re.fullmatch("[0-9]{12}", account or "")  # the server knows the account of any other key
+    given: Tree = {"account": account if is_account and not names_account else None, **options}
     return describe_principal(policy, **given)
 
 
