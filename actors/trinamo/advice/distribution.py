@@ -6,7 +6,8 @@ from typing import Any, Final
 
 import attrs
 
-from trinamo.advice.exchanges import Access, Exchange, Sender, shown
+from trinamo.access.accesses import Action
+from trinamo.advice.exchanges import Exchange, ItemAccess, Sender, shown
 from trinamo.advice.findings import Finding, Recent, Report, Rule, money
 from trinamo.advice.updates import effects_of
 from trinamo.model.tables.specs import TableAddress
@@ -27,13 +28,13 @@ class HotKeys:
 
     def see(self, exchange: Exchange) -> None:
         # A batch that writes one collection is one piece of work, so each key counts once.
-        once = {(each.table.address, each.item_id.key[0]): each for each in exchange.accesses}
+        once = {(each.table.address, each.item_id.key[0]): each for each in exchange.items}
         for (address, key), access in once.items() if exchange.sender.judged else ():
             counts = self._counts.get(address) or self._counts.set(address, Counter())
             counts[hash(key)] += 1
             total, count = counts.total(), counts[hash(key)]
             if total >= WINDOW and count > HOT_SHARE * total and len(counts) > OTHER_KEYS_MIN:
-                name = shown(f"{access.table.key[0]}={key!r}")
+                name = shown(f"{access.table.schema.key[0]}={key!r}")
                 evidence = (
                     f"{name} got {count} of {total} requests, and {len(counts) - 1} other keys the rest"
                 )
@@ -57,19 +58,14 @@ class IndexUses:
         self._uses: Recent[tuple[TableAddress, str], _IndexUse] = Recent()
 
     def see(self, exchange: Exchange) -> None:
-        if exchange.table is not None and exchange.request.get("IndexName"):
-            self._use(exchange.table.address, exchange.request["IndexName"]).reads += 1
-        elif statement := exchange.request.get("Statement"):
-            self._statement_reads(statement)
-        for access in exchange.accesses if exchange.sender.judged else ():
+        for part in exchange.accesses:
+            if part.table is not None and part.index is not None:
+                self._use(part.table, part.index).reads += 1
+        for access in exchange.items if exchange.sender.judged else ():
             written = _written_attributes(access)
-            for index in access.table.indexes:
+            for index in access.table.schema.indexes.values():
                 if written.issuperset(index.key):
                     self._use(access.table.address, index.name).writes += 1
-
-    def _statement_reads(self, statement: str) -> None:
-        for (_, name), use in self._uses.entries.items():
-            use.reads += name in statement
 
     def _use(self, table: TableAddress, index: str) -> _IndexUse:
         return self._uses.get((table, index)) or self._uses.set((table, index), _IndexUse())
@@ -79,13 +75,13 @@ class IndexUses:
         return [[*table, index, use.writes, use.reads] for (table, index), use in self._uses.entries.items()]
 
 
-def _written_attributes(access: Access) -> set[str]:
-    if access.kind == "Update" and access.table.indexes:
+def _written_attributes(access: ItemAccess) -> set[str]:
+    if access.action is Action.UPDATE and access.table.schema.indexes:
         return {
             *access.attributes,
             *(each.attribute for each in effects_of(access) if each.how != "removes from"),
         }
-    return set(access.attributes) if access.kind == "Put" else set()
+    return set(access.attributes) if access.action is Action.PUT else set()
 
 
 def unread_indexes(counts: Iterable[list[Any]], prices: Prices) -> Iterator[Finding]:

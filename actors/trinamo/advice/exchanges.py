@@ -1,27 +1,22 @@
 """What the rules read: a request that has succeeded, its answer, and the keys and indexes of its tables."""
 
-from collections.abc import Hashable, Iterator, Mapping
+from collections.abc import Hashable, Mapping, Sequence
 from functools import cached_property
-from typing import Any, Final, Literal, NamedTuple
+from typing import Any, Final, NamedTuple
 
 import attrs
 import orjson
 
+from trinamo.access.accesses import Access, Action, Call, accesses
+from trinamo.access.batches import unprocessed_request
+from trinamo.access.operations import Trait, row_of
+from trinamo.access.schemas import TableSchema
 from trinamo.expressions.syntax import Path
-from trinamo.model.tables.specs import TableAddress, table_address
-from trinamo.model.values.items import Item
+from trinamo.model.tables.specs import TableAddress
 from trinamo.model.values.numbers import canonical
 
 Tree = dict[str, Any]
-Kind = Literal["Get", "Put", "Update", "Delete", "ConditionCheck"]
 
-_SINGLE: Final[dict[str, Kind]] = {
-    "GetItem": "Get",
-    "PutItem": "Put",
-    "UpdateItem": "Update",
-    "DeleteItem": "Delete",
-}
-_BATCHED: Final[dict[str, Kind]] = {"PutRequest": "Put", "DeleteRequest": "Delete"}
 _SHOWN_MAX: Final = 120  # characters of a user's key or expression
 
 
@@ -40,45 +35,12 @@ class Sender(NamedTuple):
 
 
 @attrs.frozen
-class IndexFacts:
-    name: str
-    key: tuple[str, ...]
-    partition_key: tuple[str, ...]
-    is_global: bool
-    has_all_attributes: bool
-
-
-@attrs.frozen
 class TableFacts:
-    """`key` begins with the partition key, and `expiry` is the attribute of the time to live."""
+    """`expiry` is the attribute of the TTL, if that is enabled."""
 
     address: TableAddress
-    key: tuple[str, ...]
-    indexes: tuple[IndexFacts, ...]
+    schema: TableSchema
     expiry: str | None
-    mean_item_size: float
-
-    @classmethod
-    def of(cls, address: TableAddress, table: Tree, time_to_live: Tree) -> "TableFacts":
-        """Return the facts in the descriptions of a table and of its time to live."""
-        indexes = tuple(
-            IndexFacts(
-                index["IndexName"],
-                _names(index),
-                tuple(each["AttributeName"] for each in index["KeySchema"] if each["KeyType"] == "HASH"),
-                kind == "GlobalSecondaryIndexes",
-                index["Projection"].get("ProjectionType") == "ALL",
-            )
-            for kind in ("GlobalSecondaryIndexes", "LocalSecondaryIndexes")
-            for index in table.get(kind) or ()
-        )
-        expires = time_to_live.get("TimeToLiveStatus") in ("ENABLED", "ENABLING")
-        size = table.get("TableSizeBytes", 0) / (table.get("ItemCount") or 1)
-        return cls(address, _names(table), indexes, time_to_live["AttributeName"] if expires else None, size)
-
-
-def _names(keyed: Tree) -> tuple[str, ...]:
-    return tuple(each["AttributeName"] for each in keyed["KeySchema"])
 
 
 class ItemId(NamedTuple):
@@ -87,22 +49,19 @@ class ItemId(NamedTuple):
 
 
 @attrs.frozen
-class Access:
-    """One item of a request. `members` are those of the request, or of its part in a batch or a transaction."""
+class ItemAccess:
+    """An `Access` to one item of a known table. `attributes` are the item of a put, and otherwise the key."""
 
-    kind: Kind
+    action: Action
     table: TableFacts
-    members: Tree
-
-    @property
-    def attributes(self) -> Item:
-        """The item of a put, and otherwise the key."""
-        found: Item = self.members.get("Item") or self.members["Key"]
-        return found
+    members: Mapping[str, Any]
+    attributes: Mapping[str, Any]
 
     @property
     def item_id(self) -> ItemId:
-        return ItemId(self.table.address, tuple(text_of(self.attributes[name]) for name in self.table.key))
+        return ItemId(
+            self.table.address, tuple(text_of(self.attributes[name]) for name in self.table.schema.key)
+        )
 
     @property
     def is_conditional(self) -> bool:
@@ -111,7 +70,9 @@ class Access:
     @property
     def shown_key(self) -> str:
         return shown(
-            ", ".join(f"{name}={text!r}" for name, text in zip(self.table.key, self.item_id.key, strict=True))
+            ", ".join(
+                f"{name}={text!r}" for name, text in zip(self.table.schema.key, self.item_id.key, strict=True)
+            )
         )
 
 
@@ -125,53 +86,39 @@ class Exchange:
     sender: Sender
     began: float
     ended: float
+    accesses: Sequence[Access]
     tables: Mapping[str, TableFacts]
 
     @property
     def table(self) -> TableFacts | None:
-        """The table of an operation that has only one."""
-        return self.tables.get(self.request.get("TableName", ""))
+        """The table of a request that has only one."""
+        return next(iter(self.tables.values())) if len(self.tables) == 1 else None
+
+    @property
+    def is_page(self) -> bool:
+        """Whether it is a Query or a Scan."""
+        return row_of(self.operation).traits & (Trait.PAGED | Trait.STATEMENTS) is Trait.PAGED
 
     @cached_property
-    def accesses(self) -> list[Access]:
-        if self.operation in _SINGLE:
-            return [Access(_SINGLE[self.operation], self.table, self.request)] if self.table else []
-        accesses = self.batch_accesses(self.request.get("RequestItems") or {})
-        for action in self.request.get("TransactItems") or ():
-            for kind, members in action.items():
-                if members and members["TableName"] in self.tables:
-                    accesses.append(Access(kind, self.tables[members["TableName"]], members))
-        return accesses
+    def items(self) -> list[ItemAccess]:
+        """The items that the request names by their keys. A statement has none."""
+        return self._items_of(self.accesses)
 
-    def batch_accesses(self, batch: Tree) -> list[Access]:
-        """Return the items in the RequestItems of a batch, or in its unprocessed part."""
+    @property
+    def unprocessed(self) -> list[ItemAccess]:
+        """The items of a batch that the answer has left."""
+        rest = unprocessed_request(self.request, self.answer)
+        return [] if rest is None else self._items_of(accesses(Call(self.operation, rest, "", "")))
+
+    def _items_of(self, parts: Sequence[Access]) -> list[ItemAccess]:
         return [
-            Access(kind, self.tables[name], members)
-            for name, asked in batch.items()
-            if name in self.tables
-            for kind, members in _parts_of_batch(asked)
+            ItemAccess(part.action, self.tables[part.name], part.members, part.attributes)
+            for part in parts
+            if part.attributes is not None and part.name in self.tables
         ]
 
 
-def _parts_of_batch(asked: Any) -> Iterator[tuple[Kind, Tree]]:
-    if isinstance(asked, dict):
-        yield from (("Get", {"Key": key}) for key in asked["Keys"])
-    else:
-        yield from (
-            (_BATCHED[name], members) for write in asked for name, members in write.items() if members
-        )
-
-
-def tables_in(request: Tree, account: str, region: str) -> dict[str, TableAddress]:
-    """Return the tables of a valid request on items, by the names that it gives them."""
-    actions = (
-        members for action in request.get("TransactItems") or () for members in action.values() if members
-    )
-    names = [*(request.get("RequestItems") or ()), *(each.get("TableName") for each in (request, *actions))]
-    return {name: table_address(name, account, region) for name in names if name}
-
-
-def attribute_of(path: Path, members: Tree) -> str:
+def attribute_of(path: Path, members: Mapping[str, Any]) -> str:
     """Return the top-level attribute of a path in an expression."""
     name = str(path.elements[0])
     return str((members.get("ExpressionAttributeNames") or {}).get(name, name))

@@ -6,6 +6,7 @@ Such an answer is a debt, which a later request pays. It is a finding while it i
 from collections.abc import Hashable, Iterator
 from typing import Final, NamedTuple
 
+from trinamo.access.accesses import Action
 from trinamo.advice.exchanges import Exchange, as_json, text_of
 from trinamo.advice.findings import Finding, Recent, Rule
 
@@ -24,16 +25,15 @@ class FollowUps:
         self._debts: Recent[Hashable, _Debt] = Recent()
 
     def see(self, exchange: Exchange) -> None:
-        if exchange.operation in ("Query", "Scan"):
+        if exchange.is_page:
             self._see_page(exchange)
-        for access in exchange.accesses if self._debts.entries else ():
-            self._debts.pop((access.item_id, access.kind == "Get"))
-        left = exchange.answer.get("UnprocessedItems") or exchange.answer.get("UnprocessedKeys")
-        if left and exchange.sender.judged:
-            accesses = exchange.batch_accesses(left)
+        for access in exchange.items if self._debts.entries else ():
+            self._debts.pop((access.item_id, access.action is Action.GET))
+        if exchange.sender.judged:
+            accesses = exchange.unprocessed
             for access in accesses:
                 evidence = (
-                    f"{exchange.operation} left {len(accesses)} of {len(exchange.accesses)} items unprocessed,"
+                    f"{exchange.operation} left {len(accesses)} of {len(exchange.items)} items unprocessed,"
                     f" and {access.shown_key} was not asked for again"
                 )
                 finding = Finding(
@@ -43,7 +43,7 @@ class FollowUps:
                     exchange.sender,
                     evidence,
                 )
-                self._debts.set((access.item_id, access.kind == "Get"), _Debt(exchange.ended, finding))
+                self._debts.set((access.item_id, access.action is Action.GET), _Debt(exchange.ended, finding))
 
     def _see_page(self, exchange: Exchange) -> None:
         request, answer, table = exchange.request, exchange.answer, exchange.table

@@ -47,11 +47,11 @@ class Reads:
             return
         if exchange.operation == "GetItem":
             self._see_get(exchange, table, gets)
-        elif exchange.operation in ("Scan", "Query"):
+        elif exchange.is_page:
             self._see_page(exchange, table)
 
     def _see_get(self, exchange: Exchange, table: TableFacts, gets: _Gets | None) -> None:
-        item, answer = exchange.accesses[0].item_id, as_json(exchange.answer.get("Item"))
+        item, answer = exchange.items[0].item_id, as_json(exchange.answer.get("Item"))
         if gets is None or not _continues(gets, exchange, item):
             gets = _Gets(exchange.sender, exchange.ended, set(), answer)
         gets.ended, gets.last_answer = exchange.ended, answer
@@ -89,7 +89,7 @@ class Reads:
         """Estimate what the dropped items cost. Their sizes are not in the answer."""
         request, answer = exchange.request, exchange.answer
         sample = (answer.get("Items") or [])[:10]
-        size = max(table.mean_item_size, sum(map(item_size, sample)) / (len(sample) or 1))
+        size = max(table.schema.mean_item_size, sum(map(item_size, sample)) / (len(sample) or 1))
         paid, needed = (
             read_units(int(size * answer.get(count, 0)), consistent=bool(request.get("ConsistentRead")))
             for count in ("ScannedCount", "Count")
@@ -128,13 +128,13 @@ def _source_for_query(request: dict[str, Any], answer: dict[str, Any], table: Ta
             for path in _equated(parse_condition_text(request["FilterExpression"]))
         }
     scanned = request.get("IndexName")
-    if scanned is None and table.key[0] in fixed:
-        return f"{table.key[0]}, the partition key of the table"
-    for index in table.indexes:
+    if scanned is None and table.schema.key[0] in fixed:
+        return f"{table.schema.key[0]}, the partition key of the table"
+    for index in table.schema.indexes.values():
         # Another index may lack attributes, and only the table has strong reads.
-        can_replace = scanned is None and index.has_all_attributes and not request.get("ConsistentRead")
+        can_replace = scanned is None and index.projection == "ALL" and not request.get("ConsistentRead")
         # It also lacks the items without its sort key.
-        needed = set(index.key) - set(table.key) - fixed
+        needed = set(index.key) - set(table.schema.key) - fixed
         can_replace &= all(needed <= item.keys() for item in answer.get("Items", ()))
         if (index.name == scanned or can_replace) and fixed.issuperset(index.partition_key):
             return f"{', '.join(index.partition_key)}, the partition key of the index {index.name}"

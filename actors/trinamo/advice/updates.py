@@ -1,8 +1,9 @@
 """What an update does to the attributes of its item."""
 
+from collections.abc import Mapping
 from typing import Any, Final, Literal, NamedTuple
 
-from trinamo.advice.exchanges import Access, attribute_of
+from trinamo.advice.exchanges import ItemAccess, attribute_of
 from trinamo.expressions.parser import parse_condition_text, parse_update_text
 from trinamo.expressions.syntax import Action, Between, Call, Comparison, In, Node, Path, Sum, Value, nodes
 
@@ -18,14 +19,14 @@ class Effect(NamedTuple):
     whole: bool = True
 
 
-def effects_of(access: Access) -> list[Effect]:
+def effects_of(access: ItemAccess) -> list[Effect]:
     members = access.members
     if members.get("UpdateExpression"):
         return [_effect(action, members) for action in parse_update_text(members["UpdateExpression"]).actions]
     return [_legacy_effect(name, change) for name, change in (members.get("AttributeUpdates") or {}).items()]
 
 
-def _effect(action: Action, members: dict[str, Any]) -> Effect:
+def _effect(action: Action, members: Mapping[str, Any]) -> Effect:
     operand = action.operand
     parts = [] if operand is None else nodes(operand)
     values = [
@@ -66,12 +67,12 @@ def _legacy_effect(name: str, change: dict[str, Any]) -> Effect:
     return Effect(name, "removes from", None)
 
 
-def condition_nodes(access: Access) -> list[Node]:
+def condition_nodes(access: ItemAccess) -> list[Node]:
     text = access.members.get("ConditionExpression")
     return nodes(parse_condition_text(text)) if text else []
 
 
-def fails_when_repeated(access: Access, effects: list[Effect]) -> bool:
+def fails_when_repeated(access: ItemAccess, effects: list[Effect]) -> bool:
     """Whether the update may make its own condition false for good, as a new version number or a recorded id does.
 
     `stock >= :n` does not count, since it may well hold again. When in doubt the answer is True, which gives no advice.
@@ -89,7 +90,7 @@ def fails_when_repeated(access: Access, effects: list[Effect]) -> bool:
             if named & (changed if is_exact else changed - counted):
                 return True
         elif node.function == "attribute_not_exists":
-            if named & (changed | set(access.table.key)):
+            if named & (changed | set(access.table.schema.key)):
                 return True
         elif node.function == "attribute_exists":
             if any(each.how == "removes from" and each.attribute in named for each in effects):

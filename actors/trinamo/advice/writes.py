@@ -3,7 +3,8 @@
 from decimal import Decimal
 from typing import Final, NamedTuple
 
-from trinamo.advice.exchanges import Access, Exchange, ItemId, Sender, as_json, shown
+from trinamo.access.accesses import Action
+from trinamo.advice.exchanges import Exchange, ItemAccess, ItemId, Sender, as_json, shown
 from trinamo.advice.findings import Finding, Recent, Report, Rule
 from trinamo.advice.updates import Effect, condition_nodes, effects_of, fails_when_repeated
 from trinamo.expressions.syntax import Call
@@ -54,19 +55,19 @@ class Writes:
 
     def see(self, exchange: Exchange) -> None:
         # A condition on one item that was read, such as the version of an order, guards its whole transaction.
-        is_guarded = any(each.is_conditional and self._reads.get(each.item_id) for each in exchange.accesses)
-        for access in exchange.accesses:
+        is_guarded = any(each.is_conditional and self._reads.get(each.item_id) for each in exchange.items)
+        for access in exchange.items:
             if exchange.operation == "GetItem" and exchange.sender.judged:
                 item = exchange.answer.get("Item")
                 derived = None if item is None else _hashes(item)
                 self._reads.set(access.item_id, _Read(exchange.ended, exchange.sender, derived))
-            if access.kind in ("Get", "ConditionCheck"):
+            if access.action in (Action.GET, Action.CHECK):
                 continue
             read = self._reads.pop(access.item_id)
-            if access.kind == "Delete" or not exchange.sender.judged:
+            if access.action is Action.DELETE or not exchange.sender.judged:
                 self._growths.pop(access.item_id)
                 continue
-            effects = effects_of(access) if access.kind == "Update" else []
+            effects = effects_of(access) if access.action is Action.UPDATE else []
             if read is not None and not is_guarded:
                 self._check_lost_update(exchange, access, effects, read)
             self._check_repetition(exchange, access, effects)
@@ -74,13 +75,13 @@ class Writes:
             self._check_growth(exchange, access, effects)
 
     def _check_lost_update(
-        self, exchange: Exchange, access: Access, effects: list[Effect], read: _Read
+        self, exchange: Exchange, access: ItemAccess, effects: list[Effect], read: _Read
     ) -> None:
         is_related = read.sender.call == exchange.sender.call and exchange.began - read.at <= READ_BEFORE_S
         if access.is_conditional or not is_related:
             return
         where = f" at {read.sender.line}" if read.sender.line else ""
-        if access.kind == "Put":
+        if access.action is Action.PUT:
             found = "no item" if read.derived is None else "the item"
             subject, what = (
                 found,
@@ -104,7 +105,7 @@ class Writes:
         evidence = f"GetItem{where} {what}"
         self._report(Finding(Rule.READ_THEN_WRITE, access.table.address, subject, exchange.sender, evidence))
 
-    def _check_repetition(self, exchange: Exchange, access: Access, effects: list[Effect]) -> None:
+    def _check_repetition(self, exchange: Exchange, access: ItemAccess, effects: list[Effect]) -> None:
         relative = next((each for each in effects if each.how in ("adds to", "appends to")), None)
         if (
             relative is None
@@ -120,7 +121,7 @@ class Writes:
             Finding(Rule.APPLIED_TWICE, access.table.address, relative.attribute, exchange.sender, evidence)
         )
 
-    def _check_expiry(self, exchange: Exchange, access: Access, effects: list[Effect]) -> None:
+    def _check_expiry(self, exchange: Exchange, access: ItemAccess, effects: list[Effect]) -> None:
         name = access.table.expiry
         if name is None:
             return
@@ -137,10 +138,10 @@ class Writes:
         evidence = f"{name} of {access.shown_key} is {kind}: {shown(as_json(value).decode())}"
         self._report(Finding(Rule.NEVER_EXPIRES, access.table.address, kind, exchange.sender, evidence))
 
-    def _check_growth(self, exchange: Exchange, access: Access, effects: list[Effect]) -> None:
+    def _check_growth(self, exchange: Exchange, access: ItemAccess, effects: list[Effect]) -> None:
         before = self._growths.get(access.item_id) or _Growth(0, 0, 0)
-        if access.kind == "Put":
-            size = item_size(access.attributes)
+        if access.action is Action.PUT:
+            size = item_size(dict(access.attributes))
             added = size - (before.size or size)
             has_bound = added < 0
         else:

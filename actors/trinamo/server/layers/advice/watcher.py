@@ -6,8 +6,11 @@ from typing import Any, Final
 
 import orjson
 
+from trinamo.access.accesses import Call, accesses, tables_of
+from trinamo.access.operations import Trait, changes_tables, row_of
+from trinamo.access.schemas import TableSchema
 from trinamo.advice.adviser import Adviser, conclude
-from trinamo.advice.exchanges import Exchange, Sender, TableFacts, tables_in
+from trinamo.advice.exchanges import Exchange, Sender, TableFacts
 from trinamo.advice.findings import Recent
 from trinamo.base.log import Logger
 from trinamo.gateway.http.protocol import ApiRequest, Handle
@@ -18,11 +21,6 @@ from trinamo.usage.prices import Prices
 from trinamo.world import Clock
 
 FACTS_S: Final = 5.0  # a restore or another client of an upstream may replace a table unseen
-_ON_ITEMS: Final = frozenset({
-    "GetItem", "PutItem", "UpdateItem", "DeleteItem", "Query", "Scan", "BatchGetItem", "BatchWriteItem",
-    "TransactGetItems", "TransactWriteItems", "ExecuteStatement",
-})  # fmt: skip
-_ON_TABLES: Final = frozenset({"CreateTable", "UpdateTable", "DeleteTable", "UpdateTimeToLive"})
 
 FindSender = Callable[[ApiRequest], Sender | None]
 """Says who has sent a request. None means that the adviser is not to see it."""
@@ -47,7 +45,7 @@ class Watcher:
         self._warned: Recent[TableAddress, bool] = Recent()
 
     async def layer(self, handle: Handle, request: ApiRequest) -> bytes | ApiError:
-        watched = request.operation in _ON_ITEMS or request.operation in _ON_TABLES
+        watched = Trait.ITEMS in row_of(request.operation).traits or changes_tables(request.operation)
         sender = self._find_sender(request) if watched and not request.background else None
         if sender is None or request.large:  # parsing it again would hold up other clients
             return await handle(request)
@@ -70,19 +68,22 @@ class Watcher:
         return answer
 
     async def observe(self, seen: dict[str, Any], sender: Sender = Sender()) -> None:
-        if seen["operation"] in _ON_TABLES:
+        if changes_tables(seen["operation"]):
             self._facts = Recent()
             return
         try:
             began, request = self._clock.monotonic() - seen["seconds"], orjson.loads(seen["request"])
             tables: dict[str, TableFacts] = {}
-            for name, address in tables_in(request, seen["account"], seen["region"]).items():
+            parts = accesses(Call(seen["operation"], request, seen["account"], seen["region"]))
+            for name, address in tables_of(parts).items():
                 try:
                     tables[name] = await self._facts_of(address, sender.test)
                 except ApiError as error:
                     self._warn_once(address, error)
             answer, ended = orjson.loads(seen["answer"]), self._clock.monotonic()
-            self.adviser.see(Exchange(seen["operation"], request, answer, sender, began, ended, tables))
+            self.adviser.see(
+                Exchange(seen["operation"], request, answer, sender, began, ended, parts, tables)
+            )
         except Exception:  # noqa: BLE001 - advice must never fail a request
             _log.exception("request not judged", operation=seen["operation"])
 
@@ -101,7 +102,9 @@ class Watcher:
         table, time_to_live = (await self._describe("DescribeTable", address))["Table"], {}
         with suppress(ApiError):  # another engine may lack the operation
             time_to_live = (await self._describe("DescribeTimeToLive", address))["TimeToLiveDescription"]
-        return self._facts.set(address, (now, test, TableFacts.of(address, table, time_to_live)))[2]
+        expires = time_to_live.get("TimeToLiveStatus") in ("ENABLED", "ENABLING")
+        facts = TableFacts(address, TableSchema.of(table), time_to_live["AttributeName"] if expires else None)
+        return self._facts.set(address, (now, test, facts))[2]
 
     async def _describe(self, operation: str, table: TableAddress) -> Any:
         return await call(self._engine, operation, {"TableName": table.name}, (table.account, table.region))
