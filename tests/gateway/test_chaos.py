@@ -67,7 +67,7 @@ class Bench:
         self.chaos = Chaos(lambda: self.now)
 
     async def send(self, operation, parameters, behaviour=None, **how):
-        assert behaviour is None or behaviour in fitting(operation, parameters)
+        assert behaviour is None or behaviour in fitting(request(operation, parameters))
         self.request = request(operation, parameters)
         answer = (await self.chaos.perform(self.engine, self.request, behaviour, **how)).answer
         return answer if isinstance(answer, ApiError) else orjson.loads(answer)
@@ -160,15 +160,15 @@ async def test_a_write_is_settled_by_time_and_by_a_later_one_that_is_not_recorde
     ("read", "spared"),
     [
         (query(ConsistentRead=True), Behaviour.STALE_READS),
-        (("TransactGetItems", {"TransactItems": []}), Behaviour.STALE_READS),
+        (("TransactGetItems", {"TransactItems": [{"Get": {**ROWS, "Key": key(1)}}]}), Behaviour.STALE_READS),
         (query(Limit=10), Behaviour.SHORT_PAGES),
         (query(), Behaviour.EMPTY_PAGES),
-        (("PutItem", {}), Behaviour.TRANSACTION_CONFLICT),
+        (WRITES[0], Behaviour.TRANSACTION_CONFLICT),
         (("CreateTable", TABLE), Behaviour.THROTTLE),
     ],
 )
 def test_a_request_is_spared_what_it_would_not_meet(read, spared):
-    assert spared not in fitting(*read)
+    assert spared not in fitting(request(*read))
 
 
 async def test_pages_add_up_and_only_those_called_empty_are(autojump_clock):
@@ -215,7 +215,7 @@ async def test_a_request_that_is_invalid_gets_its_error_and_has_no_effect(autoju
         for each in requests:
             expected = await b.send(*each)
             assert isinstance(expected, ApiError)
-            for behaviour in set(fitting(*each)) - {Behaviour.THROTTLE}:
+            for behaviour in set(fitting(request(*each))) - {Behaviour.THROTTLE}:
                 assert str(await b.send(*each, behaviour, author="somebody")) == str(expected)
         assert (await b.send(*query()))["Count"] == 6
 

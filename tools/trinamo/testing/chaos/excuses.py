@@ -9,7 +9,6 @@ import traceback
 from collections import Counter
 from typing import Final
 
-from trinamo.faults.target import target_of
 from trinamo.server.layers.chaos.behaviours import BATCHES, LAGS, PAGES, Behaviour
 from trinamo.testing.chaos.syntax import name_of, nodes_of, returns_answer, returns_member
 from trinamo.testing.chaos.trial import Disturbance, Sent, Trial, is_later_page
@@ -58,10 +57,7 @@ def _repeats(later: Sent, sent: Sent) -> bool:
 
 
 def _shares_an_item(*batches: Sent) -> bool:
-    first, second = (
-        [(part.table, part.attributes) for part in target_of(each.call.operation, each.call.parameters).parts]
-        for each in batches
-    )
+    first, second = ([(part.table, part.attributes) for part in each.accesses] for each in batches)
     return any(each in second for each in first)
 
 

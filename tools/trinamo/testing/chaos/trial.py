@@ -8,19 +8,18 @@ import functools
 import inspect
 import re
 from collections import Counter
-from collections.abc import Awaitable, Callable, Collection, Hashable
+from collections.abc import Awaitable, Callable, Collection, Hashable, Sequence
 from types import CodeType, FrameType
 from typing import Any, Final, NamedTuple
 
 import attrs
 import orjson
 
-from trinamo.access.batches import parts_of
-from trinamo.faults.target import Part, target_of
+from trinamo.access.accesses import Access, Action, table_of
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.chaos import pages
-from trinamo.server.layers.chaos.behaviours import BATCHES, LAGS, PAGES, Behaviour, fitting, writes
+from trinamo.server.layers.chaos.behaviours import BATCHES, LAGS, PAGES, Behaviour, fitting
 from trinamo.server.layers.chaos.chaos import Chaos
 from trinamo.server.layers.chaos.engine import can_be_copied
 from trinamo.server.service.cluster import Cluster
@@ -66,9 +65,9 @@ class Sent:
     """A request of the code under test. A retry is another one."""
 
     call: Call
+    accesses: Sequence[Access]
     place: Place
     visit: Visit
-    region: str
     wrote: bool = False
 
 
@@ -111,7 +110,7 @@ class Trial:
         self._number = None if numbered is None else numbered[1]
         self._chaos: Chaos | None = None
         self._visited: Counter[Hashable] = Counter()
-        self._recent: dict[str, list[tuple[Part, str]]] = {}  # the tested code's writes, with their Regions
+        self._recent: dict[str, list[Access]] = {}  # the tested code's writes, by the name of the table
         self._lost: dict[Hashable, bytes] = {}
         self._paged: dict[Visit, TrialPlan] = {}
         self._cut: Counter[Hashable] = Counter()
@@ -130,13 +129,15 @@ class Trial:
         )
         call = self._calls.find(request.operation, request.parameters)
         if call is None or not call.stack.under_test or not can_be_copied(call.parameters):
-            if writes(request.operation, request.parameters):  # what a test arranges has long been there
-                for part in target_of(request.operation, request.parameters).parts:
-                    self._recent.pop(part.table, None)
+            for part in request.accesses if self._recent else ():
+                if part.writes and part.table is not None:  # what a test arranges has long been there
+                    self._recent.pop(part.table.name, None)
             return (await chaos.perform(handle, request)).answer
-        sent = Sent(call, Place(call.operation, call.stack.lines), self._visit(call), request.region)
+        # The operation may change the items of the request, but not those of the call.
+        accesses = attrs.evolve(request, parameters=call.parameters).accesses
+        sent = Sent(call, accesses, Place(call.operation, call.stack.lines), self._visit(call))
         self.sent.append(sent)
-        fits = [each for each in fitting(call.operation, call.parameters) if _is_worth_showing(each, call)]
+        fits = [each for each in fitting(request) if _is_worth_showing(each, sent)]
         plan = next(filter(None, (self._plan_for(each, sent) for each in fits)), None)
         result = await chaos.perform(
             handle,
@@ -190,33 +191,31 @@ class Trial:
         return first if first is not None and isinstance(answer, ApiError) else answer
 
     def _record(self, sent: Sent, fits: list[Behaviour], answer: bytes | ApiError) -> None:
-        call = sent.call
         if isinstance(answer, ApiError):
             canceled = answer.code == "TransactionCanceledException"
             fits = [each for each in fits if canceled and each is Behaviour.TRANSACTION_CONFLICT]
-        elif writes(call.operation, call.parameters):
-            parts = target_of(call.operation, call.parameters).parts
+        elif writes := [part for part in sent.accesses if part.writes]:
             sent.wrote = True
-            sent.visit.written[sent.place.lines[0]] += max(1, len(parts))
-            for part in parts:
-                self._recent.setdefault(part.table, []).append((part, sent.region))
+            sent.visit.written[sent.place.lines[0]] += len(writes)
+            for part in writes:
+                if part.table is not None and part.statement is None:  # no read misses a statement
+                    self._recent.setdefault(part.table.name, []).append(part)
         if not self.behaviours:
             for each in fits:
                 if self._could_change(each, sent, answer):
                     self.candidates[TrialPlan(each, sent.place)] = sent.visit.function
 
     def _could_change(self, behaviour: Behaviour, sent: Sent, answer: bytes | ApiError) -> bool:
-        call = sent.call
         if behaviour in PAGES and isinstance(answer, bytes):
             can_be = pages.can_be_short if behaviour is Behaviour.SHORT_PAGES else pages.can_be_empty
             return can_be(orjson.loads(answer))
         if behaviour in BATCHES:
-            return len(parts_of(call.parameters)) > 1
+            return len(sent.accesses) > 1
         if behaviour in LAGS:
             return any(
-                (region != sent.region) == (behaviour is Behaviour.REPLICA_LAG) and _may_cover(read, write)
-                for read in target_of(call.operation, call.parameters).parts
-                for write, region in reversed(self._recent.get(read.table, ()))
+                _may_miss(behaviour, read, write)
+                for read in sent.accesses
+                for write in reversed(self._recent.get(table_of(read).name, ()))
             )
         return True
 
@@ -262,33 +261,35 @@ def _page_of(sent: Sent) -> Hashable:
     return sent.place, orjson.dumps(sent.call.parameters)
 
 
-def _is_worth_showing(behaviour: Behaviour, call: Call) -> bool:
+def _is_worth_showing(behaviour: Behaviour, sent: Sent) -> bool:
     """An SDK's retry hides a throttle, and also a lost answer unless the write has an effect each time."""
+    call = sent.call
     if any(behaviour in line.accepted for line in call.stack.lines):
         return False
     if behaviour is Behaviour.THROTTLE:
         return call.retries_off
     if behaviour is Behaviour.TRANSACTION_CONFLICT:
-        return not _claims_keys(call.parameters)
+        return not _claims_keys(sent.accesses)
     if behaviour is not Behaviour.LOST_ANSWER:
         return True
     parameters = call.parameters
     text = parameters.get("UpdateExpression") or _QUOTED.sub("", str(parameters.get("Statement", "")))
-    if call.operation == "ExecuteStatement" and not text.lstrip().upper().startswith("UPDATE"):
+    if sent.accesses[0].action is not Action.UPDATE:
         return False
     legacy = orjson.dumps(parameters.get("AttributeUpdates"))
     return bool(_RELATIVE.search(str(text))) or b'"Action":"ADD"' in legacy
 
 
-def _claims_keys(parameters: dict[str, Any]) -> bool:
+def _claims_keys(parts: Sequence[Access]) -> bool:
     """Whether a transaction only puts new items. Whoever is in its way is taking the same key, so it would fail anyway."""
-    try:
-        puts = [each["Put"] for each in parameters["TransactItems"]]
-        return any("attribute_not_exists" in put.get("ConditionExpression", "") for put in puts)
-    except (KeyError, TypeError, AttributeError):  # another action, or a request that will be refused
+    return all(part.action is Action.PUT for part in parts) and any(
+        part.statement or "attribute_not_exists" in str(part.members.get("ConditionExpression"))
+        for part in parts
+    )
+
+
+def _may_miss(lag: Behaviour, read: Access, write: Access) -> bool:
+    if (table_of(read).region != table_of(write).region) != (lag is Behaviour.REPLICA_LAG):
         return False
-
-
-def _may_cover(read: Part, write: Part) -> bool:
     key, written = read.attributes, write.attributes or {}
     return key is None or all(written.get(name) == value for name, value in key.items())

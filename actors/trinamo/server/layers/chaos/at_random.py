@@ -8,10 +8,11 @@ from typing import Any
 
 import orjson
 
+from trinamo.access.accesses import writes_items
 from trinamo.base.log import Logger
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
-from trinamo.server.layers.chaos.behaviours import LAGS, Behaviour, fitting, writes
+from trinamo.server.layers.chaos.behaviours import LAGS, Behaviour, fitting
 from trinamo.server.layers.chaos.chaos import Chaos
 from trinamo.server.layers.chaos.engine import can_be_copied
 from trinamo.server.layers.chaos.memory import Memory
@@ -54,10 +55,10 @@ class RandomChaos:
             self._version = version
             self._chaos.forget_tables()
         is_spared = request.large or not can_be_copied(request.parameters)
-        fits = [] if is_spared else fitting(request.operation, request.parameters)
+        fits = [] if is_spared else fitting(request)
         identity = _identity(request) if fits else None
         behaviour = None if not fits or self._refused.take(identity) else self._choose(request, fits)
-        lags = bool(fits) and writes(request.operation, request.parameters) and self._draws()
+        lags = bool(fits) and writes_items(request.accesses) and self._draws()
         result = await self._chaos.perform(handle, request, behaviour, author=lags or None, reader=behaviour)
         if result.disturbance is not None and isinstance(result.answer, ApiError):
             self._refused.add(identity)

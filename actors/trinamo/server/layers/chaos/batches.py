@@ -5,20 +5,20 @@
 3. The batch that repeats a part which was held back is left alone, since correct code gives up after a few attempts.
 """
 
-from collections.abc import Awaitable, Callable, Hashable, Iterator, Sequence
-from typing import Any, Final
+from collections.abc import Hashable, Sequence
+from typing import Final
 
 import orjson
 
-from trinamo.access.batches import add_unprocessed, parts_of, split_batch
+from trinamo.access.accesses import Access, Action
+from trinamo.access.batches import add_unprocessed, split_batch
+from trinamo.access.schemas import TableSchema
 from trinamo.gateway.operations.items import batch_write_item
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.requests.shapes import read_request
 from trinamo.server.layers.chaos.engine import Downstream, Result, Tree, copied
 from trinamo.server.layers.chaos.memory import Memory
-from trinamo.server.layers.chaos.schemas import Schema
-
-SchemaOf = Callable[[str], Awaitable[Schema]]
+from trinamo.server.layers.chaos.schemas import Schemas, id_of
 
 _KEY_SIZE_MAX: Final = 1_024  # DynamoDB: of a sort key
 
@@ -26,26 +26,23 @@ _KEY_SIZE_MAX: Final = 1_024  # DynamoDB: of a sort key
 class Batches:
     """Holds back all parts of a batch but the first."""
 
-    def __init__(self) -> None:
+    def __init__(self, schemas: Schemas) -> None:
+        self._schemas = schemas
         self._held = Memory()
 
-    async def write(self, engine: Downstream, schema_of: SchemaOf) -> Result | None:
+    async def write(self, engine: Downstream) -> Result | None:
         """Perform a part of a BatchWriteItem, or nothing. Raises `ApiError` only if nothing was done."""
-        parameters = engine.request.parameters
-        batch_write_item.check(read_request(batch_write_item.SHAPE, copied(parameters)))
-        parts = parts_of(parameters)
+        batch_write_item.check(read_request(batch_write_item.SHAPE, copied(engine.request.parameters)))
+        parts = engine.request.accesses
         ids: list[Hashable] = []
-        for table, write in parts:
-            item = (write.get("PutRequest") or {}).get("Item") or (write.get("DeleteRequest") or {}).get(
-                "Key"
-            )
-            schema = await schema_of(table)
-            if not _has_valid_keys(item, schema, only_keys=not write.get("PutRequest")):
+        for part in parts:
+            schema = await self._schemas.of(engine, part)
+            if not _has_valid_keys(part, schema):
                 return None
-            ids.append((engine.address(table), schema.id_of(item)))
+            ids.append((part.table, id_of(schema, part.attributes)))
         if len(set(ids)) < len(parts) or not self._may_hold(ids):
             return None
-        sent, left = _only_first(parameters)
+        sent, left = _only_first(engine)
         answer = await engine.perform(**sent)
         if isinstance(answer, ApiError):
             return Result(answer)
@@ -56,14 +53,16 @@ class Batches:
             orjson.dumps(tree), f"{len(parts) - 1} of {len(parts)} writes came back as UnprocessedItems"
         )
 
-    async def read(self, engine: Downstream, schema_of: SchemaOf) -> Result | None:
+    async def read(self, engine: Downstream) -> Result | None:
         """Return a part of a BatchGetItem that has succeeded. Raises `ApiError`."""
-        parameters = engine.request.parameters
-        parts = parts_of(parameters)
-        ids = [("read", engine.address(table), (await schema_of(table)).id_of(key)) for table, key in parts]
+        parts = engine.request.accesses
+        ids = [
+            ("read", part.table, id_of(await self._schemas.of(engine, part), part.attributes))
+            for part in parts
+        ]
         if not self._may_hold(ids):
             return None
-        sent, left = _only_first(parameters)
+        sent, left = _only_first(engine)
         tree = await engine.ask("BatchGetItem", sent)
         self._held.add(*ids[1:])
         add_unprocessed("BatchGetItem", tree, left)
@@ -76,19 +75,15 @@ class Batches:
         return len(ids) > 1 and not repeated
 
 
-def _only_first(parameters: Tree) -> tuple[Tree, Tree]:
-    first = next(iter(parameters["RequestItems"])), 0
-    return split_batch(parameters, lambda table, at: (table, at) != first)
+def _only_first(engine: Downstream) -> tuple[Tree, Tree]:
+    first = engine.request.accesses[0].name, 0
+    return split_batch(engine.request.parameters, lambda table, at: (table, at) != first)
 
 
-def _has_valid_keys(item: Any, schema: Schema, *, only_keys: bool) -> bool:
+def _has_valid_keys(write: Access, schema: TableSchema) -> bool:
     """Whether the keys of the table and of its indexes are certainly valid."""
-    if not isinstance(item, dict) or (only_keys and len(item) != len(schema.keys)):
+    item = write.attributes
+    if item is None or (write.action is Action.DELETE and len(item) != len(schema.key)):
         return False
-    return all(
-        isinstance(value, str) and 0 < len(value.encode()) <= _KEY_SIZE_MAX for value in _keys(item, schema)
-    )
-
-
-def _keys(item: Tree, schema: Schema) -> Iterator[Any]:
-    return ((item[name] or {}).get(kind) for name, kind in schema.types.items() if name in item)
+    keys = ((item[name] or {}).get(kind) for name, kind in schema.types.items() if name in item)
+    return all(isinstance(value, str) and 0 < len(value.encode()) <= _KEY_SIZE_MAX for value in keys)

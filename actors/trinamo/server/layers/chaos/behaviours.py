@@ -5,17 +5,16 @@ Parameters have not been validated here, so any value may have any type.
 
 from collections.abc import Mapping
 from enum import StrEnum, auto
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
-from trinamo.faults.target import TRANSACTIONS, WRITES
+from trinamo.access.accesses import Action, writes_items
+from trinamo.access.operations import Trait, row_of
+from trinamo.gateway.http.protocol import ApiRequest
 
 LIMIT_MAX: Final = 100
 """A page with a Limit up to this ends early only if its items are larger than 10 KB. Few are, so it is left alone."""
 
-_PAGED: Final = frozenset({"Query", "Scan"})
-_MAY_LAG: Final = _PAGED | {"GetItem", "BatchGetItem"}
-_STATEMENTS: Final = frozenset({"ExecuteStatement", "BatchExecuteStatement", "ExecuteTransaction"})
-_ON_ITEMS: Final = _MAY_LAG | WRITES | _STATEMENTS | TRANSACTIONS
+_FILTERS: Final = ("FilterExpression", "QueryFilter", "ScanFilter")
 
 
 class Behaviour(StrEnum):
@@ -108,51 +107,28 @@ EXPLANATIONS: Final[Mapping[Behaviour, Explanation]] = {
 }
 
 
-def fitting(operation: str, parameters: Mapping[str, Any]) -> list[Behaviour]:
+def fitting(request: ApiRequest) -> list[Behaviour]:
     """Return the behaviours that a request may meet. Whether one has an effect also depends on the data."""
-    if operation not in _ON_ITEMS:
+    traits = row_of(request.operation).traits
+    if Trait.ITEMS not in traits or any(part.problem for part in request.accesses):
         return []
-    found = []
-    limit = parameters.get("Limit")
-    if limit is None or (isinstance(limit, int) and limit > LIMIT_MAX):
-        if operation in _PAGED or (operation == "ExecuteStatement" and not writes(operation, parameters)):
-            found.append(Behaviour.SHORT_PAGES)
-        if any(parameters.get(name) for name in ("FilterExpression", "QueryFilter", "ScanFilter")):
-            found += [Behaviour.EMPTY_PAGES] * (operation in _PAGED)
-    if operation == "BatchWriteItem":
-        found.append(Behaviour.UNPROCESSED_ITEMS)
-    if operation == "BatchGetItem":
-        found.append(Behaviour.UNPROCESSED_KEYS)
-    if operation in _MAY_LAG:
-        if not all(each.get("ConsistentRead") for each in reads_of(operation, parameters).values()):
-            found.append(Behaviour.INDEX_LAG if parameters.get("IndexName") else Behaviour.STALE_READS)
-        found.append(Behaviour.REPLICA_LAG)
-    if writes(operation, parameters):
-        found.append(Behaviour.LOST_ANSWER)
-    if operation in TRANSACTIONS:
-        found.append(Behaviour.TRANSACTION_CONFLICT)
-    elif operation not in _STATEMENTS:
-        found.append(Behaviour.THROTTLE)
-    return found
-
-
-def writes(operation: str, parameters: Mapping[str, Any]) -> bool:
-    """Whether a request may change items."""
-    if operation not in _STATEMENTS:
-        return operation in WRITES
-    given = parameters.get("Statements") or parameters.get("TransactStatements")
-    statements = given if isinstance(given, list) else [parameters]
-    return not all(
-        isinstance(each, dict) and str(each.get("Statement")).lstrip()[:6].upper() == "SELECT"
-        for each in statements
-    )
-
-
-def reads_of(operation: str, parameters: Mapping[str, Any]) -> dict[str, Mapping[str, Any]]:
-    """Return the parameters of a read for each of its tables, by the name or ARN that it gives."""
-    if operation != "BatchGetItem":
-        return {str(parameters.get("TableName")): parameters}
-    tables = parameters.get("RequestItems")
-    if not isinstance(tables, dict):
-        return {}
-    return {name: each for name, each in tables.items() if isinstance(each, dict)}
+    parts, limit = request.accesses, request.parameters.get("Limit")
+    first, writes = parts[0], writes_items(parts)
+    is_plain = not traits & (Trait.STATEMENTS | Trait.TRANSACTION)
+    is_long = Trait.PAGED in traits and (limit is None or (isinstance(limit, int) and limit > LIMIT_MAX))
+    may_lag = is_plain and (first.action is Action.GET or Trait.PAGED in traits)
+    is_eventual = may_lag and not all(part.members.get("ConsistentRead") for part in parts)
+    fits = {
+        Behaviour.SHORT_PAGES: is_long and not writes,
+        Behaviour.EMPTY_PAGES: is_long and is_plain and any(map(first.members.get, _FILTERS)),
+        Behaviour.UNPROCESSED_ITEMS: Trait.BATCH in traits and is_plain and writes,
+        Behaviour.UNPROCESSED_KEYS: Trait.BATCH in traits and is_plain and not writes,
+        Behaviour.STALE_READS: is_eventual and first.index is None,
+        Behaviour.INDEX_LAG: is_eventual and first.index is not None,
+        Behaviour.REPLICA_LAG: may_lag,
+        Behaviour.LOST_ANSWER: writes,
+        # A transaction or a batch of statements reports a throttle for each part, not as its error.
+        Behaviour.THROTTLE: is_plain or Trait.PAGED in traits,
+        Behaviour.TRANSACTION_CONFLICT: Trait.TRANSACTION in traits,
+    }
+    return [behaviour for behaviour, holds in fits.items() if holds]

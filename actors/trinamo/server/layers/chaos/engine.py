@@ -8,7 +8,6 @@ import orjson
 
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
-from trinamo.model.tables.specs import TableAddress, table_address
 from trinamo.server.calls import call
 
 Tree = dict[str, Any]
@@ -32,9 +31,6 @@ class Downstream:
     def __init__(self, handle: Handle, request: ApiRequest) -> None:
         self._handle = handle
         self.request = request
-
-    def address(self, table: str) -> TableAddress:
-        return table_address(table, self.request.account, self.request.region)
 
     async def perform_as_it_is(self) -> bytes | ApiError:
         """Perform the client's request. The engine may change its parameters."""

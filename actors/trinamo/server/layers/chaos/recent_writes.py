@@ -23,7 +23,7 @@ class Write:
 
     table: TableAddress
     before: dict[bytes, Item | None]
-    """By `Schema.id_of`."""
+    """By `id_of`."""
     at: float
     author: object
     missed_by: set[Hashable] = attrs.Factory(set)

@@ -5,17 +5,19 @@ So it is an answer that the engine would have given less than a second ago. Read
 left alone: later pages, parts of a Scan, local indexes, and those with legacy parameters.
 """
 
-from collections.abc import Hashable, Mapping, Sequence
+from collections.abc import Hashable, Sequence
 from functools import cmp_to_key
-from typing import Any, Final
+from typing import Final
 
+from trinamo.access.accesses import Access
+from trinamo.access.schemas import TableSchema
 from trinamo.expressions import FILTER, KEY_CONDITION, PROJECTION, Condition, Projection
 from trinamo.expressions.plans import condition_plan, projection_plan
 from trinamo.model.values.items import Item, order
 from trinamo.model.values.validation import read_attributes
 from trinamo.server.layers.chaos.engine import Downstream, Tree, copied
 from trinamo.server.layers.chaos.recent_writes import Write
-from trinamo.server.layers.chaos.schemas import Schema, key_names
+from trinamo.server.layers.chaos.schemas import id_of
 
 _UNSUPPORTED: Final = (
     "ExclusiveStartKey",
@@ -29,25 +31,25 @@ _NAMES: Final = "ExpressionAttributeNames"
 _VALUES: Final = "ExpressionAttributeValues"
 
 Rows = dict[bytes, Item]
-"""The items that a read covers, by `Schema.id_of`."""
+"""The items that a read covers, by `id_of`."""
 
 
 async def stale_read(
     engine: Downstream,
-    table: str,
-    asked: Mapping[str, Any],
-    schema: Schema,
+    parts: Sequence[Access],
+    schema: TableSchema,
     writes: Sequence[Write],
     reader: Hashable,
 ) -> tuple[Tree, Write] | None:
-    """Return the members of an earlier answer to a valid read, and the write after it. Raises `ApiError`."""
-    operation, index = engine.request.operation, asked.get("IndexName")
-    if any(asked.get(name) for name in _UNSUPPORTED) or (index and index not in schema.global_indexes):
+    """Return the members of an earlier answer to a valid read of one table, and the write after it. Raises `ApiError`."""
+    operation, asked, index = engine.request.operation, parts[0].members, parts[0].index
+    global_indexes = [each.name for each in schema.indexes.values() if each.is_global]
+    if any(asked.get(name) for name in _UNSUPPORTED) or (index and index not in global_indexes):
         return None
     if operation == "Scan" and asked.get("Limit"):  # only the engine knows the place of a deleted item
         return None
-    read = _Read(operation, asked, schema)
-    rows = await read.present_rows(engine, table)
+    read = _Read(operation, parts, schema)
+    rows = await read.present_rows(engine, parts[0].name)
     if rows is None:
         return None
     present = read.answer(rows)
@@ -69,15 +71,14 @@ async def stale_read(
 class _Read:
     """Evaluates one read."""
 
-    def __init__(self, operation: str, asked: Mapping[str, Any], schema: Schema) -> None:
+    def __init__(self, operation: str, parts: Sequence[Access], schema: TableSchema) -> None:
         self._operation = operation
-        self._asked = asked
+        self._asked = asked = parts[0].members
         self._schema = schema
-        self._index = schema.global_indexes.get(asked.get("IndexName") or "")
-        self._index_keys = [] if self._index is None else key_names(self._index)
-        self._sort_keys = schema.keys[1:] if self._index is None else key_names(self._index, "RANGE")
-        keys = asked.get("Keys") or ([asked["Key"]] if operation == "GetItem" else [])
-        self._keys = {schema.id_of(key): key for key in keys}
+        self._index = schema.indexes.get(parts[0].index or "")
+        self._index_keys = () if self._index is None else self._index.key
+        self._sort_keys = schema.key[1:] if self._index is None else self._index.sort_key
+        self._keys = {id_of(schema, part.attributes): part.attributes for part in parts if part.attributes}
         names, values = asked.get(_NAMES), read_attributes(copied(asked.get(_VALUES) or {})).tree
         self._range, self._filter = (
             Condition(condition_plan(asked[name], names), values) if asked.get(name) else None
@@ -89,7 +90,7 @@ class _Read:
     async def present_rows(self, engine: Downstream, table: str) -> Rows | None:
         """Return the whole items that the read covers, None if they are more than a page."""
         asked = self._asked
-        plain: Tree = {"ConsistentRead": True} if self._index is None else {"IndexName": asked["IndexName"]}
+        plain: Tree = {"ConsistentRead": True} if self._index is None else {"IndexName": self._index.name}
         if self._keys:
             batch = {table: {**plain, "Keys": list(self._keys.values())}}
             answer = await engine.ask("BatchGetItem", {"RequestItems": batch})
@@ -107,7 +108,7 @@ class _Read:
             items = answer["Items"]
         if answer.get("UnprocessedKeys") or answer.get("LastEvaluatedKey"):
             return None
-        return {self._schema.id_of(item): item for item in items}
+        return {id_of(self._schema, item): item for item in items}
 
     def covers(self, id_: bytes, item: Item) -> bool:
         if self._keys:
@@ -116,9 +117,9 @@ class _Read:
         return in_index and (self._range is None or self._range.evaluate(item))
 
     def as_indexed(self, item: Item) -> Item:
-        if self._index is None or (projection := self._index["Projection"])["ProjectionType"] == "ALL":
+        if self._index is None or self._index.projection == "ALL":
             return item
-        kept = {*self._schema.keys, *self._index_keys, *(projection.get("NonKeyAttributes") or ())}
+        kept = {*self._schema.key, *self._index_keys, *self._index.included}
         return {name: value for name, value in item.items() if name in kept}
 
     def answer(self, rows: Rows) -> Tree | None:
@@ -132,9 +133,7 @@ class _Read:
             if sum(self._compare(last, item) == 0 for item in items) > 1:
                 return None
             items = items[:limit]
-            answer["LastEvaluatedKey"] = {
-                name: last[name] for name in (*self._schema.keys, *self._index_keys)
-            }
+            answer["LastEvaluatedKey"] = {name: last[name] for name in (*self._schema.key, *self._index_keys)}
         found = [item for item in items if self._filter is None or self._filter.evaluate(item)]
         found = found if self._projection is None else list(map(self._projection.apply, found))
         if self._operation == "GetItem":
