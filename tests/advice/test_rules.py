@@ -297,6 +297,19 @@ def test_an_index_is_a_finding_until_somebody_reads_it(cluster, table, read):
     assert rules(cluster) == []
 
 
+@pytest.mark.parametrize(
+    ("statement", "found"),
+    [
+        ('SELECT * FROM "orders"."by-state"', []),
+        ("SELECT * FROM orders WHERE pk = 'by-state'", ["unread-index"]),
+    ],
+)
+def test_a_statement_reads_only_the_index_that_it_selects_from(cluster, table, statement, found):
+    fill(table, 100, state="open")
+    table.meta.client.execute_statement(Statement=statement)
+    assert rules(cluster) == found
+
+
 def test_findings_are_bounded_and_the_rest_is_counted(cluster, table, monkeypatch):
     monkeypatch.setattr("trinamo.advice.adviser.FINDINGS_MAX", 2)
     for name in "abc":
