@@ -3,11 +3,12 @@
 import pytest
 
 import trinamo.testing
+from trinamo.access.operations import Effect
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.model.requests.operations import SERVICES
 from trinamo.server.remote import Remote
 from trinamo.server.upstream import ownership
-from trinamo.server.upstream.names import Effect, effect_of, tables_in
+from trinamo.server.upstream.names import effect_of, tables_in
 from upstream.engines import as_remote, error_of, front, ids, key, names, puts, scripted, table
 
 ARN = "arn:aws:dynamodb:us-east-1:000000000000:table/"
@@ -300,6 +301,19 @@ async def test_a_table_that_is_not_yet_described_or_still_created_is_removed_too
             await cluster.request("CreateTable", table("orders"))
             await cluster.reset()
     assert received[1:] == [operation for operation, _ in script]
+
+
+@pytest.mark.parametrize(
+    ("operation", "parameters"),
+    [
+        ("TransactWriteItems", {"TransactItems": [{"Put": {"TableName": "theirs"}}] * 101}),
+        ("TransactWriteItems", {"TransactItems": [{"Get": {"TableName": "theirs"}}]}),
+        ("ExecuteStatement", {"Statement": "SELECT * FROM mine", "TableName": "theirs"}),
+        ("ExecuteStatement", {"Statement": "DELETE FROM theirs WHERE id = 'a'" + " " * 9_000}),
+    ],
+)
+def test_a_table_counts_as_changed_if_only_another_engine_might_change_it(operation, parameters):
+    assert set(tables_in(operation, parameters).changed) == {"theirs"}
 
 
 def test_a_comment_cannot_hide_another_statement():

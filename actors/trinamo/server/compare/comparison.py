@@ -14,6 +14,7 @@ import orjson
 import trio
 
 from trinamo.access.batches import processed_request
+from trinamo.access.operations import Effect, Trait, operations_with, row_of
 from trinamo.base.log import Logger
 from trinamo.faults import Fault
 from trinamo.gateway.http.protocol import ApiRequest, Handle, ReplyDropped
@@ -24,40 +25,17 @@ from trinamo.server.compare.mirror import Mirror
 from trinamo.server.compare.pages import Reads, TooLarge, has_more, is_first, read_pages, whole_request
 from trinamo.server.upstream.forwarder import NoAnswer, tree_of
 from trinamo.server.upstream.history import Write
-from trinamo.server.upstream.names import Effect, Tree, created_table, effect_of, name_of, tables_in
+from trinamo.server.upstream.names import Tree, accesses_of, effect_of, name_of, tables_in
 from trinamo.server.upstream.removal import Patience
 from trinamo.world import Clock
 
-COMPARED: Final = frozenset(
-    [
-        "BatchExecuteStatement",
-        "BatchGetItem",
-        "BatchWriteItem",
-        "CreateTable",
-        "DeleteItem",
-        "DeleteTable",
-        "DescribeTable",
-        "DescribeTimeToLive",
-        "ExecuteStatement",
-        "ExecuteTransaction",
-        "GetItem",
-        "ListTables",
-        "ListTagsOfResource",
-        "PutItem",
-        "Query",
-        "Scan",
-        "TagResource",
-        "TransactGetItems",
-        "TransactWriteItems",
-        "UntagResource",
-        "UpdateItem",
-        "UpdateTable",
-        "UpdateTimeToLive",
-    ]
-)
+COMPARED: Final = (operations_with(Trait.ITEMS) - {"SearchVectors"}) | {
+    *("CreateTable", "DescribeTable", "UpdateTable", "DeleteTable", "ListTables"),
+    *("DescribeTimeToLive", "UpdateTimeToLive", "ListTagsOfResource", "TagResource", "UntagResource"),
+}
 STALE_S: Final = 2.0  # DynamoDB: usually within a second
 STALE_ON_LOOPBACK_S: Final = 0.2
-_CHANGE_TABLES: Final = frozenset({"CreateTable", "UpdateTable", "StartBulkPutItems", "CreateGlobalTable"})
+_CHANGE_TABLES: Final = frozenset({"UpdateTable", "StartBulkPutItems", "CreateGlobalTable"})
 _PASSING_CODES: Final = frozenset(
     {
         "TransactionConflictException",
@@ -165,10 +143,9 @@ class Comparison:
         self, operation: str, parameters: Tree, answer: bytes | ApiError | None
     ) -> bytes | ApiError:
         self._differences.not_compared[f"{operation} is only performed locally"] += 1
-        table = created_table(operation, parameters)
-        if operation in _CHANGE_TABLES:
-            table = parameters.get("TableName") or parameters.get("GlobalTableName")
-        if isinstance(table, str) and not (isinstance(answer, ApiError) and answer.status < 500):
+        changes = operation in _CHANGE_TABLES or row_of(operation).effect is Effect.CREATION
+        if changes and not (isinstance(answer, ApiError) and answer.status < 500):
+            table = accesses_of(operation, parameters)[0].name
             self._mirror.set_aside(
                 frozenset({name_of(table)}), f"{operation} has changed the table only locally"
             )
@@ -206,7 +183,7 @@ class Comparison:
         if ours.get("UnprocessedItems") or ours.get("UnprocessedKeys"):
             await self._catch_up(request, processed_request(request.parameters, ours))
             raise _Skipped(_REFUSED)
-        if "Statements" in request.parameters and _has_passing_reason(ours):
+        if request.operation == "BatchExecuteStatement" and _has_passing_reason(ours):
             self._mirror.set_aside(request.changed, _REFUSED)
             raise _Skipped(_REFUSED)
         if request.changed:
@@ -257,10 +234,7 @@ class Comparison:
             raise _Skipped("the local read may be stale")
         if request.operation == "ListTables" and self._mirror.aside:
             raise _Skipped(next(iter(self._mirror.aside.values())))
-        rule, paged = (
-            Rule(),
-            "Error" not in ours and request.operation in ("Query", "Scan", "ExecuteStatement"),
-        )
+        rule, paged = Rule(), "Error" not in ours and Trait.PAGED in row_of(request.operation).traits
         if paged:
             request, ours, rule = self._comparable(request, ours, size)
         elif request.parameters.get("NextToken"):
@@ -297,17 +271,16 @@ class Comparison:
             raise _Skipped("a page in the middle of a read without a fixed order")
         return asked, ours, Rule("some", self._order_of(request))
 
-    def _order_of(self, request: _Request) -> list[str]:
+    def _order_of(self, request: _Request) -> Sequence[str]:
         """Return the attributes by which a Scan, a statement or the Query of an index must be in order."""
+        [read] = accesses_of(request.operation, request.parameters)
         if request.operation == "Query":
-            [table] = request.tables
-            return self._mirror.sort_keys.get((table, request.parameters["IndexName"]), [])
-        if request.operation == "Scan":
-            return []
-        from trinamo.partiql import parse
+            return self._mirror.sort_keys.get((name_of(read.name), read.index or ""), ())
+        if read.statement is None:
+            return ()
         from trinamo.partiql.syntax import Select
 
-        body = parse(request.parameters["Statement"]).body
+        body = read.statement.body
         return [each.name for each in body.order] if isinstance(body, Select) else []
 
     # -- the other endpoint -----------------------------------------------------------------------------------
@@ -357,11 +330,8 @@ def _tables_at_risk(operation: str, parameters: Tree) -> frozenset[str]:
     """Return what a request may have changed although a part of it cannot be read. "" stands for all tables."""
     if operation != "BatchExecuteStatement":
         return frozenset({""})
-    changed: set[str] = set()
-    for each in parameters["Statements"]:
-        with suppress(ApiError):  # then it has failed locally too
-            changed.update(map(name_of, tables_in("ExecuteStatement", each).changed))
-    return frozenset(changed)
+    parts = accesses_of(operation, parameters)  # one with a problem has failed locally too
+    return frozenset(part.table.name for part in parts if part.writes and part.table is not None)
 
 
 def _write(request: _Request, parameters: Tree) -> Write:

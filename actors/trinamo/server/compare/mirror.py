@@ -7,6 +7,7 @@ from typing import Final
 
 import orjson
 
+from trinamo.access.schemas import TableSchema
 from trinamo.base.log import Logger
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.upstream.engine import RemoteEngine
@@ -27,7 +28,7 @@ class Mirror:
         self.history = WriteLog()
         self.aside: dict[str, str] = {}
         """Why a table is set aside. The name "" stands for all tables."""
-        self.sort_keys: dict[tuple[str, str], list[str]] = {}
+        self.sort_keys: dict[tuple[str, str], tuple[str, ...]] = {}
         """By table and index."""
         self._expiring: dict[str, str] = {}  # the attribute of each table's time to live
         self._clock = clock
@@ -38,7 +39,7 @@ class Mirror:
 
     async def ask(self, operation: str, parameters: Tree) -> Tree:
         """Perform an operation, and wait until its table has settled. Raises `ApiError`."""
-        request = with_tables(operation, parameters, self._translate)
+        request = with_tables(parameters, self._translate)
         answer = await perform_fully(self.engine, self._clock, operation, request)
         if operation in CHANGE_STATUS:
             described = answer.get("TableDescription") or {}
@@ -50,7 +51,7 @@ class Mirror:
                 )
         return answer
 
-    def _translate(self, table: str, _: bool) -> str:
+    def _translate(self, table: str) -> str:
         arn = ARN.match(table)
         if arn is None or self._arn_head is None or not table.startswith("arn:aws:dynamodb:"):
             return table
@@ -76,13 +77,13 @@ class Mirror:
             self.sort_keys = {key: names for key, names in self.sort_keys.items() if key[0] != table}
         elif operation == "UpdateTimeToLive":
             self._expiring[table] = request["TimeToLiveSpecification"]["AttributeName"]
-        for index in (
-            *(request.get("GlobalSecondaryIndexes") or ()),
-            *(request.get("LocalSecondaryIndexes") or ()),
-            *filter(None, (each.get("Create") for each in request.get("GlobalSecondaryIndexUpdates") or ())),
-        ):
-            names = [key["AttributeName"] for key in index["KeySchema"] if key["KeyType"] == "RANGE"]
-            self.sort_keys[table, index["IndexName"]] = names
+        created = [
+            each["Create"] for each in request.get("GlobalSecondaryIndexUpdates") or () if each.get("Create")
+        ]
+        for index in TableSchema.of(
+            {"GlobalSecondaryIndexes": created} if created else request
+        ).indexes.values():
+            self.sort_keys[table, index.name] = index.sort_key
 
     async def has_expired_items(self, tables: frozenset[str], now: float) -> bool:
         """Whether the other endpoint still has items that the local cluster may have deleted. Raises `ApiError`."""

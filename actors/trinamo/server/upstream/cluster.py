@@ -8,6 +8,7 @@ from typing import Final, NoReturn
 import trio
 
 from trinamo.access.batches import processed_request
+from trinamo.access.operations import Effect
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.control_routes import BadControlRequest, ControlRequest
 from trinamo.gateway.http.protocol import ApiRequest
@@ -23,7 +24,7 @@ from trinamo.server.upstream.faults import send_with_faults
 from trinamo.server.upstream.forwarder import json_of, tree_of
 from trinamo.server.upstream.history import Write, WriteLog
 from trinamo.server.upstream.metering import asking_capacity, without_capacity
-from trinamo.server.upstream.names import Effect, Tree, effect_of, name_of, tables_in
+from trinamo.server.upstream.names import Tree, effect_of, name_of, tables_in
 from trinamo.usage.answers import count_answer
 
 HEALTH_S: Final = 0.9  # the health check of a container may take 1 s

@@ -4,11 +4,11 @@ from typing import Final
 
 import orjson
 
+from trinamo.access.operations import Trait, operations_with
 from trinamo.server.upstream.forwarder import tree_of
 from trinamo.server.upstream.names import Tree
-from trinamo.usage.charges import COUNTED_OPERATIONS
 
-_WITH_CAPACITY: Final = frozenset(COUNTED_OPERATIONS) - {"GetRecords"}
+_WITH_CAPACITY: Final = operations_with(Trait.ITEMS)
 
 
 def asking_capacity(operation: str, parameters: Tree, *, by_index: bool) -> Tree:

@@ -1,54 +1,24 @@
-"""Which tables a request names, and which of them it may change. Pure.
+"""Renames the tables of a request, and makes sure that another engine finds the same tables in it as we do. Pure.
 
 Nothing in a request has been checked. What another engine might read differently raises an `ApiError`, and is then not sent.
 """
 
 import re
-from collections.abc import Callable
-from enum import Enum, auto
+from collections.abc import Callable, Sequence
 from typing import Any, Final, NamedTuple
 
+from trinamo.access.accesses import Access, Action, Call, accesses
+from trinamo.access.operations import Effect, row_of
 from trinamo.model.requests.errors import ApiError, validation
 from trinamo.model.requests.limits import TRANSACTION_ITEMS_MAX
 
 Tree = dict[str, Any]
-Visit = Callable[[str, bool], str]
-"""Takes a name or an ARN, and whether the request may change that table. Returns what is to stand in its place."""
+Visit = Callable[[str], str]
+"""Takes a name or an ARN, and returns what is to stand in its place."""
 
 ARN: Final = re.compile(r"(arn:[a-z-]+:[a-z]+:[^:/\s\"]*:[^:/\s\"]*:table/)([a-zA-Z0-9_.-]+)")
 """The ARN of a table, with which those of its streams and backups begin, and the shard iterators of some engines."""
 
-
-class Effect(Enum):
-    """What an operation can change."""
-
-    NONE = auto()
-    TABLES = auto()
-    """The tables that it names."""
-    CREATION = auto()
-    BEYOND = auto()
-    """Also other Regions, buckets or Kinesis streams; or nobody knows."""
-
-
-_READS: Final = """
-    BatchGetItem DescribeBackup DescribeBulkOperation DescribeContinuousBackups DescribeContributorInsights
-    DescribeEndpoints DescribeExport DescribeGlobalTable DescribeGlobalTableSettings DescribeImport
-    DescribeKinesisStreamingDestination DescribeLimits DescribeStream DescribeTable DescribeTableReplicaAutoScaling
-    DescribeTimeToLive GetItem GetRecords GetResourcePolicy GetShardIterator ListBackups ListBulkOperations
-    ListContributorInsights ListExports ListGlobalTables ListImports ListStreams ListTables ListTagsOfResource
-    Query Scan SearchVectors TransactGetItems
-"""
-_WRITES: Final = """
-    BatchExecuteStatement BatchWriteItem CreateBackup DeleteBackup DeleteItem DeleteResourcePolicy DeleteTable
-    ExecuteStatement ExecuteTransaction PutItem PutResourcePolicy TagResource TransactWriteItems UntagResource
-    UpdateContinuousBackups UpdateContributorInsights UpdateItem UpdateTable UpdateTimeToLive
-"""
-_CREATIONS: Final = "CreateTable ImportTable RestoreTableFromBackup RestoreTableToPointInTime"
-_EFFECTS: Final = {
-    name: effect
-    for effect, names in ((Effect.NONE, _READS), (Effect.TABLES, _WRITES), (Effect.CREATION, _CREATIONS))
-    for name in names.split()
-}
 _REPLICATION: Final = frozenset(
     {
         "ReplicaUpdates",
@@ -58,8 +28,9 @@ _REPLICATION: Final = frozenset(
         "MultiRegionConsistency",
     }
 )
-_NAMES: Final = frozenset({"TableName", "TargetTableName", "GlobalTableName", "ResourceArn"})
-_SOURCES: Final = frozenset({"SourceTableName"})
+_NAMES: Final = frozenset(
+    {"TableName", "SourceTableName", "TargetTableName", "GlobalTableName", "ResourceArn"}
+)
 _ARNS: Final = frozenset(
     {
         *("TableArn", "SourceTableArn", "GlobalTableSourceArn", "BackupArn", "StreamArn", "ExportArn"),
@@ -68,8 +39,9 @@ _ARNS: Final = frozenset(
 )
 _LISTS: Final = frozenset({"Statements", "TransactStatements", "TransactItems"})
 _NESTED: Final = frozenset({"TableCreationParameters", "Put", "Update", "Delete", "Get", "ConditionCheck"})
-_KNOWN: Final = _NAMES | _SOURCES | _ARNS | _LISTS | _NESTED | _REPLICATION | {"RequestItems", "Statement"}
+_KNOWN: Final = _NAMES | _ARNS | _LISTS | _NESTED | _REPLICATION | {"RequestItems", "Statement"}
 _FOLDED: Final = frozenset(name.casefold() for name in _KNOWN)
+_READING: Final = frozenset({Action.GET, Action.SELECT, Action.CHECK, Action.DESCRIBE})
 
 
 class Tables(NamedTuple):
@@ -82,7 +54,7 @@ class Tables(NamedTuple):
 
 
 def effect_of(operation: str, parameters: Tree) -> Effect:
-    effect = _EFFECTS.get(operation, Effect.BEYOND)
+    effect = row_of(operation).effect
     if effect is not Effect.NONE and any(parameters.get(name) is not None for name in _REPLICATION):
         return Effect.BEYOND
     return effect
@@ -94,71 +66,70 @@ def name_of(table: str) -> str:
     return table if found is None else found[2]
 
 
+def accesses_of(operation: str, parameters: Tree) -> Sequence[Access]:
+    """Return the parts of a request. At another engine, tables have only names."""
+    return accesses(Call(operation, parameters, "", ""))
+
+
 def created_table(operation: str, parameters: Tree) -> str | None:
     """Return the table that a request creates if it succeeds."""
-    if _EFFECTS.get(operation) is not Effect.CREATION:
+    if row_of(operation).effect is not Effect.CREATION:
         return None
-    named = parameters.get("TableCreationParameters") if operation == "ImportTable" else parameters
-    member = "TargetTableName" if operation.startswith("Restore") else "TableName"
-    name = named.get(member) if isinstance(named, dict) else None
-    return name if isinstance(name, str) else None
+    return accesses_of(operation, parameters)[0].name or None
 
 
 def tables_in(operation: str, parameters: Tree) -> Tables:
-    """Raises `ApiError`."""
-    named, changed = [], []
+    """A table counts as changed unless the request certainly only reads it. Raises `ApiError`."""
+    named: list[str] = []
 
-    def collect(table: str, changes: bool) -> str:
+    def collect(table: str) -> str:
         named.append(table)
-        if changes:
-            changed.append(table)
         return table
 
-    request = with_tables(operation, parameters, collect)
+    request, row = with_tables(parameters, collect), row_of(operation)
+    if row.effect is Effect.NONE or row.member in _ARNS:  # a backup or a job is not its table
+        return Tables(named, [], request)
+    parts = accesses_of(operation, request)
+    read = {part.name for part in parts} - {part.name for part in parts if part.action not in _READING}
+    changed = [table for table in named if table not in read]
     if len(set(changed)) > TRANSACTION_ITEMS_MAX:  # each would cost a DescribeTable
         raise _unclear("it changes more tables than any request may")
     return Tables(named, changed, request)
 
 
-def with_tables(operation: str, parameters: Tree, visit: Visit) -> Tree:
-    """Return a request with other names of tables. It shares the items with `parameters`. Raises `ApiError`."""
-    return _structure(parameters, visit, _EFFECTS.get(operation) is not Effect.NONE)
-
-
-def _structure(tree: Any, visit: Visit, changes: bool, depth: int = 0) -> Tree:
+def with_tables(tree: Any, visit: Visit, depth: int = 0) -> Tree:
+    """Return a request with other names of tables. It shares the items with `tree`. Raises `ApiError`."""
     if not isinstance(tree, dict) or depth > 2:
         raise _unclear("a part of it is not the object that belongs there")
     result = dict(tree)
     for member, value in tree.items():
         if member in _KNOWN:
             if value is not None:
-                result[member] = _member(member, value, visit, changes, depth)
+                result[member] = _member(member, value, visit, depth)
         elif member.casefold() in _FOLDED:  # some parsers of JSON ignore the case
             raise _unclear(f"it has a member {member}")
     return result
 
 
-def _member(member: str, value: Any, visit: Visit, changes: bool, depth: int) -> Any:
+def _member(member: str, value: Any, visit: Visit, depth: int) -> Any:
     if member in _REPLICATION and member not in _ARNS:
         return value
     if member in _NESTED:
-        return _structure(value, visit, changes and member != "ConditionCheck", depth + 1)
+        return with_tables(value, visit, depth + 1)
     if member in _LISTS and isinstance(value, list):
-        return [_structure(each, visit, changes, depth + 1) for each in value]
+        return [with_tables(each, visit, depth + 1) for each in value]
     if member == "RequestItems" and isinstance(value, dict):
-        return {visit(table, changes): part for table, part in value.items()}
+        return {visit(table): part for table, part in value.items()}
     if not isinstance(value, str) or member in _LISTS or member == "RequestItems":
         raise _unclear(f"{member} has the wrong type")
     if member == "Statement":
         return _statement(value, visit)
-    if member in _ARNS:
-        return visit(value, False) if ARN.match(value) else value
-    return visit(value, changes and member in _NAMES)
+    return value if member in _ARNS and not ARN.match(value) else visit(value)
 
 
 def _statement(text: str, visit: Visit) -> str:
     from trinamo.partiql import parse
-    from trinamo.partiql.syntax import Exists, Select
+    from trinamo.partiql.syntax import Exists
     from trinamo.partiql.tokens import QUOTED, tokenize, unquoted
 
     body = parse(text).body
@@ -177,7 +148,7 @@ def _statement(text: str, visit: Visit) -> str:
     before, words = text[: token.start], "".join(f"{each.text} " for each in tokens[:at])
     if "".join(before.split()) != "".join(words.split()):
         before = words  # engines differ in where a comment ends, so one could hide another statement
-    other = visit(name, not isinstance(body, Select))
+    other = visit(name)
     written = token.text if other == name else '"' + other.replace('"', '""') + '"'
     return before + written + text[token.end :]
 

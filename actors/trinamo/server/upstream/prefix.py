@@ -78,7 +78,7 @@ class Prefix:
             raise ForwardedError(error.status, error.body().replace(self._encoded, b"")) from None
 
     def _request(self, operation: str, parameters: Tree) -> Tree:
-        request = with_tables(operation, parameters, lambda table, _: self._name(table))
+        request = with_tables(parameters, self._name)
         for member in ("Policy", "ResourcePolicy"):
             if isinstance(policy := request.get(member), str):
                 request[member] = ARN.sub(lambda arn: arn[1] + self.prefix + arn[2], policy)

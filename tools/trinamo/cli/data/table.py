@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import click
 
+from trinamo.access.schemas import TableSchema
 from trinamo.cli.common.examples import examples
 from trinamo.cli.common.output import is_interactive, json_option, print_json, print_table
 from trinamo.cli.common.parameters import assignments, parameter_option
@@ -186,18 +187,13 @@ def describe_table(service: "Service", name: str) -> dict[str, Any]:
 
 def key_names(described: dict[str, Any], index: str | None = None) -> list[str]:
     """Return the key attributes of a table. Those of `index`, if given, come first."""
-    schemas = [described["KeySchema"]]
-    for each in (
-        *described.get("GlobalSecondaryIndexes", ()),
-        *described.get("LocalSecondaryIndexes", ()),
-    ):
-        if each["IndexName"] == index:
-            schemas.insert(0, each["KeySchema"])
-    return list(dict.fromkeys(element["AttributeName"] for schema in schemas for element in schema))
+    schema = TableSchema.of(described)
+    first = schema.indexes[index].key if index and index in schema.indexes else ()
+    return list(dict.fromkeys((*first, *schema.key)))
 
 
 def _key_text(described: dict[str, Any]) -> str:
-    types = {each["AttributeName"]: each["AttributeType"] for each in described["AttributeDefinitions"]}
+    types = TableSchema.of(described).types
     return ", ".join(f"{name}:{types[name]}" for name in key_names(described))
 
 
