@@ -39,6 +39,7 @@ TABLE = {
     "BillingMode": "PAY_PER_REQUEST",
 }
 ROWS = {"TableName": "rows"}
+ARN = "arn:aws:dynamodb:us-east-1:000000000000:table/rows"
 
 
 def key(n):
@@ -171,6 +172,47 @@ def test_a_request_is_spared_what_it_would_not_meet(read, spared):
     assert spared not in fitting(request(*read))
 
 
+async def test_a_write_by_arn_can_be_missed_until_a_statement_writes_its_table(autojump_clock):
+    get = "GetItem", {**ROWS, "Key": key(7)}
+    async with bench() as b:
+        await b.send("CreateTable", {**TABLE, "TableName": "more"})
+        await b.send("PutItem", {"TableName": ARN, "Item": row(7)}, author="somebody")
+        for reader, (statement, is_missed) in enumerate(
+            [
+                ('/* a read */ SELECT * FROM "rows"', True),
+                ("INSERT INTO \"more\" VALUE {'k': 'a', 'n': 1}", True),
+                ("DELETE FROM \"rows\" WHERE k = 'a' AND n = 1", False),
+            ]
+        ):
+            assert "Items" in await b.send("ExecuteStatement", {"Statement": statement})
+            assert (await b.send(*get, Behaviour.STALE_READS, reader=reader) == {}) is is_missed
+
+
+@pytest.mark.parametrize(
+    ("statement", "reason", "resource"),
+    [
+        ("-- SELECT\nDELETE FROM \"rows\" WHERE k = 'a' AND n = 1", "TableWrite", ARN),
+        ('SELECT * FROM "rows"."by-g"', "IndexRead", f"{ARN}/index/by-g"),
+    ],
+)
+async def test_a_throttled_statement_names_its_resource(autojump_clock, statement, reason, resource):
+    async with bench() as b:
+        error = await b.send("ExecuteStatement", {"Statement": statement}, Behaviour.THROTTLE)
+    expected = {"reason": f"{reason}KeyRangeThroughputExceeded", "resource": resource}
+    assert (error.code, error.members) == ("ThrottlingException", {"throttlingReasons": [expected]})
+
+
+async def test_a_transaction_of_statements_conflicts_at_its_first_update(autojump_clock):
+    texts = [
+        "DELETE FROM \"rows\" WHERE k = 'a' AND n = 1",
+        "UPDATE \"rows\" SET v = 1 WHERE k = 'a' AND n = 2",
+    ]
+    transaction = {"TransactStatements": [{"Statement": text} for text in texts]}
+    async with bench() as b:
+        error = await b.send("ExecuteTransaction", transaction, Behaviour.TRANSACTION_CONFLICT)
+    assert [each["Code"] for each in error.members["CancellationReasons"]] == ["None", "TransactionConflict"]
+
+
 async def test_pages_add_up_and_only_those_called_empty_are(autojump_clock):
     operation, parameters = query(values=ZERO, FilterExpression="v > :v")
     async with bench() as b:
@@ -234,7 +276,7 @@ def mutations(tree):
 
 
 async def test_a_malformed_request_gets_an_answer_from_chaos_and_the_adviser(autojump_clock):
-    reads = [READS[1], READS[2], READS[7], ("ExecuteStatement", {"Statement": "SELECT * FROM rows"})]
+    reads = [READS[1], READS[2], READS[7], ("ExecuteStatement", {"Statement": 'SELECT * FROM "rows"'})]
     writes = [("PutItem", {**ROWS, "Item": key(7)}), WRITES[1], puts(key(3), key(7)), WRITES[3]]
     async with bench() as b:
         chaos = RandomChaos(1.0, seeded_random(1), lambda: 0.0, lambda: 0)

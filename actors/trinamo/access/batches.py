@@ -6,11 +6,6 @@ from typing import Any
 Tree = dict[str, Any]
 
 
-def parts_of(parameters: Tree) -> list[tuple[str, Tree]]:
-    """Return the writes or keys of a valid batch, each with its table."""
-    return [(table, part) for table, asked in parameters["RequestItems"].items() for part in _parts(asked)]
-
-
 def split_batch(parameters: Tree, is_held: Callable[[str, int], bool]) -> tuple[Tree, Tree]:
     """Return a batch without some parts, and the `RequestItems` of those. `is_held` takes a table and a position in it."""
     sent, left = {}, {}

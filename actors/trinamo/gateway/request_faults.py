@@ -240,12 +240,25 @@ def _refusal(fault: Fault, request: ApiRequest, billing_of: BillingOf, part: Acc
     if Trait.STREAM in traits:
         return stream_limit_exceeded()
     writes = any(each.uses_write_capacity for each in request.accesses)
-    code = fields.get("error") or THROTTLING_ERRORS[1 if billing.on_demand else 0]
-    reason = fields.get("reason") or {
+    code, reason = fields.get("error"), fields.get("reason")
+    return throttling_error(address, fields.get("index"), billing, writes=writes, code=code, reason=reason)
+
+
+def throttling_error(
+    address: TableAddress,
+    index: str | None,
+    billing: Billing,
+    *,
+    writes: bool,
+    code: str | None = None,
+    reason: str | None = None,
+) -> ApiError:
+    """Return the error of an injected throttle. By default, its code and its reason follow from the table's billing."""
+    code = code or THROTTLING_ERRORS[1 if billing.on_demand else 0]
+    reason = reason or {
         "ProvisionedThroughputExceededException": "ProvisionedThroughputExceeded",
         "RequestLimitExceeded": "AccountLimitExceeded",
     }.get(code, "MaxOnDemandThroughputExceeded" if billing.has_maximum else "KeyRangeThroughputExceeded")
-    index = fields.get("index")
     if reason in REASONS:
         reason = f"{'Index' if index else 'Table'}{'Write' if writes else 'Read'}{reason}"
     resource = f"{address.arn}/index/{index}" if index else address.arn

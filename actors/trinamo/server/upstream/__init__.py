@@ -2,5 +2,5 @@
 
     faults → Prefix → Ownership → Forwarder → the engine
 
-Of its sibling packages it may import `control` and `service`.
+Of its sibling packages it may import `control`, `layers` and `service`.
 """

@@ -1,23 +1,17 @@
 """Injected faults of requests, applied to the JSON on its way to another engine (`trinamo.gateway.request_faults`)."""
 
 from collections.abc import Callable
-from typing import Final
 
-import orjson
-
-from trinamo.access.batches import add_unprocessed, split_batch
 from trinamo.faults import Faults
 from trinamo.gateway.http.protocol import ApiRequest, ReplyDropped
 from trinamo.gateway.request_faults import Billing, Effects, choose_effects, perform_statements
-from trinamo.model.requests.errors import transaction_canceled
 from trinamo.model.tables.specs import TableAddress
 from trinamo.model.values.sizes import item_size
+from trinamo.server.layers.effects import canceled, limited, perform_in_part
 from trinamo.server.upstream.forwarder import tree_of
 from trinamo.server.upstream.names import Tree, name_of
 from trinamo.server.upstream.prefix import Send
 from trinamo.world import Clock
-
-_ACTIONS: Final = ("TransactItems", "TransactStatements")
 
 
 async def send_with_faults(
@@ -29,9 +23,7 @@ async def send_with_faults(
 ) -> bytes:
     """Perform an operation with the faults that select it. Raises `ApiError`, `ReplyDropped`."""
     effects = await choose_effects(faults, clock, billing_of, request)
-    answer = await perform_statements(
-        request, effects, lambda rest: _send(rest.operation, rest.parameters, effects, send)
-    )
+    answer = await perform_statements(request, effects, lambda rest: _send(rest, effects, send))
     if effects.error is not None:
         raise effects.error
     if effects.drops_reply:
@@ -39,32 +31,24 @@ async def send_with_faults(
     return answer
 
 
-async def _send(operation: str, parameters: Tree, effects: Effects, send: Send) -> bytes:
+async def _send(request: ApiRequest, effects: Effects, send: Send) -> bytes:
+    operation, parameters = request.operation, request.parameters
+
+    async def send_part(part: Tree) -> Tree:
+        return tree_of(await send(operation, part))
+
     if effects.refused:
-        actions = next(parameters[member] for member in _ACTIONS if isinstance(parameters.get(member), list))
-        raise transaction_canceled([effects.refused.get(position) for position in range(len(actions))])
+        raise canceled(request, effects.refused)
     if effects.unprocessed:
-        sent, left = split_batch(
-            parameters, lambda table, at: at in effects.unprocessed.get(name_of(table), ())
+        return await perform_in_part(
+            request, lambda table, at: at in effects.unprocessed.get(name_of(table), ()), send_part
         )
-        tree = tree_of(await send(operation, sent))
-        add_unprocessed(operation, tree, left)
-        return orjson.dumps(tree)
     if effects.page_items is not None:
-        return await send(operation, _limited(parameters, effects.page_items))
+        return await send(operation, limited(parameters, effects.page_items))
     answer = await send(operation, parameters)
     if effects.page_bytes is not None and (count := _count_within(tree_of(answer), effects.page_bytes)):
-        return await send(operation, _limited(parameters, count))
+        return await send(operation, limited(parameters, count))
     return answer
-
-
-def _limited(parameters: Tree, count: int) -> Tree:
-    limit = parameters.get("Limit")
-    return (
-        {**parameters, "Limit": count}
-        if limit is None or (type(limit) is int and limit > count)
-        else parameters
-    )
 
 
 def _count_within(page: Tree, size_max: int) -> int | None:

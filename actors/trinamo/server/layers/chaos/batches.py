@@ -5,13 +5,11 @@
 3. The batch that repeats a part which was held back is left alone, since correct code gives up after a few attempts.
 """
 
-from collections.abc import Hashable, Sequence
+from collections.abc import Awaitable, Callable, Hashable, Sequence
+from functools import partial
 from typing import Final
 
-import orjson
-
 from trinamo.access.accesses import Access, Action
-from trinamo.access.batches import add_unprocessed, split_batch
 from trinamo.access.schemas import TableSchema
 from trinamo.gateway.operations.items import batch_write_item
 from trinamo.model.requests.errors import ApiError
@@ -19,6 +17,7 @@ from trinamo.model.requests.shapes import read_request
 from trinamo.server.layers.chaos.engine import Downstream, Result, Tree, copied
 from trinamo.server.layers.chaos.memory import Memory
 from trinamo.server.layers.chaos.schemas import Schemas, id_of
+from trinamo.server.layers.effects import perform_in_part
 
 _KEY_SIZE_MAX: Final = 1_024  # DynamoDB: of a sort key
 
@@ -42,16 +41,11 @@ class Batches:
             ids.append((part.table, id_of(schema, part.attributes)))
         if len(set(ids)) < len(parts) or not self._may_hold(ids):
             return None
-        sent, left = _only_first(engine)
-        answer = await engine.perform(**sent)
-        if isinstance(answer, ApiError):
-            return Result(answer)
-        self._held.add(*ids[1:])
-        tree = orjson.loads(answer)
-        add_unprocessed("BatchWriteItem", tree, left)
-        return Result(
-            orjson.dumps(tree), f"{len(parts) - 1} of {len(parts)} writes came back as UnprocessedItems"
-        )
+        try:
+            answer = await self._only_first(engine, ids, engine.perform_part)
+        except ApiError as error:
+            return Result(error)
+        return Result(answer, f"{len(parts) - 1} of {len(parts)} writes came back as UnprocessedItems")
 
     async def read(self, engine: Downstream) -> Result | None:
         """Return a part of a BatchGetItem that has succeeded. Raises `ApiError`."""
@@ -62,22 +56,20 @@ class Batches:
         ]
         if not self._may_hold(ids):
             return None
-        sent, left = _only_first(engine)
-        tree = await engine.ask("BatchGetItem", sent)
+        answer = await self._only_first(engine, ids, partial(engine.ask, "BatchGetItem"))
+        return Result(answer, f"{len(parts) - 1} of {len(parts)} keys came back as UnprocessedKeys")
+
+    async def _only_first(
+        self, engine: Downstream, ids: Sequence[Hashable], send: Callable[[Tree], Awaitable[Tree]]
+    ) -> bytes:
+        first = engine.request.accesses[0].name, 0
+        answer = await perform_in_part(engine.request, lambda table, at: (table, at) != first, send)
         self._held.add(*ids[1:])
-        add_unprocessed("BatchGetItem", tree, left)
-        return Result(
-            orjson.dumps(tree), f"{len(parts) - 1} of {len(parts)} keys came back as UnprocessedKeys"
-        )
+        return answer
 
     def _may_hold(self, ids: Sequence[Hashable]) -> bool:
         repeated = [each for each in ids if self._held.take(each)]
         return len(ids) > 1 and not repeated
-
-
-def _only_first(engine: Downstream) -> tuple[Tree, Tree]:
-    first = engine.request.accesses[0].name, 0
-    return split_batch(engine.request.parameters, lambda table, at: (table, at) != first)
 
 
 def _has_valid_keys(write: Access, schema: TableSchema) -> bool:

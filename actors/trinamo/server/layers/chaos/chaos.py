@@ -17,6 +17,7 @@ from trinamo.access.operations import changes_tables
 from trinamo.access.schemas import TableSchema
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.gateway.large_requests import run_in_turn
+from trinamo.gateway.request_faults import Billing, throttling_error
 from trinamo.model.requests import errors
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.requests.limits import TRANSACTION_ITEMS_MAX
@@ -29,7 +30,9 @@ from trinamo.server.layers.chaos.memory import Memory
 from trinamo.server.layers.chaos.recent_writes import RecentWrites, Write
 from trinamo.server.layers.chaos.schemas import Schemas, id_of, key_of
 from trinamo.server.layers.chaos.stale_reads import stale_read
+from trinamo.server.layers.effects import canceled
 
+_HOT_PARTITION: Final = "KeyRangeThroughputExceeded"
 _READS: Final = PAGES | LAGS | {Behaviour.UNPROCESSED_KEYS}
 
 
@@ -95,7 +98,7 @@ class Chaos:
                 return None
             self._tokens.add(token)
         if behaviour is Behaviour.TRANSACTION_CONFLICT:
-            return _conflict(request.accesses)
+            return _conflict(request)
         if behaviour is Behaviour.THROTTLE:
             with suppress(ApiError):
                 return await self._throttle(engine)
@@ -103,14 +106,11 @@ class Chaos:
 
     async def _throttle(self, engine: Downstream) -> Result:
         part = engine.request.accesses[0]
-        on_demand = (await self._schemas.of(engine, part)).on_demand
-        code = "ThrottlingException" if on_demand else "ProvisionedThroughputExceededException"
-        index = part.index
-        reason = (
-            f"{'Index' if index else 'Table'}{'Write' if part.writes else 'Read'}KeyRangeThroughputExceeded"
+        billing = Billing((await self._schemas.of(engine, part)).on_demand)
+        error = throttling_error(
+            table_of(part), part.index, billing, writes=part.writes, reason=_HOT_PARTITION
         )
-        resource = table_of(part).arn + (f"/index/{index}" if index else "")
-        return Result(errors.throttled(code, reason, resource), f"the answer was a {code}")
+        return Result(error, f"the answer was a {error.code}")
 
     # -- writes -----------------------------------------------------------------------------------------------
 
@@ -158,7 +158,7 @@ class Chaos:
     # -- reads ------------------------------------------------------------------------------------------------
 
     async def _read(self, engine: Downstream, behaviour: Behaviour, reader: Hashable) -> Result:
-        answer = await engine.perform()
+        answer = await engine.perform(engine.request.parameters)
         if isinstance(answer, ApiError):
             return Result(answer)
         tree, result = orjson.loads(answer), None
@@ -211,12 +211,9 @@ def _may_miss(behaviour: Behaviour, read: TableAddress, schema: TableSchema, wri
     return write.table.account == read.account and region != read.region and region in schema.lagging_regions
 
 
-def _conflict(parts: Sequence[Access]) -> Result:
+def _conflict(request: ApiRequest) -> Result:
     """Cancel a transaction because of its first update, which others are most likely to change, or else its first item."""
-    busy, count = (
-        next((part.position for part in parts if part.action is Action.UPDATE), 0),
-        parts[-1].position + 1,
-    )
-    reasons = [errors.transaction_conflict() if number == busy else None for number in range(count)]
-    text = f"it was canceled, with the reason TransactionConflict for item {busy + 1} of {count}"
-    return Result(errors.transaction_canceled(reasons), text)
+    parts = request.accesses
+    busy = next((part.position for part in parts if part.action is Action.UPDATE), 0)
+    text = f"it was canceled, with the reason TransactionConflict for item {busy + 1} of {len(parts)}"
+    return Result(canceled(request, {busy: errors.transaction_conflict()}), text)

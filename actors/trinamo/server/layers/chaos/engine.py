@@ -36,14 +36,22 @@ class Downstream:
         """Perform the client's request. The engine may change its parameters."""
         return await self._answer(self.request)
 
-    async def perform(self, **changed: Any) -> bytes | ApiError:
-        """Perform a copy of the client's request, with some parameters changed."""
+    async def perform(self, parameters: Tree) -> bytes | ApiError:
+        """Perform the client's request with a copy of these parameters."""
         request = self.request
-        sent = attrs.evolve(request, parameters=copied({**request.parameters, **changed}))
+        sent = attrs.evolve(request, parameters=copied(parameters))
         try:
             return await self._answer(sent)
         finally:
             request.notes = sent.notes
+
+    async def perform_part(self, parameters: Tree) -> Tree:
+        """Perform a part of the client's request, and return the answer as a tree. Raises `ApiError`."""
+        answer = await self.perform(parameters)
+        if isinstance(answer, ApiError):
+            raise answer
+        tree: Tree = orjson.loads(answer)
+        return tree
 
     async def _answer(self, request: ApiRequest) -> bytes | ApiError:
         try:

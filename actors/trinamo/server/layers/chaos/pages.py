@@ -8,6 +8,7 @@ from collections.abc import Callable
 import orjson
 
 from trinamo.server.layers.chaos.engine import Downstream, Result, Tree
+from trinamo.server.layers.effects import limited
 
 
 def can_be_short(answer: Tree) -> bool:
@@ -51,7 +52,7 @@ async def _longest(engine: Downstream, answer: Tree, fits: Callable[[Tree], bool
     low, high = 1, answer.get("ScannedCount", _count(answer)) - 1
     while low <= high:
         limit = (low + high) // 2
-        page = await engine.ask(request.operation, {**request.parameters, "Limit": limit})
+        page = await engine.ask(request.operation, limited(request.parameters, limit))
         if fits(page) and ("LastEvaluatedKey" in page or "NextToken" in page):
             found, low = page, limit + 1
         else:
