@@ -4,7 +4,6 @@ import itertools
 from collections import Counter
 from collections.abc import Iterator
 from functools import partial
-from pathlib import Path
 from typing import Any
 
 import orjson
@@ -251,7 +250,7 @@ async def test_during_a_fault_all_requests_that_arrive_together_are_left_to_the_
 
 
 async def test_the_isolation_of_accounts_is_not_bypassed(autojump_clock: MockClock) -> None:
-    cluster = Cluster(Config(nodes=1, auth=Path("credentials")))
+    cluster = Cluster(Config(nodes=1, auth={}))
     async with trio.open_nursery() as nursery:
         await nursery.start(cluster.run)
         await create(cluster)

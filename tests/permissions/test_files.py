@@ -5,8 +5,8 @@ import json
 import pytest
 
 from permissions.requests import ARN, DENIED, DOCS, Caller, allow, deny, get, policy, put, query
+from trinamo.cli.serve.auth_file import read_credentials
 from trinamo.permissions.policies import read_policy
-from trinamo.server.launch.credentials import read_credentials
 from trinamo.templates.policy_files import describe_principal
 
 SAM = """

@@ -8,7 +8,7 @@ import pytest
 
 from cli.calls import error_of, output_of
 from cli.conftest import use_server
-from dynamodb.support.server import serving, wait_until
+from dynamodb.support.server import DEV, serving, wait_until
 from permissions.requests import ARN, DENIED, DOCS, allow, code, deny, get, only, policy, put, signed
 from trinamo.testing.running import ControlRefused
 
@@ -68,6 +68,26 @@ def test_with_auth_nobody_gets_more_through_the_control_api(tmp_path):
         one.control("POST", "reset")
         assert code(issued, "ListTables", {}) == "UnrecognizedClientException"
         assert code(ann, "PutItem", put("ann")) == "ResourceNotFoundException"
+
+
+@pytest.mark.parametrize(
+    "command",
+    [(*DEV, "--processes"), ("node", "--id", "n1", "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0")],
+    ids=["processes", "node"],
+)
+def test_the_keys_of_the_auth_file_have_their_accounts_and_policies(tmp_path, command):
+    profile = "[{0}]\naws_access_key_id = {0}\naws_secret_access_key = test\naws_account_id = {1}\n".format
+    (tmp_path / "keys").write_text(
+        f"{profile('shop', ONE)}{profile('bank', TWO)}{profile('ann', ONE)}policy = {json.dumps(OF_ANN)}\n"
+    )
+    with serving("--auth", str(tmp_path / "keys"), subcommand=command) as server:
+        shop, bank, ann = (signed(server, key) for key in ("shop", "bank", "ann"))
+        assert f":{ONE}:" in shop.request("CreateTable", DOCS)["TableDescription"]["TableArn"]
+        assert code(bank, "GetItem", get("ann")) == "ResourceNotFoundException"
+        bank.control("POST", "reset")
+        assert [code(ann, "GetItem", get(name)) for name in ("ann", "bob")] == ["", DENIED]
+        shop.control("POST", "acting", policy=policy(deny()))
+        assert (code(shop, "ListTables", {}), code(bank, "ListTables", {})) == (DENIED, "")
 
 
 def test_all_processes_know_a_key_also_after_one_has_started_again(tmp_path, monkeypatch):

@@ -106,7 +106,6 @@ MAY_IMPORT: dict[str, set[str]] = {
 EXCEPTIONS: dict[str, set[str]] = {
     "trinamo.raft.storage": {"lsm", "world"},
     "trinamo.server.nodes.directory": {"migration"},
-    "trinamo.server.launch.credentials": {"templates"},
 }
 
 PURE = {"base", "permissions", "wire", "raft", "advice", "usage", *PURE_ACTORS}

@@ -14,6 +14,7 @@ from gateway.http.raw_client import parse
 from gateway.http.test_control import raw
 from permissions.requests import allow, deny, policy
 from project.public_surface import control_routes
+from trinamo.cli.serve.auth_file import read_credentials
 from trinamo.gateway.connections import ServerStatistics
 from trinamo.gateway.control_router import ControlPolicy
 from trinamo.gateway.control_routes import Scope
@@ -23,7 +24,6 @@ from trinamo.model.requests.signing import Credentials, sign, stamp
 from trinamo.server.config import Config
 from trinamo.server.control.live_cluster import NeedsNodes
 from trinamo.server.launch.clusters import open_cluster
-from trinamo.server.launch.credentials import read_credentials
 from trinamo.server.launch.serve import with_signatures
 from trinamo.server.remote import Remote
 from trinamo.server.service.control_api import make_router
@@ -101,11 +101,12 @@ class Server:
         self.db, cluster = db, db.cluster
         self.log, guard = RequestLog(cluster.clock), ControlPolicy(token=token)
         if keys is not None:
-            credentials = cluster.permissions.with_keys(read_credentials(keys))
+            credentials = cluster.permissions.with_keys(keys)
             admission = Admission(
                 cluster.clock, credentials=credentials, entrance=cluster.permissions.entrance
             )
-            guard, self.admission = with_signatures(guard, cluster.config, admission, credentials), admission
+            self.admission = admission
+            guard = with_signatures(guard, cluster.config, admission, cluster.permissions.entrance.keyring)
         self.router = make_router(cluster, guard, lambda: ServerStatistics(0, 0, 0, 0, 0, 0), self.log)
 
     def request(self, method, path, body, key=None, secret="secret", **headers):
@@ -173,9 +174,8 @@ class Server:
 def serving(tmp_path):
     @asynccontextmanager
     async def serving(profiles, token=None, shared=False):
-        keys = profiles and tmp_path / "keys"
-        if keys:
-            keys.write_text(profiles)
+        (tmp_path / "keys").write_text(profiles or "")
+        keys = read_credentials(tmp_path / "keys") if profiles else None
         async with database(auth=keys, shared=shared) as db:
             server = Server(db, keys, token)
             await server.fill()

@@ -6,9 +6,9 @@ import pytest
 from botocore.configloader import raw_config_parse
 
 from templates.declaring import Project, resource
+from trinamo.cli.serve.auth_file import read_credentials
 from trinamo.cli.serve.initial import read_init
 from trinamo.gateway.http.sigv4 import Secret
-from trinamo.server.launch.credentials import read_credentials
 from trinamo.server.triggers.triggers import read_trigger
 from trinamo.testing import cluster
 

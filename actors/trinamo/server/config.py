@@ -11,6 +11,7 @@ from typing import Any, Final, Literal
 import attrs
 
 from trinamo.base import NodeId
+from trinamo.gateway.http.sigv4 import Credentials
 from trinamo.gateway.memory_budget import COPIES, DEFAULT_SIZE
 from trinamo.model.requests.limits import PARTITION_WRITE_UNITS, REQUEST_SIZE_MAX
 from trinamo.node.kinesis import sink_of
@@ -90,8 +91,8 @@ class Config:
     region: str = "us-east-1"
     """The region of requests without one."""
     seed: int | None = None
-    auth: Path | None = None
-    """The file of access keys (`trinamo.server.launch.credentials`). Without it signatures are not checked."""
+    auth: Credentials | None = attrs.field(default=None, repr=False)
+    """The access keys that may sign requests. Without them signatures are not checked."""
     cors: tuple[str, ...] = ()
     """The origins whose web pages may use the server, besides those of this machine."""
     allowed_hosts: tuple[str, ...] = ()

@@ -185,9 +185,8 @@ async def test_with_shared_tables_all_accounts_and_regions_share_their_backups(a
         assert await db.items() == {"a": "old"}
 
 
-async def test_policies_and_faults_apply_to_backups(autojump_clock, tmp_path):
-    (tmp_path / "keys").write_text("[default]\naws_access_key_id = a\naws_secret_access_key = b\n")
-    async with database(auth=tmp_path / "keys") as db:
+async def test_policies_and_faults_apply_to_backups(autojump_clock):
+    async with database(auth={}) as db:
         await db.create()
         await db.recover()
         db.cluster.faults.add("throttle", operation="CreateBackup", count=1)

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final
 import attrs
 
 from trinamo.gateway.caller import DEFAULT_ACCOUNT, Caller
-from trinamo.gateway.http.sigv4 import Secret
+from trinamo.gateway.http.sigv4 import Credentials, Secret
 from trinamo.model.requests.errors import ApiError
 
 if TYPE_CHECKING:
@@ -21,6 +21,13 @@ ISSUED_PREFIX: Final = "TRINAMOKEY"  # not AWS's AKIA, which scanners for secret
 _ISSUED: Final = re.compile(ISSUED_PREFIX + "[A-Z2-7]{10}")
 _ACCOUNT: Final = re.compile(r"[0-9]{12}")
 _REGION: Final = re.compile(r"[A-Za-z0-9_-]{1,64}")  # any word: local clients use `local` and `localhost`
+
+
+@attrs.frozen
+class AccountSecret(Secret):
+    """The secret of a key that is the root of an account which its id does not tell."""
+
+    account: str = attrs.field(kw_only=True)
 
 
 @attrs.frozen
@@ -42,13 +49,23 @@ class Keyring:
 
     def __init__(self) -> None:
         self.secrets: dict[str, PrincipalSecret] = {}
+        self.accounts: dict[str, str] = {}
+        """The account of each key of `--auth`."""
 
     def __repr__(self) -> str:
         return f"<Keyring {len(self.secrets)} keys>"
 
+    def add(self, keys: Credentials) -> None:
+        """Take the keys of `--auth`."""
+        for key, secret in keys.items():
+            if isinstance(secret, PrincipalSecret):
+                self.secrets[key], self.accounts[key] = secret, secret.principal.account
+            else:
+                self.accounts[key] = secret.account if isinstance(secret, AccountSecret) else _account_in(key)
+
     def identify(self, key: str, region: str) -> Caller | None:
         """Return the caller, who is a `KeyHolder` if the key has or had a principal. None if the Region is invalid."""
-        caller, secret = caller_of(key, region), self.secrets.get(key)
+        caller, secret = caller_of(self.accounts.get(key, key), region), self.secrets.get(key)
         if caller is None or (secret is None and not is_issued(key)):
             return caller
         holder = KeyHolder(caller.account if secret is None else secret.principal.account, caller.region)
@@ -63,7 +80,11 @@ def caller_of(key: str, region: str) -> Caller | None:
     """
     if not _REGION.fullmatch(region):
         return None
-    return Caller(key if _ACCOUNT.fullmatch(key) else DEFAULT_ACCOUNT, region)
+    return Caller(_account_in(key), region)
+
+
+def _account_in(key: str) -> str:
+    return key if _ACCOUNT.fullmatch(key) else DEFAULT_ACCOUNT
 
 
 def is_issued(key: str) -> bool:

@@ -26,7 +26,7 @@ from trinamo.cluster.records import Topology
 from trinamo.gateway.http.request_log import Observe
 from trinamo.server.config import Config
 from trinamo.server.init.tables import InitialTable
-from trinamo.server.launch.serve import DataDamaged, Service, StartFailed, control_policy, read_keys, run
+from trinamo.server.launch.serve import DataDamaged, Service, StartFailed, control_policy, run
 from trinamo.server.nodes.directory import new_storage
 from trinamo.server.nodes.single_node import SingleNode
 from trinamo.world import Address, TcpPort
@@ -105,7 +105,6 @@ async def _serve(settings: NodeSettings, launcher: Connection) -> None:
         listener=common.http,
         call_listeners=common.calls,
         policy=control_policy(common.config, common.http, common.hosts, common.control_token),
-        credentials=read_keys(common.config.auth),
         tables=settings.tables,
         observe=common.observe,
         single=SingleNode(

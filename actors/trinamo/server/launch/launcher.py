@@ -39,7 +39,7 @@ from trinamo.server.launch.child import (
     ServiceSettings,
     run_node,
 )
-from trinamo.server.launch.serve import DataDamaged, StartFailed, listening, read_keys, single_cause
+from trinamo.server.launch.serve import DataDamaged, StartFailed, listening, single_cause
 from trinamo.server.nodes.directory import new_storage, record_new_stores, storages, topology_of
 from trinamo.world import SystemClock, new_secret
 from trinamo.world.listener import TcpListener, open_listener
@@ -66,7 +66,6 @@ async def serve_processes(
     The arguments are those of `trinamo.server.launch.serve.serve`. `prepare` is called in each process, and configures logs.
     Each has a copy of `observe`.
     """
-    read_keys(config.auth)  # each process reads them itself; an error is reported before any starts
     topology = _prepare_data(config)
     async with listening(hosts, port, tcp_port) as (listener, *call_listeners):
         service = ServiceSettings(

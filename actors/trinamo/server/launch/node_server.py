@@ -16,7 +16,7 @@ from trinamo.cluster.records import Topology
 from trinamo.gateway.http.web_pages import is_loopback
 from trinamo.server.config import Config
 from trinamo.server.control.leader_transfer import transfer_all
-from trinamo.server.launch.serve import Service, StartFailed, control_policy, listening, read_keys, run
+from trinamo.server.launch.serve import Service, StartFailed, control_policy, listening, run
 from trinamo.server.nodes.directory import NODE_NAME, new_storage
 from trinamo.server.nodes.joining import Joiner, JoinFailed
 from trinamo.server.nodes.single_node import SingleNode
@@ -48,7 +48,6 @@ async def serve_node(options: NodeOptions, ready: Callable[[str], None]) -> None
     `ready` is called with a line that contains the addresses.
     """
     config, node = options.config, options.node
-    credentials = read_keys(config.auth)
     (http_host, http_port), (host, port_number) = options.http, options.listen
     async with (
         listening([http_host], http_port, None) as (http,),
@@ -72,7 +71,6 @@ async def serve_node(options: NodeOptions, ready: Callable[[str], None]) -> None
                 config=config,
                 listener=http,
                 policy=control_policy(config, http, [http_host], options.control_token),
-                credentials=credentials,
                 single=SingleNode(
                     node,
                     port,

@@ -1,6 +1,6 @@
 """Starts and stops a process that serves one cluster.
 
-    read --auth → listen → start the cluster → create the tables of --init → ready → serve signal → accept no
+    listen → start the cluster → create the tables of --init → ready → serve signal → accept no
     more connections → answer the requests in progress → stop the cluster → return
 
 1. The port is bound before any data is opened, so a start that fails changes no data. Clients that connect before the
@@ -14,7 +14,6 @@ import gc
 import signal
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import asynccontextmanager
-from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 import attrs
@@ -27,8 +26,8 @@ from trinamo.gateway.connections import CONNECTIONS_MAX
 from trinamo.gateway.control_router import ControlPolicy
 from trinamo.gateway.dispatcher import Dispatcher
 from trinamo.gateway.http import Admission, HttpServer
+from trinamo.gateway.http.keyring import Keyring
 from trinamo.gateway.http.request_log import Observe, RequestLog
-from trinamo.gateway.http.sigv4 import Credentials
 from trinamo.gateway.http.web_pages import WebPolicy
 from trinamo.gateway.memory_budget import MemoryBudget
 from trinamo.gateway.operations.dispatch import import_all_operations
@@ -74,7 +73,6 @@ class Service:
     listener: TcpListener
     call_listeners: Sequence[TcpListener] = ()
     policy: ControlPolicy
-    credentials: Credentials | None = None
     tables: Sequence["InitialTable"] = ()
     observe: Observe | None = None
     single: SingleNode | None = None
@@ -99,7 +97,6 @@ async def serve(
     async def report(line: str) -> None:
         ready(line)
 
-    credentials = read_keys(config.auth)
     async with listening(hosts, port, tcp_port) as (listener, *call_listeners):
         _check_remote(config, listener)
         service = Service(
@@ -107,7 +104,6 @@ async def serve(
             listener=listener,
             call_listeners=call_listeners,
             policy=control_policy(config, listener, hosts, control_token),
-            credentials=credentials,
             tables=tables,
             observe=observe,
         )
@@ -139,7 +135,7 @@ async def _run(
     stopped: Callable[[Cluster], Awaitable[None]],
 ) -> None:
     config, listener, call_listeners = service.config, service.listener, service.call_listeners
-    policy, credentials = service.policy, service.credentials
+    policy, credentials = service.policy, config.auth
     if service.single is not None:  # later, the other nodes could take the pause of an import for a failure
         import_all_operations()
         load_structlog()
@@ -155,7 +151,7 @@ async def _run(
         entrance=entrance,
     )
     if credentials is not None:
-        policy = with_signatures(policy, config, admission, credentials)
+        policy = with_signatures(policy, config, admission, entrance.keyring)
     request_log = RequestLog(cluster.clock, service.observe)
     control = make_router(cluster, policy, lambda: server.statistics(), request_log)
     budget = MemoryBudget(cluster.clock, config.memory)
@@ -268,17 +264,6 @@ async def _stop_when_removed(cluster: Cluster, servers: Sequence[HttpServer | Ca
 # Steps of the start, each with the errors that a user can correct.
 
 
-def read_keys(auth: Path | None) -> Credentials | None:
-    if auth is None:
-        return None
-    from trinamo.server.launch.credentials import read_credentials
-
-    try:
-        return read_credentials(auth)
-    except ValueError as error:
-        raise StartFailed(str(error)) from error
-
-
 def _check_remote(config: Config, listener: TcpListener) -> None:
     """Whoever can use the port acts with the user's credentials at the other endpoint."""
     remote = config.upstream or config.compare
@@ -347,12 +332,10 @@ def control_policy(
 
 
 def with_signatures(
-    policy: ControlPolicy, config: Config, admission: Admission, keys: Credentials
+    policy: ControlPolicy, config: Config, admission: Admission, keyring: Keyring
 ) -> ControlPolicy:
     """Return the policy for a server with the keys of `--auth`."""
-    from trinamo.server.launch.credentials import accounts_of
-
-    one_owner = config.shared or len(accounts_of(keys)) == 1
+    one_owner = config.shared or len(set(keyring.accounts.values())) == 1
     return attrs.evolve(policy, authenticate=admission.authenticate, one_owner=one_owner)
 
 

@@ -1,6 +1,7 @@
 """Options whose values become the fields of `Config` with the same names. Only `Config` has their defaults."""
 
 from collections.abc import Callable
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeVar
 
 import click
@@ -32,11 +33,15 @@ def setting(*names: str, **more: Any) -> Callable[[F], F]:
     return click.option(*names, cls=Setting, **more)
 
 
-def read_config(*, durability: str | None = None, **values: Any) -> "Config":
+def read_config(*, durability: str | None = None, auth: Path | None = None, **values: Any) -> "Config":
     """Return the configuration with these values of options. None means the default. Raises `ValueError`."""
     from trinamo.server.config import Config
     from trinamo.world import Durability
 
     if durability is not None:
         values["durability"] = Durability(durability)
+    if auth is not None:
+        from trinamo.cli.serve.auth_file import read_credentials
+
+        values["auth"] = read_credentials(auth)
     return Config(**{name: value for name, value in values.items() if value is not None})

@@ -75,7 +75,7 @@ class Permissions:
 
     def with_keys(self, credentials: Credentials) -> Credentials:
         """Take the keys of `--auth`. Returns these and all that will be issued."""
-        self._secrets |= {key: each for key, each in credentials.items() if isinstance(each, PrincipalSecret)}
+        self.entrance.keyring.add(credentials)
         self._place_layer()
         return ChainMap(dict(credentials), cast(dict[str, Secret], self._secrets))
 

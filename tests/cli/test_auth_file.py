@@ -4,8 +4,8 @@ from pathlib import Path
 
 import pytest
 
+from trinamo.cli.serve.auth_file import read_credentials
 from trinamo.gateway.http.sigv4 import Secret
-from trinamo.server.launch.credentials import read_credentials
 
 
 def write(directory: Path, text: str) -> Path:
@@ -40,6 +40,7 @@ aws_secret_access_key = wJalr/K7+MD%ENG=
 [role]
 role_arn = arn:aws:iam::123456789012:role/reader
 source_profile = default
+aws_account_id = 123456789012
 """,
     )
     assert read_credentials(path) == {
@@ -68,6 +69,11 @@ KEY = "aws_access_key_id = AKID\naws_secret_access_key = hidden\n"
         ("[a]\naws_access_key_id =\naws_secret_access_key = hidden\n", "profile a has no aws_access_key_id"),
         ("[a]\n" + KEY + "[a]\n" + KEY, "line 4: profile a appears twice"),
         ("[a]\n" + KEY + KEY, "line 4: profile a has aws_access_key_id twice"),
+        ("[a]\n" + KEY + "aws_account_id = 1234\n", "profile a: its aws_account_id must be twelve digits"),
+        (
+            "[a]\n" + KEY + "[b]\n" + KEY + "aws_account_id = 444455556666\n",
+            "profile b has the same access key as another profile, but another account",
+        ),
         (
             "[a]\n" + KEY + "[b]\n" + KEY + "aws_session_token = hidden\n",
             "profile b has the same access key as another profile, but another secret",

@@ -4,6 +4,7 @@
     aws_access_key_id = AKIAIOSFODNN7EXAMPLE
     aws_secret_access_key = wJalrXUtnFEMI/K7MDENG+bPxRfiCYEXAMPLEKEY
     aws_session_token = …          only for a temporary key
+    aws_account_id = 111122223333  only for a key of another account than the default
     policy = orders.json           only for a key with a policy: see `_with_principal`
 
 The CSV file that IAM offers for a new key is read too. The names of profiles and all other settings are ignored. A profile with only an id or only a secret is an error, and so
@@ -22,13 +23,14 @@ from pathlib import Path
 from typing import Any, Final
 
 from trinamo.base.text import NotText, decode_text
-from trinamo.gateway.http.keyring import PrincipalSecret, caller_of
+from trinamo.gateway.http.keyring import AccountSecret, PrincipalSecret, caller_of
 from trinamo.gateway.http.protocol import DEFAULT_REGION
 from trinamo.gateway.http.sigv4 import Credentials, Secret
 
 _ID: Final = "aws_access_key_id"
 _KEY: Final = "aws_secret_access_key"
 _TOKEN: Final = "aws_session_token"
+_ACCOUNT: Final = "aws_account_id"
 _COLUMNS: Final = {
     "access key id": _ID,
     "secret access key": _KEY,
@@ -41,7 +43,7 @@ _MEMBERS: Final = {
     "role": "role",
     "boundary": "boundary",
     "principal": "principal",
-    "aws_account_id": "account",
+    _ACCOUNT: "account",
 }
 _ROW: Final = "in line"  # the name of a profile in a CSV file begins so
 _EVERYTHING: Final = {"Statement": {"Effect": "Allow", "Action": "*", "Resource": "*"}}
@@ -66,23 +68,20 @@ def read_credentials(path: Path) -> Credentials:
                 secret = _with_principal(secret, given[0], settings, path.parent)
             except ValueError as error:
                 raise ValueError(f"{path}: profile {profile}: {error}") from None
-        if found.setdefault(given[0], secret) != secret:
-            differs = "policy" if PrincipalSecret in (type(secret), type(found[given[0]])) else "secret"
+        elif account := settings.get(_ACCOUNT):
+            if not re.fullmatch("[0-9]{12}", account):
+                raise ValueError(f"{path}: profile {profile}: its {_ACCOUNT} must be twelve digits")
+            secret = AccountSecret(secret.key, secret.session_token, account=account)
+        if (first := found.setdefault(given[0], secret)) != secret:
+            differs = "policy" if PrincipalSecret in (type(secret), type(first)) else "account"
+            if (first.key, first.session_token) != (secret.key, secret.session_token):
+                differs = "secret"
             raise ValueError(
                 f"{path}: profile {profile} has the same access key as another profile, but another {differs}"
             )
     if not found:
         raise ValueError(f"{path}: no profile has {_ID} and {_KEY}")
     return found
-
-
-def accounts_of(keys: Credentials) -> set[str]:
-    """Return the accounts that have keys."""
-    return {
-        secret.principal.account if isinstance(secret, PrincipalSecret) else caller.account
-        for key, secret in keys.items()
-        if (caller := caller_of(key, DEFAULT_REGION)) is not None
-    }
 
 
 def _check_spelling(path: Path, profile: str, settings: Mapping[str, str]) -> None:
