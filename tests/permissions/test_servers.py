@@ -52,7 +52,7 @@ def test_with_auth_nobody_gets_more_through_the_control_api(tmp_path):
             two.credentials(OF_ANN, context={"aws:PrincipalOrgID": "o-1"})
         with two.acting_as(policy()):
             assert (code(one, "ListTables", {}), code(two, "ListTables", {})) == ("", DENIED)
-        assert two.least_policy() == policy(allow("ListTables", ["*"]))
+        assert two.least_policy() == policy(allow("ListTables", [ARN.replace("0" * 12, TWO) + "*"]))
         assert two.control("GET", "permissions")["keys"] == []
         assert [each["notes"] for each in one.control("GET", "requests")["requests"] if "notes" in each][
             :2
