@@ -40,6 +40,7 @@ from trinamo.gateway.control_routes import (
     Tree,
     json_response,
 )
+from trinamo.gateway.http.background import OPERATOR_HEADER
 from trinamo.gateway.http.keyring import KeyHolder
 from trinamo.gateway.http.protocol import CONTROL_PREFIX, JSON, json_type
 from trinamo.gateway.http.requests import HttpRequest
@@ -108,6 +109,19 @@ class ControlRouter:
         """Perform a request in the process that is responsible, without checking its scope. Raises `BadControlRequest`."""
         result = None if self._delegate is None else await self._delegate(method, path, parameters, signer)
         return await self.routes.perform(method, path, parameters, signer) if result is None else result
+
+    def is_operator(self, request: HttpRequest) -> bool:
+        """Whether a request of the API has the `OPERATOR_HEADER`, and its sender may change the whole cluster."""
+        policy, sent = self._policy, request.header(OPERATOR_HEADER)
+        if sent is None or request.layout.from_browser:
+            return False
+        if policy.token is not None:
+            return hmac.compare_digest(sent, policy.token.encode())
+        try:
+            signer = self._signer(request)
+        except _Rejected:
+            return False
+        return not policy.exposed if signer is None else not signer.is_confined
 
     def _admit(self, route: Route, request: HttpRequest) -> Signer | None:
         """Return the signer of a request. Raises `_Rejected`."""

@@ -166,7 +166,13 @@ async def running(
     routes.add(*statistics_routes(routes, lambda: server.statistics(), log), *request_log_routes(log))
     router = control and ControlRouter(routes, policy or ControlPolicy())
     server = HttpServer(
-        clock, random.Random(1), admission, handle, router.answer if router else None, request_log=log
+        clock,
+        random.Random(1),
+        admission,
+        handle,
+        router.answer if router else None,
+        is_operator=router.is_operator if router else None,
+        request_log=log,
     )
     async with trio.open_nursery() as nursery:
         nursery.start_soon(server.serve)

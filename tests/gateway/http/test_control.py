@@ -268,7 +268,9 @@ async def test_the_last_requests_are_shown_without_those_in_the_background() -> 
     async with running(control=Recorder()) as site:
         client = site.connect()
         for url in ("/", "/?background", "/"):
-            await client.ask(post(body=b'{"TableName":"orders"}', url=url))
+            await client.ask(
+                post(body=b'{"TableName":"orders"}', url=url, headers=("X-Trinamo-Operator: a",))
+            )
         shown = (await client.ask(raw("GET", "/_trinamo/requests?after=1"))).json
         assert [(each["operation"], each["table"], each["id"]) for each in shown["requests"]] == [
             ("GetItem", "orders", 2)

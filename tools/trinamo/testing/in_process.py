@@ -54,6 +54,7 @@ class TrioCluster(AsyncControlMethods):
             Admission(cluster.clock, region=cluster.config.region, entrance=cluster.permissions.entrance),
             cluster.handle,
             self._control.answer,
+            is_operator=self._control.is_operator,
             start_fast=cluster.start_fast,
         )
         self.clock = TestClock(self._control_request)

@@ -47,7 +47,8 @@ class RunningCluster(ControlMethods):
         self.faults = _Faults(self)
         key = account or os.environ.get("AWS_ACCESS_KEY_ID") or KEY
         self._credentials = Credentials(key, os.environ.get("AWS_SECRET_ACCESS_KEY") or KEY)
-        self._account = account
+        if account is not None and len(account) == 12 and account.isdigit():  # otherwise it is only a key
+            self._account = account
         self._region = region
         self.caller = {"credentials": self._credentials, "region": region}
         """Selects the same tables for `trinamo.client`."""
@@ -69,13 +70,18 @@ class RunningCluster(ControlMethods):
         self, operation: str, parameters: Mapping[str, Any], *, region: str | None = None
     ) -> dict[str, Any]:
         """Perform an operation of the API, with its JSON parameters and result. Raises `ApiError`."""
-        return self._request("/", operation, parameters, region)
+        return self._request("/", {}, operation, parameters, region)
 
     def _request(
-        self, path: str, operation: str, parameters: Mapping[str, Any], region: str | None
+        self,
+        path: str,
+        more: dict[str, str],
+        operation: str,
+        parameters: Mapping[str, Any],
+        region: str | None,
     ) -> dict[str, Any]:
         target = AUTO_SCALING_TARGETS.get(operation) or f"{service_of(operation)}.{operation}"
-        headers = {"Content-Type": "application/x-amz-json-1.0", "X-Amz-Target": target}
+        headers = {"Content-Type": "application/x-amz-json-1.0", "X-Amz-Target": target, **more}
         service = AUTO_SCALING_SIGNING_NAME if operation in AUTO_SCALING_TARGETS else SERVICE
         client, body = self._client(), json.dumps(parameters).encode()
         response = client.send(
@@ -103,15 +109,16 @@ class RunningCluster(ControlMethods):
         """Create tables, with their items: see `TrioCluster.load`."""
         import trio
 
-        from trinamo.gateway.http.request_log import BACKGROUND_URL
+        from trinamo.gateway.http.background import BACKGROUND_URL, OPERATOR_HEADER
         from trinamo.server.init.loader import InitialLoader
         from trinamo.testing.loading import load_tables
         from trinamo.world import SystemClock
 
         async def perform(request: Any) -> bytes:
             path = BACKGROUND_URL.decode()  # initial items are neither throttled nor counted
+            proof = {OPERATOR_HEADER.decode(): self._token or "none"}
             return json.dumps(
-                self._request(path, request.operation, request.parameters, request.region)
+                self._request(path, proof, request.operation, request.parameters, request.region)
             ).encode()
 
         async def load() -> None:

@@ -48,7 +48,8 @@ async function send(method, url, headers, body, signal) {
   }
 }
 
-// Performs an operation, such as call("GetItem", { TableName: ... }). With `background` it is not in the list of requests.
+// Performs an operation, such as call("GetItem", { TableName: ... }). With `background` it is not in the list of requests,
+// unless it touches items or changes something.
 export async function call(operation, parameters, { background = false, signal } = {}) {
   const service = STREAMS.has(operation) ? "DynamoDBStreams" : "DynamoDB";
   const headers = { "content-type": "application/x-amz-json-1.0", "x-amz-target": `${service}_20120810.${operation}` };

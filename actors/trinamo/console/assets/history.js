@@ -110,7 +110,7 @@ export class History {
   async #restoreItem(row) {
     const { TableName, KeySchema } = this.table;
     const Key = keyOf(row.then ?? row.now, KeySchema);
-    const { Item } = await call("GetItem", { TableName, Key, ConsistentRead: true }, { background: true });
+    const { Item } = await call("GetItem", { TableName, Key, ConsistentRead: true });
     if (differ(Item, row.now)) notice("The item has changed again. Look at it once more.", "error");
     else {
       await (row.then ? call("PutItem", { TableName, Item: row.then }) : call("DeleteItem", { TableName, Key }));

@@ -3,7 +3,7 @@
 1. It is bounded: `ENTRIES_MAX` requests, and bodies of `BODIES_SIZE_MAX` bytes together. Older ones are dropped.
 2. It costs little: two clock readings, a tuple and a count for each request. Bodies are only kept while somebody reads the log,
    that is for `WATCHED_S` after the last reading.
-3. Background requests of the console (`BACKGROUND_URL`) are not logged, since they would hide those of the user.
+3. Background requests (`background.py`) are not logged, since they would hide those of the user.
 4. With `--auth`, an account sees only its own requests.
 """
 
@@ -22,7 +22,6 @@ from trinamo.model.requests.errors import ApiError, internal_server_error
 from trinamo.model.tables.specs import table_address
 from trinamo.world import Clock
 
-BACKGROUND_URL: Final = b"/?background"
 ENTRIES_MAX: Final = 1_000
 BODIES_SIZE_MAX: Final = 16 * 1024 * 1024
 BODY_SIZE_MAX: Final = 1024 * 1024  # of one request and its answer

@@ -27,6 +27,7 @@ from trinamo.gateway.connections import (
     Connection,
     ConnectionServer,
 )
+from trinamo.gateway.http.background import BACKGROUND_URL, IsOperator, is_background
 from trinamo.gateway.http.compression import COMPRESSED_SIZE_MIN, GZIP_LINE, compress
 from trinamo.gateway.http.connection import ANSWERING, RECEIVING, HttpConnection, takes_gzip
 from trinamo.gateway.http.fast_server import FastServer
@@ -44,7 +45,6 @@ from trinamo.gateway.http.protocol import (
     perform_large,
 )
 from trinamo.gateway.http.request_log import (
-    BACKGROUND_URL,
     Outcome,
     RequestLog,
     Subject,
@@ -53,7 +53,7 @@ from trinamo.gateway.http.request_log import (
 )
 from trinamo.gateway.http.requests import BODY_SIZE_MAX, RECEIVE_SIZE, HttpRequest, RequestReader
 from trinamo.gateway.http.responses import CONTINUE, Answer, Renderer
-from trinamo.gateway.http.web_pages import WebPolicy
+from trinamo.gateway.http.web_pages import WebPolicy, is_own_page
 from trinamo.gateway.large_requests import LARGE_SIZE, run_in_turn
 from trinamo.gateway.memory_budget import (
     COPIES,
@@ -93,6 +93,7 @@ class HttpServer(ConnectionServer[HttpConnection]):
         handle: Handle,
         control: AnswerControl | None = None,
         *,
+        is_operator: IsOperator | None = None,
         start_fast: StartFast | None = None,
         web_policy: WebPolicy = WebPolicy(),
         budget: MemoryBudget | None = None,
@@ -106,6 +107,7 @@ class HttpServer(ConnectionServer[HttpConnection]):
         self._admission = admission
         self._handle = handle
         self._control = control
+        self._is_operator = is_operator
         self._renderer = Renderer(clock, random)
         self._fast_server: FastServer | None = None
         if start_fast is not None:
@@ -250,7 +252,8 @@ class HttpServer(ConnectionServer[HttpConnection]):
                     outcome = self._admission.admit(request, content_type)
                 if isinstance(outcome, ApiRequest):
                     subject, asked = subject_of(outcome), outcome
-                    asked.background = request.url == BACKGROUND_URL
+                    if request.url == BACKGROUND_URL:
+                        asked.background = is_background(request, asked.operation, self._is_operator)
                     await self._reserve_memory(connection, memory_of(outcome.operation, body_size))
                     if result is not None:
                         outcome = result
@@ -291,7 +294,10 @@ class HttpServer(ConnectionServer[HttpConnection]):
         outcome: Outcome,
         asked: ApiRequest | None,
     ) -> None:
-        if self._request_log is not None and request.url != BACKGROUND_URL:
+        is_hidden = request.url == BACKGROUND_URL and (
+            is_own_page(request) if asked is None else asked.background
+        )
+        if self._request_log is not None and not is_hidden:
             subject = subject or refused_subject(request)
             self._request_log.add(
                 started, subject, request.body, outcome, () if asked is None else asked.notes

@@ -162,6 +162,7 @@ async def _run(
         admission,
         cluster.handle,
         control.answer,
+        is_operator=control.is_operator,
         # A request that leaves the fast path is admitted again, and its signature could expire in between.
         start_fast=cluster.start_fast if credentials is None else None,
         web_policy=policy.web,
