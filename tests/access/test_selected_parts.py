@@ -8,6 +8,7 @@ import pytest
 import trinamo.testing
 from access.samples import ARN, KEY, definition
 from trinamo.faults import InvalidFault
+from upstream.engines import front
 
 
 @asynccontextmanager
@@ -66,6 +67,15 @@ async def test_only_the_selected_statements_of_a_batch_or_transaction_fail(autoj
         shown = [(each["TableName"], each.get("Error", {}).get("Code")) for each in batch["Responses"]]
         assert shown == [("orders", None), ("stock", code), ("stock", None)]
         assert (await ids(cluster, "orders"), await ids(cluster, "stock"), fault.fired) == (["a"], ["b"], 2)
+
+
+async def test_an_upstream_gets_only_the_statements_that_no_fault_fails(tmp_path):
+    async with shop(shared=True) as engine, front(engine.url, tmp_path) as cluster:
+        cluster.faults.conflict(table=f"{ARN}stock")
+        statements = {"Statements": inserts(("stock", "a"), ("orders", "a"))}
+        batch = await send(cluster, "BatchExecuteStatement", statements, region="eu-west-1")
+        assert ["Error" in each for each in batch["Responses"]] == [True, False]
+        assert (await ids(engine, "orders"), await ids(engine, "stock")) == (["a"], [])
 
 
 async def test_a_batch_of_statements_that_are_all_throttled_fails_as_a_whole(autojump_clock):

@@ -4,6 +4,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from trinamo.access.accesses import Access
+from trinamo.access.namespaces import Namespace
 from trinamo.access.operations import Trait, row_of
 from trinamo.access.statements import attributes_of
 from trinamo.model.tables.specs import TableAddress, table_address
@@ -14,7 +15,7 @@ Fields = Mapping[str, Any]
 _OF_PARTS: Final = frozenset({"table", "index", "key"})
 
 
-def split_table_arn(fields: Fields, *, shared: bool, one_account: bool) -> dict[str, Any]:
+def split_table_arn(fields: Fields, namespace: Namespace) -> dict[str, Any]:
     """Return the fields of a new fault with the `table`, `account` and `region` in place of the ARN of a table.
 
     An account or a Region does not select anything if it shares its tables with the others, so it is left out then.
@@ -22,8 +23,12 @@ def split_table_arn(fields: Fields, *, shared: bool, one_account: bool) -> dict[
     account, region, name = table_address(fields.get("table", ""), "", "")
     if not account:
         return dict(fields)
-    place = {} if shared else {"region": region} if one_account else {"account": account, "region": region}
-    return {**fields, "table": name, **place}
+    found = {**fields, "table": name}
+    if namespace.account is None:
+        found["account"] = account
+    if namespace.region is None:
+        found["region"] = region
+    return found
 
 
 def selects_request(fields: Fields, operation: str, parts: Sequence[Access]) -> bool:

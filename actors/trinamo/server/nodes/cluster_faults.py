@@ -73,10 +73,7 @@ class ClusterFaults(VerbMethods[Fault]):
             raise InvalidFault(
                 f"{verb} has no effect while all Regions share their tables: see regions=True and --shared"
             )
-        config = self._cluster.node_config
-        return self._injector.add(
-            known, split_table_arn(checked, shared=config.shared, one_account=config.one_account)
-        )
+        return self._injector.add(known, split_table_arn(checked, self._cluster.node_config.namespace))
 
     @property
     def active(self) -> list[Fault]:
