@@ -2,7 +2,10 @@
 
 from collections.abc import Callable
 from enum import Enum, auto
+from functools import cache
 from typing import NamedTuple
+
+from botocore.session import get_session
 
 ARN = "arn:aws:dynamodb:us-east-1:000000000000:table/"
 KEY = {"id": {"S": "a"}}
@@ -24,7 +27,7 @@ class Does(Enum):
 
 
 class Entry(NamedTuple):
-    """`build` takes a name or an ARN. Only requests for items must be valid; others need only name their table."""
+    """`build` takes a name or an ARN. Only requests for items must succeed. Other required members are filled in."""
 
     does: Does
     build: Callable[[str], dict]
@@ -110,7 +113,7 @@ ENTRIES = {
     "CancelBulkOperation": by_arn(CHANGE, "BulkOperationArn", f"/bulk-operation/{JOB}"),
     "CreateBackup": named(CHANGE),
     "CreateGlobalTable": global_table(CHANGE),
-    "CreateTable": named(CREATE),
+    "CreateTable": [Entry(CREATE, lambda table: definition(table))],
     "DeleteBackup": by_arn(CHANGE, "BackupArn", f"/backup/{JOB}"),
     "DeleteItem": named(WRITE, Key=KEY),
     "DeleteResourcePolicy": by_arn(CHANGE, "ResourceArn"),
@@ -140,13 +143,13 @@ ENTRIES = {
     "GetResourcePolicy": by_arn(DESCRIBE, "ResourceArn"),
     "GetShardIterator": by_arn(DESCRIBE, "StreamArn", f"/stream/{LABEL}"),
     "ImportTable": [Entry(CREATE, lambda table: {"TableCreationParameters": {"TableName": table}})],
-    "ListBackups": named(LIST),
+    "ListBackups": named(DESCRIBE),
     "ListBulkOperations": named(LIST),
     "ListContributorInsights": named(LIST),
     "ListExports": by_arn(DESCRIBE, "TableArn"),
     "ListGlobalTables": NO_TABLE,
     "ListImports": by_arn(DESCRIBE, "TableArn"),
-    "ListStreams": named(LIST),
+    "ListStreams": named(DESCRIBE),
     "ListTables": NO_TABLE,
     "ListTagsOfResource": by_arn(DESCRIBE, "ResourceArn"),
     "PutItem": named(WRITE, Item=KEY),
@@ -163,7 +166,11 @@ ENTRIES = {
     ],
     "Scan": named(READ),
     "SearchVectors": named(READ, IndexName="near", SearchVector=[{"N": "1"}], TopK=1),
-    "StartBulkPutItems": named(CHANGE),
+    "StartBulkPutItems": named(
+        CHANGE,
+        InputS3Configuration={"S3Bucket": "bucket", "InputFormat": "ION"},
+        OutputS3Configuration={"OutputType": []},
+    ),
     "TagResource": by_arn(CHANGE, "ResourceArn"),
     "TransactGetItems": transaction(READ, Get={"Key": KEY}),
     "TransactWriteItems": transaction(WRITE, Delete={"Key": KEY}, Put={"Item": KEY}, Update=UPDATE),
@@ -181,12 +188,43 @@ ENTRIES = {
 }
 
 
+@cache
+def models():
+    """Return botocore's model of each operation, by the name that Trinamo gives it."""
+    found, session = {}, get_session()
+    for service in "dynamodb", "dynamodbstreams", "application-autoscaling":
+        model, prefix = session.get_service_model(service), "" if "dynamodb" in service else f"{service}:"
+        found |= {prefix + name: model.operation_model(name) for name in model.operation_names}
+    return found
+
+
+def completed(operation, parameters):
+    """Add the members that an operation requires, since DynamoDB checks these before it checks policies."""
+    model = models().get(operation)
+    return parameters if model is None or model.input_shape is None else filled(model.input_shape, parameters)
+
+
+def filled(shape, given=None):
+    if shape.type_name == "structure":
+        given = given or {}
+        return given | {name: filled(shape.members[name], given.get(name)) for name in shape.required_members}
+    if given is not None:
+        return given
+    if shape.type_name == "list":
+        return [filled(shape.member)]
+    if shape.type_name == "string":
+        return shape.enum[0] if shape.enum else "x" * max(3, shape.metadata.get("min", 0))
+    return False if shape.type_name == "boolean" else 1
+
+
 def samples(table="orders"):
     """Return each entry by the name of a table and, if that is another request, by its ARN."""
     found = []
     for operation, entries in ENTRIES.items():
-        by_name = [Sample(operation, does, build(table)) for does, build in entries]
-        by_its_arn = [Sample(operation, does, build(ARN + table)) for does, build in entries]
+        by_name = [Sample(operation, does, completed(operation, build(table))) for does, build in entries]
+        by_its_arn = [
+            Sample(operation, does, completed(operation, build(ARN + table))) for does, build in entries
+        ]
         found += by_name + [each for each in by_its_arn if each not in by_name]
     return found
 
