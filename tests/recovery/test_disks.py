@@ -22,6 +22,7 @@ from trinamo.partition.messages.splits import EndRange
 from trinamo.server.config import Config
 from trinamo.server.control.splits import split_table
 from trinamo.server.service.cluster import Cluster
+from trinamo.server.service.control_api import routes_of
 
 RECOVERY_SECONDS_MAX = 20.0
 
@@ -167,7 +168,7 @@ async def test_a_single_node_with_a_damaged_block_serves_the_rest_and_says_so(tm
                 await cluster.ask("GetItem", {"TableName": "tab", "Key": {"pk": {"S": str(number)}}})
             except ApiError as error:
                 lost += error.status == 500
-        health = await cluster.routes.perform("GET", "health")
+        health = await routes_of(cluster).perform("GET", "health")
     assert 0 < lost < 50
     assert health["problems"] == ["the data of n1 is damaged, and there are too few nodes to rebuild it"]
 

@@ -14,10 +14,11 @@ from trinamo.gateway.caller import Caller
 from trinamo.gateway.control_router import ControlPolicy
 from trinamo.partition.messages.history import Fill
 from trinamo.server.config import Config
+from trinamo.server.service.control_api import routes_of
 
 
 async def get(db, route, policy=ControlPolicy(), **query):
-    async with running(control=db.cluster.routes, policy=policy) as site:
+    async with running(control=routes_of(db.cluster), policy=policy) as site:
         response = await site.connect().ask(raw("GET", f"/_trinamo/{route}?{urlencode(query)}", HERE))
     return response.body.decode() if route == "metrics" else response.json
 

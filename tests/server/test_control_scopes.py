@@ -26,7 +26,7 @@ from trinamo.server.control.live_cluster import NeedsNodes
 from trinamo.server.launch.clusters import open_cluster
 from trinamo.server.launch.serve import with_signatures
 from trinamo.server.remote import Remote
-from trinamo.server.service.control_api import make_router
+from trinamo.server.service.control_api import make_router, routes_of
 from trinamo.triggers import mapping_of
 
 PUBLIC, OWN, WHOLE = Scope.PUBLIC, Scope.OWN_ACCOUNT, Scope.WHOLE_CLUSTER
@@ -314,7 +314,7 @@ async def test_the_past_is_denied_to_whoever_cannot_read_the_present(autojump_cl
 
 
 async def test_with_an_upstream_the_routes_that_need_nodes_say_so():
-    routes = open_cluster(Config(upstream=Remote(target="http://127.0.0.1:1"), shared=True)).routes
+    routes = routes_of(open_cluster(Config(upstream=Remote(target="http://127.0.0.1:1"), shared=True)))
     needing = [route for route in routes if route.needs_nodes]
     assert {route.path.partition("/")[0] for route in needing} == {
         *("backups", "changes", "clock", "nodes", "past", "regions", "snapshot", "split", "transactions")

@@ -9,10 +9,11 @@ from structlog.testing import capture_logs
 from cluster.clusters import HERE, crash, node, restart, running, spec
 from trinamo.base import StorageError
 from trinamo.server.service.cluster import Cluster
+from trinamo.server.service.control_api import routes_of
 
 
 async def health(cluster: Cluster) -> dict[str, Any]:
-    return await cluster.routes.perform("GET", "health")
+    return await routes_of(cluster).perform("GET", "health")
 
 
 async def test_a_cluster_is_healthy_while_a_majority_of_its_nodes_is(autojump_clock: object) -> None:

@@ -5,7 +5,9 @@ from trio.testing import MockClock
 
 from cluster.clusters import HERE, until
 from cluster.test_transactions import KEYS, put, table
+from trinamo.gateway.control_routes import Signer
 from trinamo.server.control.transactions_in_doubt import transactions_in_doubt
+from trinamo.server.service.control_api import routes_of
 
 
 @pytest.mark.parametrize(("prepared", "committed", "state"), [(2, False, "pending"), (4, True, "committed")])
@@ -20,6 +22,9 @@ async def test_an_abandoned_transaction_is_in_doubt_until_it_is_finished(
         [transaction] = shown["transactions"]
         assert transaction["age_s"] > 0
         assert (transaction["state"], transaction["locked"]) == (state, {HERE.name: prepared})
+        for account, count in (HERE.account, 1), ("9" * 12, 0):
+            own = await routes_of(one.cluster).perform("GET", "transactions", signer=Signer(account))
+            assert own["count"] == count
         await until(one.cluster, lambda: one.locked() == 0)
         assert (await transactions_in_doubt(one.cluster))["count"] == 0
 

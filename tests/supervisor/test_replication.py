@@ -15,6 +15,7 @@ from trinamo.partition.messages.requests import PUT, ItemWrite
 from trinamo.partition.messages.transactions import FinishTransaction, PrepareTransaction
 from trinamo.partition.reads.replication import read_stamped
 from trinamo.partition.state.feed import Change, decode_change, encode_change
+from trinamo.server.service.control_api import routes_of
 
 
 def states(table, region):
@@ -244,7 +245,7 @@ async def test_only_the_last_lost_writes_are_kept_and_large_items_are_left_out(a
                 await table.put(region, f"k{number}", region * (2000 if number == 101 else 1))
             await trio.sleep(0.01)
         table.faults.clear()
-        show = partial(table.cluster._cluster.routes.perform, "GET", "regions")
+        show = partial(routes_of(table.cluster._cluster).perform, "GET", "regions")
         (shown,) = (await show({"lost": "100"}))["tables"]
         assert (shown["lost_writes"], len(shown["last_lost_writes"])) == (102, 100)
         assert shown["last_lost_writes"][0]["lost"].keys() == {"region", "time"}

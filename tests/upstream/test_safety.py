@@ -7,6 +7,7 @@ from trinamo.access.operations import Effect
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.model.requests.operations import SERVICES
 from trinamo.server.remote import Remote
+from trinamo.server.service.control_api import routes_of
 from trinamo.server.upstream import ownership
 from trinamo.server.upstream.names import effect_of, tables_in
 from upstream.engines import as_remote, error_of, front, ids, key, names, puts, scripted, table
@@ -177,7 +178,7 @@ async def test_a_reset_removes_what_was_created_restored_imported_and_backed_up(
         source = {"S3BucketSource": S3, "InputFormat": "DYNAMODB_JSON", "ClientToken": "t"}
         await cluster.request("ImportTable", {**source, "TableCreationParameters": table("imported")})
         assert (await error_of(cluster, "CreateTable", table("theirs"))).code == "ResourceInUseException"
-        assert [each["name"] for each in (await cluster._cluster.routes.perform("GET", "cluster", {}))["tables"]] == [
+        assert [each["name"] for each in (await routes_of(cluster._cluster).perform("GET", "cluster", {}))["tables"]] == [
             "earlier", "imported", "mine", "restored",
         ]  # fmt: skip
         await cluster.reset()

@@ -15,6 +15,7 @@ from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.gateway.http import sigv4
 from trinamo.gateway.http.requests import RequestReader
 from trinamo.model.requests.signing import Credentials, sign, stamp
+from trinamo.server.service.control_api import routes_of
 from trinamo.templates.price_file import read_prices
 from trinamo.testing import cluster_in_thread
 from trinamo.testing.running import RunningCluster
@@ -31,7 +32,7 @@ async def test_a_report_has_the_load_of_each_partition_and_the_capacity_over_tim
         more = {"ProvisionedThroughput": {"ReadCapacityUnits": 9, "WriteCapacityUnits": 5}}
         await cluster.ask("UpdateTable", {"TableName": "plain", **more})
         await trio.sleep(10)
-        [table] = (await cluster.routes.perform("GET", "usage", {"series": "1"}))["tables"]
+        [table] = (await routes_of(cluster).perform("GET", "usage", {"series": "1"}))["tables"]
         first, second = table["series"]["provisioned"]
         assert (first[1:], second[1:], round((second[0] - first[0]) / 60)) == ([5, 5], [9, 5], 2)
     async with running(partitions=4) as cluster:
@@ -39,7 +40,7 @@ async def test_a_report_has_the_load_of_each_partition_and_the_capacity_over_tim
         for _ in range(3):
             await send(cluster, "PutItem", put("a"))
         await send(cluster, "Scan", {"TableName": "plain"})
-        [table] = (await cluster.routes.perform("GET", "usage", {"series": "1"}))["tables"]
+        [table] = (await routes_of(cluster).perform("GET", "usage", {"series": "1"}))["tables"]
         heat = [each["seconds"] for each in table["series"]["partitions"]]
         assert sorted(sum(point[2] for point in points) for points in heat) == [0, 0, 0, 3]
         assert all(sum(point[1] for point in points) > 0 for points in heat)
@@ -47,16 +48,16 @@ async def test_a_report_has_the_load_of_each_partition_and_the_capacity_over_tim
 
 async def test_an_account_sees_only_its_own_keys_and_requests(autojump_clock):
     async with running() as cluster:
-        await cluster.routes.perform("POST", "usage", {"begin": "r"})
+        await routes_of(cluster).perform("POST", "usage", {"begin": "r"})
         for account in ACCOUNT, OTHER:
             await send(cluster, "CreateTable", PLAIN, account=account)
             await send(cluster, "PutItem", put(f"key of {account}"), account=account)
         for query in {}, {"recording": "r", "series": "1"}:
-            text = json.dumps(await cluster.routes.perform("GET", "usage", query | {"account": OTHER}))
+            text = json.dumps(await routes_of(cluster).perform("GET", "usage", query | {"account": OTHER}))
             assert f"key of {OTHER}" in text
             assert ACCOUNT not in text
         await cluster.reset(account=OTHER)
-        text = json.dumps(await cluster.routes.perform("GET", "usage", {"series": "1"}))
+        text = json.dumps(await routes_of(cluster).perform("GET", "usage", {"series": "1"}))
         assert (f"key of {ACCOUNT}" in text, OTHER in text) == (True, False)
 
 
@@ -71,7 +72,7 @@ async def test_wrong_control_requests_name_their_fault(autojump_clock):
             ("DELETE", {"table": "x"}, "not 'table'"),
         ):
             with pytest.raises(BadControlRequest, match=text):
-                await cluster.routes.perform(method, "usage", body)
+                await routes_of(cluster).perform(method, "usage", body)
 
 
 def test_the_command_shows_usage_with_the_prices_of_a_file(tmp_path, capsys, monkeypatch):
@@ -175,7 +176,7 @@ async def test_the_keys_of_a_table_that_was_made_again_have_its_attribute(autoju
         )
         for value in "ab":
             await send(cluster, "PutItem", {"TableName": "plain", "Item": item(id=value)})
-        keys = (await cluster.routes.perform("GET", "usage", {}))["hot_keys"]
+        keys = (await routes_of(cluster).perform("GET", "usage", {}))["hot_keys"]
         assert [each["key"] for each in keys] == [item(id="a"), item(id="b"), item(pk="a")]
 
 

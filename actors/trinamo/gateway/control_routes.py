@@ -118,7 +118,7 @@ class RouteTable:
     def __init__(
         self, routes: Iterable[Route] = (), without_nodes: Callable[[str], BadControlRequest] | None = None
     ) -> None:
-        self.without_nodes = without_nodes
+        self._without_nodes = without_nodes
         self._routes: dict[tuple[str, str], Route] = {}
         self.add(*routes)
 
@@ -148,6 +148,6 @@ class RouteTable:
         route = self.at(path).get(method)
         if route is None:
             raise BadControlRequest(f"there is no {method} /_trinamo/{path}")
-        if route.needs_nodes is not None and self.without_nodes is not None:
-            raise self.without_nodes(route.needs_nodes)
+        if route.needs_nodes is not None and self._without_nodes is not None:
+            raise self._without_nodes(route.needs_nodes)
         return await route.handler(ControlRequest(parameters or {}, route.match(path) or {}, signer))

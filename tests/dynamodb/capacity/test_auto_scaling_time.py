@@ -8,6 +8,7 @@ import trio
 from dynamodb.facts import fact
 from dynamodb.support.scaling import creation, named, policy
 from trinamo.model.requests.errors import ApiError
+from trinamo.server.service.control_api import routes_of
 from trinamo.testing import cluster
 
 TABLE = "scaled"
@@ -104,7 +105,7 @@ async def test_the_load_still_counts_when_the_usage_was_cleared(table, autojump_
     await table.advance("12m")
     await table.minutes(240)
     for _ in range(2):
-        await table.cluster._cluster.routes.perform("DELETE", "usage", {})
+        await routes_of(table.cluster._cluster).perform("DELETE", "usage", {})
         await table.minutes(30)
     assert (await table.units(), table.cluster.usage().write_units) == (8, 2 * 30)
     await table.advance("13m")

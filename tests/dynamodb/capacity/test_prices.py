@@ -5,6 +5,7 @@ import pytest
 from cluster.clusters import running
 from dynamodb.facts import fact
 from dynamodb.support.regions import EU, INDEXED, US, global_table
+from trinamo.server.service.control_api import routes_of
 from trinamo.triggers import mapping_of
 from usage.shop import ORDERS, PLAIN, STREAM, get, item, provisioned, put, read_stream, send
 
@@ -12,7 +13,7 @@ IA = {"TableClass": "STANDARD_INFREQUENT_ACCESS"}
 
 
 async def cost(cluster, **query):
-    return (await cluster.routes.perform("GET", "usage", query))["cost"]
+    return (await routes_of(cluster).perform("GET", "usage", query))["cost"]
 
 
 async def million(cluster):
@@ -151,5 +152,5 @@ async def test_an_expired_item_is_paid_where_its_deletion_is_replicated(autojump
         )
         await million(cluster)
         await cluster.wall_clock.advance(3600)
-        totals = (await cluster.routes.perform("GET", "usage", {}))["totals"]
+        totals = (await routes_of(cluster).perform("GET", "usage", {}))["totals"]
         assert (totals["write_units"], totals["replicated_write_units"]) == (0, 1)

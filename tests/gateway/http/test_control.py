@@ -11,7 +11,7 @@ from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Ro
 from trinamo.gateway.http.protocol import ApiRequest
 from trinamo.gateway.http.web_pages import WebPolicy
 from trinamo.model.requests.errors import ApiError, throttled
-from trinamo.server.control.status_routes import health_response
+from trinamo.server.service.status_routes import health_response
 
 HERE = "Host: localhost:8000"
 TYPE = "Content-Type: application/json"

@@ -14,7 +14,7 @@ from trinamo.gateway.http.request_log import RequestLog
 from trinamo.gateway.http.responses import Answer
 from trinamo.gateway.large_requests import run_in_turn
 from trinamo.gateway.metrics import CONTENT_TYPE, render_metrics
-from trinamo.server.nodes.merged_requests import MergedRequests
+from trinamo.server.control.merged_requests import MergedRequests
 from trinamo.server.rpc import Processes
 
 _NUMBER: Final = re.compile(r"[0-9]{1,18}")

@@ -1,4 +1,4 @@
-"""The service: its layers, control routes, usage, triggers and faults, in front of an engine that stores the data."""
+"""The service: its layers, usage, triggers and faults, in front of an engine that stores the data."""
 
 from collections.abc import Callable, Sequence
 from functools import partial
@@ -10,7 +10,7 @@ import trio
 from trinamo.actor import keep_running
 from trinamo.base import NodeId
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
-from trinamo.gateway.control_routes import BadControlRequest, RouteTable
+from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.gateway.http.protocol import Handle
 from trinamo.node.node import Node
 from trinamo.partition.replica.bounds import Bounds
@@ -30,7 +30,6 @@ from trinamo.server.nodes.machines import Machines
 from trinamo.server.nodes.node_slot import NodeSlot
 from trinamo.server.nodes.rpc_methods import functions_of_process
 from trinamo.server.nodes.single_node import SingleNode
-from trinamo.server.service.control_api import routes_of
 from trinamo.server.service.engine import ServiceEngine
 from trinamo.server.triggers.checkpoints import Checkpoints
 from trinamo.server.triggers.shard_reader import TriggerContext
@@ -83,9 +82,6 @@ class Cluster:
         self.permissions = Permissions(
             self, authenticates=config.auth is not None, older_wording=config.wording == "older"
         )
-        self.routes = RouteTable(routes_of(self), needs_nodes if self.own_nodes is None else None)
-        for name, view in self.engine.views.items():
-            self.routes.replace("GET", name, view)
 
     def __repr__(self) -> str:
         return f"<Cluster {self.config.summary(len(self.slots))}>"

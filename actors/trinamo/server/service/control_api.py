@@ -2,36 +2,34 @@
 
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING
 
 from trinamo.base import OperatingError, Stopped
 from trinamo.gateway.connections import ServerStatistics
 from trinamo.gateway.control_router import ControlPolicy, ControlRouter
-from trinamo.gateway.control_routes import BadControlRequest, Route, RouteTable, Signer, Tree
+from trinamo.gateway.control_routes import BadControlRequest, RouteTable, Signer, Tree
 from trinamo.gateway.http.request_log import RequestLog
 from trinamo.server.control.backups import backup_routes
-from trinamo.server.control.fault_routes import fault_routes
-from trinamo.server.control.node_routes import node_routes
+from trinamo.server.control.live_cluster import everywhere, needs_nodes
 from trinamo.server.control.past_items import past_routes
 from trinamo.server.control.port_routes import request_log_routes, statistics_routes
 from trinamo.server.control.regions import region_routes
-from trinamo.server.control.reset_routes import reset_routes
 from trinamo.server.control.splits import split_routes
-from trinamo.server.control.status_routes import status_routes
 from trinamo.server.control.transactions_in_doubt import transaction_routes
 from trinamo.server.control.usage_routes import usage_routes
 from trinamo.server.control.wall_clock import clock_routes
 from trinamo.server.layers.authorization.routes import authorize, permission_routes
 from trinamo.server.rpc import CONTROL, Processes
+from trinamo.server.service.cluster import Cluster
+from trinamo.server.service.fault_routes import fault_routes
+from trinamo.server.service.node_routes import node_routes
+from trinamo.server.service.reset_routes import reset_routes
+from trinamo.server.service.status_routes import status_routes
 from trinamo.server.triggers.routes import trigger_routes
 
-if TYPE_CHECKING:
-    from trinamo.server.service.cluster import Cluster
 
-
-def routes_of(cluster: "Cluster") -> list[Route]:
+def routes_of(cluster: Cluster) -> RouteTable:
     """Return the routes of all features. `make_router` adds those that need an HTTP port."""
-    return [
+    features = [
         *status_routes(cluster),
         *reset_routes(cluster),
         *fault_routes(cluster),
@@ -42,21 +40,25 @@ def routes_of(cluster: "Cluster") -> list[Route]:
         *backup_routes(cluster),
         *past_routes(cluster, cluster.config.region, partial(authorize, cluster.permissions)),
         *region_routes(cluster),
-        *trigger_routes(cluster),
+        *trigger_routes(partial(everywhere, cluster, "show")),
         *usage_routes(cluster.usage, shared=cluster.config.shared),
         *cluster.advising.routes(),
         *permission_routes(cluster.permissions),
     ]
+    routes = RouteTable(features, needs_nodes if cluster.own_nodes is None else None)
+    for path, view in cluster.engine.views.items():
+        routes.replace("GET", path, view)
+    return routes
 
 
 def make_router(
-    cluster: "Cluster",
+    cluster: Cluster,
     policy: ControlPolicy,
     statistics: Callable[[], ServerStatistics],
     request_log: RequestLog | None = None,
 ) -> ControlRouter:
     """Return the router for the control requests of a process, which also performs those that others have received."""
-    processes, routes = cluster.processes, RouteTable(cluster.routes, cluster.routes.without_nodes)
+    processes, routes = cluster.processes, routes_of(cluster)
     routes.add(
         *statistics_routes(routes, statistics, request_log, processes),
         *request_log_routes(request_log, processes),
@@ -75,7 +77,7 @@ def make_router(
 
 
 async def _delegate(
-    cluster: "Cluster", processes: Processes, method: str, path: str, body: Tree, signer: Signer | None
+    cluster: Cluster, processes: Processes, method: str, path: str, body: Tree, signer: Signer | None
 ) -> Tree | None:
     """Let the first process that can perform a request do it. Return None if that is this one."""
     nodes = processes.before if cluster.can_perform else processes.others

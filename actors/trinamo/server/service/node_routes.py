@@ -1,14 +1,10 @@
 """The control requests `/_trinamo/nodes`, which add and remove nodes."""
 
-from typing import TYPE_CHECKING
-
 from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope, Tree
-
-if TYPE_CHECKING:
-    from trinamo.server.service.cluster import Cluster
+from trinamo.server.service.cluster import Cluster
 
 
-def node_routes(cluster: "Cluster") -> list[Route]:
+def node_routes(cluster: Cluster) -> list[Route]:
     async def add(request: ControlRequest) -> Tree:
         if request.parameters:
             raise BadControlRequest(f"nodes takes {{}}, not {next(iter(request.parameters))!r}")

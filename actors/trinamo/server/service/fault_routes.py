@@ -1,20 +1,18 @@
 """The control requests `/_trinamo/faults`. A fault selects tables by name in all accounts (`trinamo.faults.verbs`)."""
 
 from collections import Counter
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from trinamo.base import OperatingError
 from trinamo.faults import InvalidFault
 from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope, Tree
 from trinamo.server.control.live_cluster import everywhere
-
-if TYPE_CHECKING:
-    from trinamo.server.service.cluster import Cluster
+from trinamo.server.service.cluster import Cluster
 
 _COUNTS: Final = ("matched", "fired")
 
 
-def fault_routes(cluster: "Cluster") -> list[Route]:
+def fault_routes(cluster: Cluster) -> list[Route]:
     async def show(request: ControlRequest) -> Tree:
         """Each process counts what the faults affect there."""
         processes = await everywhere(cluster, "show")

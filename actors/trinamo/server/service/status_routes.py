@@ -1,7 +1,5 @@
 """The control requests for the state of the engine. An upstream or a comparison replaces their handlers."""
 
-from typing import TYPE_CHECKING
-
 from trinamo.gateway.control_routes import (
     ControlRequest,
     Route,
@@ -13,14 +11,12 @@ from trinamo.gateway.control_routes import (
 from trinamo.gateway.http.responses import Answer
 from trinamo.server.control.live_cluster import elsewhere
 from trinamo.server.nodes.node_report import NodeReport
+from trinamo.server.service.cluster import Cluster
 from trinamo.server.service.health import HealthCheck
 from trinamo.server.service.status import cluster_status
 
-if TYPE_CHECKING:
-    from trinamo.server.service.cluster import Cluster
 
-
-def status_routes(cluster: "Cluster") -> list[Route]:
+def status_routes(cluster: Cluster) -> list[Route]:
     async def read_others() -> list[NodeReport]:
         others = await elsewhere(cluster, "show")
         return [NodeReport.from_tree(tree) for shown in others for tree in shown["nodes"]]

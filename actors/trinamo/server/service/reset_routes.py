@@ -1,15 +1,11 @@
 """The control requests that reset tables, take snapshots of them, and restore them."""
 
-from typing import TYPE_CHECKING
-
 from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope, Tree
 from trinamo.server.control.snapshots import no_snapshot
-
-if TYPE_CHECKING:
-    from trinamo.server.service.cluster import Cluster
+from trinamo.server.service.cluster import Cluster
 
 
-def reset_routes(cluster: "Cluster") -> list[Route]:
+def reset_routes(cluster: Cluster) -> list[Route]:
     async def may_use(request: ControlRequest, id_: str) -> bool:
         return request.confined_to is None or await cluster.snapshots.is_of(id_, request.confined_to)
 
