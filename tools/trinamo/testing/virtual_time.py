@@ -125,7 +125,7 @@ def _is_waiting(cluster: Cluster) -> bool:
 
 def _will_replace_node(cluster: Cluster) -> bool:
     alive = {node.id for node in cluster.nodes}
-    if len(alive) < cluster.require_nodes().topology.replication_factor:
+    if cluster.own_nodes is None or len(alive) < cluster.own_nodes.topology.replication_factor:
         return False
     records = cluster.nodes[0].view.topology.nodes
     return any(record.node not in alive and record.state is not NodeState.DOWN for record in records)
