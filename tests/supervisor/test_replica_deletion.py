@@ -207,3 +207,16 @@ async def test_a_write_arrives_after_a_transaction_has_locked_its_item_for_long(
         await trio.sleep(1)  # longer than one delivery retries
         await router.call(route, FinishTransaction(route.epoch, TRANSACTION, False))
         assert await table.get(EU, "a") == "1"
+
+
+@pytest.mark.parametrize("mode", ["settled", "realistic"])
+async def test_a_disassociation_waits_for_the_writes_of_a_replica_that_drains(autojump_clock, mode):
+    async with global_table(EU, mode=mode) as table:
+        await table.call(US, "UpdateTable", DisassociationProtectionEnabled=False)
+        table.faults.replication_lag(lag_ms=8000)
+        await table.put(EU, "a", "1")
+        await table.call(EU, "DeleteTable")
+        await table.change("Disassociate", US, DisassociationMode="WAIT_FOR_REPLICATION")
+        await until_gone(table)
+        await table.wait_active(US)
+        assert (await table.scan(US), table.record(US).member.group) == ({"a": "1"}, "")

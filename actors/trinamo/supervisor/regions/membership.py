@@ -8,7 +8,7 @@ from trinamo.base import DeadlineExceeded, OperatingError, WorkIsOver
 from trinamo.base.log import Logger
 from trinamo.cluster.announcements import UNCONFIRMED_MAX_S
 from trinamo.cluster.filling import wait_for_index
-from trinamo.cluster.global_tables import find_peer, peers_of, without_group
+from trinamo.cluster.global_tables import find_peer, peers_of, senders_of, without_group
 from trinamo.cluster.records import TableRecord
 from trinamo.cluster.replication import wait_replicated
 from trinamo.cluster.undelivered import record_undelivered
@@ -47,6 +47,8 @@ async def complete_membership(context: ControlContext, table: TableRecord) -> Ta
             await announce(context)
     elif member.leaving:
         if await _deliver_all(context, table.table_id):
+            if any(peer.is_draining for peer in senders_of(table, context.view.tables)):
+                raise DeadlineExceeded(f"{table.address.arn} may lack the last writes of a deleted replica")
             return without_group(table)
         _log.warning("replica not disassociated: its writes were not delivered", table=table.address.arn)
         return attrs.evolve(table, member=attrs.evolve(member, leaving=False))
