@@ -220,3 +220,20 @@ async def test_a_disassociation_waits_for_the_writes_of_a_replica_that_drains(au
         await until_gone(table)
         await table.wait_active(US)
         assert (await table.scan(US), table.record(US).member.group) == ({"a": "1"}, "")
+
+
+async def test_lost_writes_show_wall_clock_times_while_timestamps_are_ahead(autojump_clock):
+    async with global_table(EU) as table:
+        timeline = table.node.world.timeline
+        timeline.issue(timeline.now() + 10**11)  # as after a write under a clock that was a day ahead
+        table.cut()
+        await table.put(EU, "conflict", "1")
+        await table.put(US, "conflict", "2")
+        table.faults.clear()
+        [conflict] = await table.cluster.lost_writes(NAME)
+        table.cut()
+        await table.put(EU, "undelivered", "1")
+        await table.change("Delete", EU)
+        [undelivered] = await table.cluster.lost_writes(NAME)
+        times = [each["time"] for each in (conflict["lost"], conflict["won"], undelivered["lost"])]
+        assert times == pytest.approx([timeline.now() / 1e6] * 3, abs=60)

@@ -19,6 +19,7 @@ from trinamo.partition.messages.replication import LostWrite, ReadReplication, R
 from trinamo.partition.state.replication import LOST_KEPT
 from trinamo.partition.state.settings import region_of
 from trinamo.server.control.live_cluster import LiveCluster, live_node
+from trinamo.world import Timeline
 
 LOST_SHOWN: Final = 20
 
@@ -55,7 +56,7 @@ async def show_regions(cluster: LiveCluster, query: dict[str, Any]) -> dict[str,
                 await node.database.replicas.receive(member)
             journal = journal_of(first, node.view.tables)
             states = await read_states(node, [*members, journal] if journal else members, int(lost_max))
-            table = _table(members, states, faults, int(lost_max))
+            table = _table(members, states, faults, int(lost_max), node.world.timeline)
             if first.shared_replicas or any(each.peers for each in members) or table["lost_writes"]:
                 shown.append(table)
     return {"shared": node.config.shared, "down": faults.down, "cuts": faults.groups, "tables": shown}
@@ -104,7 +105,7 @@ async def read_states(node: Node, members: Sequence[TableRecord], lost_max: int 
 
 
 def _table(
-    members: Sequence[TableRecord], states: States, faults: RegionFaults, lost_max: int
+    members: Sequence[TableRecord], states: States, faults: RegionFaults, lost_max: int, timeline: Timeline
 ) -> dict[str, Any]:
     first = members[0]
     statuses = {each.region: first.status for each in first.shared_replicas}
@@ -122,7 +123,7 @@ def _table(
         "members": [{"region": region, "status": status.value} for region, status in statuses.items()],
         "links": [_link(first.spec.name, *pair, journal, states, faults) for pair in pairs],
         "lost_writes": sum(state.lost for found in states.values() for state in found),
-        "last_lost_writes": [_lost(first, region, write) for region, write in lost[:lost_max]],
+        "last_lost_writes": [_lost(first, region, write, timeline) for region, write in lost[:lost_max]],
         "complete": all(
             len(states[each.region]) == len(each.partitions) for each in members if _is_member(each)
         ),
@@ -153,14 +154,14 @@ def _link(
     }
 
 
-def _lost(table: TableRecord, region: str, write: LostWrite) -> dict[str, Any]:
-    key = decode_key(table.spec.keys, write.key)
+def _lost(table: TableRecord, region: str, write: LostWrite, timeline: Timeline) -> dict[str, Any]:
+    key, time_us = decode_key(table.spec.keys, write.key), timeline.wall_of(write.time_us)
     if write.is_undelivered:
-        return {"key": key, "lost": _write(region_of(write.winner), write.time_us, write.item), "won": None}
+        return {"key": key, "lost": _write(region_of(write.winner), time_us, write.item), "won": None}
     return {
         "key": key,
-        "lost": _write(region, write.time_us, write.item),
-        "won": _write(write.winner, write.winning_time_us, write.winning_item),
+        "lost": _write(region, time_us, write.item),
+        "won": _write(write.winner, timeline.wall_of(write.winning_time_us), write.winning_item),
     }
 
 
