@@ -2,12 +2,15 @@
 
 import gzip
 import json
+from functools import partial
 
 import trio
 
+from cluster.interleaving import Interleaving, is_a
 from dynamodb.facts import fact
 from dynamodb.support.calls import RNF, VE
 from dynamodb.support.jobs import ARN, INDEXED, item, items, json_lines, with_bucket
+from trinamo.partition.messages.replication import Replicate
 
 BOTH = ["ERROR", "CONDITION_CHECK_FAILURE"]
 
@@ -181,3 +184,21 @@ async def test_the_conditions_of_a_bulk_put_see_the_writes_of_other_regions(auto
             await trio.sleep(0.001)
         await jobs.ended(await begin(jobs))
         assert await jobs.scan() == items(2, v="user")
+
+
+async def test_the_conditions_of_a_bulk_put_see_the_writes_of_a_replica_that_drains(
+    autojump_clock, monkeypatch
+):
+    async with with_bucket() as jobs:
+        await jobs.create([])
+        await jobs.ask(
+            "UpdateTable", {"TableName": "tab", "ReplicaUpdates": [{"Create": {"RegionName": "eu-west-1"}}]}
+        )
+        record = {"Item": item(1, v="job"), "ConditionExpression": "attribute_not_exists(pk)"}
+        jobs.objects["in"] = json.dumps(record).encode()
+        with Interleaving(monkeypatch) as steps:
+            steps.before(is_a(Replicate), partial(trio.sleep, 7))  # longer than DeleteTable waits
+            await jobs.ask("PutItem", {"TableName": "tab", "Item": item(1, v="user")}, region="eu-west-1")
+            await jobs.ask("DeleteTable", {"TableName": "tab"}, region="eu-west-1")
+            await jobs.ended(await begin(jobs))
+        assert await jobs.scan() == [item(1, v="user")]

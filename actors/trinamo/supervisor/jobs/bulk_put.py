@@ -17,7 +17,7 @@ from typing import Any, Final, NamedTuple, NoReturn
 import orjson
 
 from trinamo.base import WrongEpoch
-from trinamo.cluster.global_tables import journal_of, peers_of
+from trinamo.cluster.global_tables import journal_of, senders_of
 from trinamo.cluster.records import PartitionRecord
 from trinamo.cluster.replication import wait_replicated
 from trinamo.cluster.view import Routes
@@ -162,7 +162,7 @@ class BulkPut(Load[_Put]):
         """In settled mode, wait for the writes of other Regions, as a request does. The worker retries if they are late."""
         context, table = self.job.context, self.job.table
         if context.settled and table.member is not None and not journal_of(table, context.view.tables):
-            for peer in peers_of(table, context.view.tables):
+            for peer in senders_of(table, context.view.tables):
                 if peer.status is not TableStatus.CREATING:  # or it has taken no writes
                     await wait_replicated(context.router, peer, table.member.name, unless_held=True)
 
