@@ -145,6 +145,26 @@ def test_restores_exports_and_streams_follow_a_clock_that_went_back(tmp_path):
 
 
 @pytest.mark.slow
+def test_an_incremental_export_cannot_end_at_a_time_that_the_clock_has_passed_twice(tmp_path):
+    (tmp_path / "bucket").mkdir()
+    with time_machine.travel(PAST, tick=False) as frozen, cluster_in_thread(s3=tmp_path) as cluster:
+        table = Sessions(cluster)
+        for hours in (4, 2, 5):
+            frozen.move_to(PAST + hours * HOUR)
+            table.put(str(hours))
+
+        def export(hours):
+            period = {"ExportFromTime": PAST + 60, "ExportToTime": PAST + hours * HOUR}
+            request = {"TableArn": table.arn, "S3Bucket": "bucket", "ExportType": "INCREMENTAL_EXPORT"}
+            cluster.request("ExportTableToPointInTime", request | {"IncrementalExportSpecification": period})
+
+        export(1)
+        export(5)
+        with pytest.raises(Exception, match="the clock was set back"):
+            export(3)
+
+
+@pytest.mark.slow
 def test_records_age_by_the_frozen_time_while_timestamps_are_ahead():
     with cluster_in_thread() as cluster:
         cluster.request("CreateTable", SESSIONS | STREAM | {"TableName": "earlier"})

@@ -80,9 +80,9 @@ class ClusterJobs:
                 raise backed_up_table_not_found(table.arn)
             window = window_of(record, bounds, self._router.timeline, settled=True)
             times, moment = plan(table_of(record, now), window)
-            moment_us = None if moment is None else moment_of(record, bounds, self._router.timeline, moment)
-            if moment is not None and moment_us is None:
-                raise ambiguous_time(table.name, moment, "InvalidExportTimeException")
+            moment_us = None if moment is None else self._timestamp_of(record, bounds, moment)
+            if isinstance(increment := times.get("IncrementalExportSpecification"), dict):
+                self._timestamp_of(record, bounds, increment["ExportToTime"] - 1e-6)  # the end is exclusive
             arn = record.address.arn
             described = new._replace(description={**new.description, **times})
             job = described.begin(f"{arn}/", id_, now, TableArn=arn, TableId=record.table_id)
@@ -98,6 +98,13 @@ class ClusterJobs:
         ):
             raise internal_server_error()  # its moment would include later writes; a repetition finds it by its token
         return job
+
+    def _timestamp_of(self, table: TableRecord, bounds: HistoryBounds, time: float) -> int:
+        """Return the timestamp for a time of an export. Raises `ApiError` if the time names no single state."""
+        moment_us = moment_of(table, bounds, self._router.timeline, time)
+        if moment_us is None:
+            raise ambiguous_time(table.spec.name, time, "InvalidExportTimeException")
+        return moment_us
 
     async def begin_import(self, table: TableAddress, new: NewJob, spec: TableSpec) -> Job:
         address = self._records.resolve(table)
