@@ -97,6 +97,17 @@ def test_after_a_restart_the_times_of_timestamps_that_are_ahead_are_unknown():
     assert timeline.last_at(us(clock.time), since, latest) > latest
 
 
+def test_a_history_that_is_ahead_at_a_restart_does_not_hide_the_times_of_a_new_table():
+    clock, timeline = shared()
+    timeline.inherit(us(BEGIN + HOUR))
+    since = timeline.issue()
+    clock.time += 60
+    first = timeline.issue()
+    clock.time += 60
+    second = timeline.issue()
+    assert timeline.last_at(us(BEGIN + 90), since, second) in range(first, second)
+
+
 def test_a_node_with_its_own_clock_rejects_times_while_a_partition_is_ahead():
     timeline = Timeline(HandClock())
     assert timeline.last_at(us(BEGIN - 60), 0, us(BEGIN + 1)) == us(BEGIN - 60)

@@ -106,7 +106,7 @@ class SharedTimeline(Timeline):
 
     def issue(self, after: int = 0) -> int:
         wall, read_at = self.now(), self._clock.monotonic()
-        timestamp = max(wall, self._last + 1, after + 1)
+        timestamp = max(wall, self._last + 1, after + 1, self._inherited + 1)
         runs_on = timestamp == wall and self._last == self._high
         if not runs_on and not self._spans[-1].low == self._high == wall:
             unseen = int((read_at - self._read_at) * 1e6) + _ROUNDING_US if wall < self._high else 0
