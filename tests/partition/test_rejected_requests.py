@@ -12,6 +12,7 @@ from trinamo.partition.evaluation import evaluation
 from trinamo.partition.messages.replication import JournalWrite
 from trinamo.partition.messages.requests import ApplyIndexChanges, Configure, Get, Read, Write
 from trinamo.partition.messages.splits import EndRange
+from trinamo.partition.messages.transactions import FinishTransaction, PrepareTransaction
 from trinamo.partition.reads import reads
 from trinamo.partition.state.settings import encode_settings
 from trinamo.partition.state.stored import item_of
@@ -134,3 +135,17 @@ async def test_a_response_ends_with_the_item_that_makes_it_too_large(autojump_cl
         found, page = await call(one, Get(1, keys)), await call(one, Read(1, b"", b"", 100, 1 << 20))
         assert list(found.values) == [one.rows("n1")[key] for key in keys[:2]]
         assert ([key for key, _ in page.rows], page.done) == ([b"a", b"b"], False)
+
+
+@pytest.mark.parametrize("commit", [False, True])
+async def test_a_repeated_finish_leaves_the_lock_of_the_next_transaction(autojump_clock, commit):
+    first, second = b"1" * 16, b"2" * 16
+    async with group() as one:
+        await call(one, PrepareTransaction(1, first, (put(b"a", text="first"),), b"x/1"))
+        finish, write = FinishTransaction(1, first, commit), put(b"a", text="second")
+        batch = finish, PrepareTransaction(1, second, (write,), b"x/2"), finish
+        for reply in deliver(one.replica("n1"), *batch):
+            await reply.wait()
+        assert list(one.replica("n1").state.locks.transactions) == [second]
+        await call(one, FinishTransaction(1, second, True))
+        assert item_of(one.rows("n1")[b"a"]) == write.item

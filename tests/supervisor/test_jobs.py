@@ -27,6 +27,7 @@ from trinamo.lsm import MemoryStorage
 from trinamo.model.backups.jobs import JOBS_MAX, Job, with_job
 from trinamo.partition.messages.history import Fill, ReadHistoryState
 from trinamo.partition.messages.requests import Write
+from trinamo.partition.reads import reads
 from trinamo.s3.memory import MemoryStore
 from trinamo.s3.store import StoreFailed
 from trinamo.supervisor.jobs import export, load
@@ -179,6 +180,23 @@ async def test_a_bulk_put_reports_the_same_failed_conditions_after_a_crash(autoj
         failed = [each["itemLocation"]["itemIndex"] for each in reports(jobs, "condition-check-failures")]
         assert sorted(failed) == [5, 110, 111, 135, 242]
         assert len(await jobs.scan()) == 250
+
+
+async def test_a_bulk_put_finds_what_it_wrote_before_a_crash_in_several_pages(autojump_clock, monkeypatch):
+    records = [{"Item": each, "ConditionExpression": "attribute_not_exists(pk)"} for each in items(10)]
+    async with with_bucket() as jobs:
+        await jobs.create([item(7)])
+        jobs.objects["in"] = "\n".join(map(json.dumps, records)).encode()
+        lost = lose_response(monkeypatch, b'"k9"')
+        arn = await begin(jobs)
+        assert lost
+        with monkeypatch.context() as small:
+            small.setattr(reads, "ANSWER_SIZE_MAX", 100)
+            await bounce(jobs.cluster)
+            assert counts(await jobs.ended(arn)) == ("COMPLETED", 10, 0)
+        assert [each["itemLocation"]["itemIndex"] for each in reports(jobs, "condition-check-failures")] == [
+            7
+        ]
 
 
 async def test_a_bulk_put_that_is_cancelled_and_crashes_counts_what_it_wrote(autojump_clock, monkeypatch):
