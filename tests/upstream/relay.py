@@ -155,7 +155,7 @@ class Front:
 
     async def baseline(self):
         """Keep the writes so far, as the pytest plugin does after a fixture. There is no route for this."""
-        return await self._cluster._cluster.take_baseline()
+        return await self._cluster._cluster.engine.take_baseline()
 
     async def _post(self, path, headers, tree):
         address, body = urlsplit(self._cluster.url), orjson.dumps(tree)

@@ -250,7 +250,7 @@ class SharedCluster:
             raise WrongOptions(f"a test cannot change the mode or the account of the server at {self.url}")
         remote = self.remote()
         if throttling and "upstream" in remote:
-            from trinamo.server.upstream.cluster import needs_nodes
+            from trinamo.server.control.live_cluster import needs_nodes
 
             raise needs_nodes("throttling")
         if regions and remote:

@@ -71,7 +71,7 @@ class _Thread:
         if self._failure is None and self._options.keys() & {"upstream", "compare"}:
             from trinamo.server.init.tables import tell
 
-            tell(self.wait(self.cluster._cluster.finish))  # it may take longer than a stop
+            tell(self.wait(self.cluster._cluster.engine.finish))  # it may take longer than a stop
         self._token.run_sync_soon(self._stop.set)
         self._thread.join(STOP_SECONDS_MAX)
         if self._thread.is_alive():
@@ -277,7 +277,7 @@ class ThreadCluster(ControlMethods):
 
     def _take_baseline(self) -> str:
         """Keep what fixtures have written, for `reset`. Unlike a snapshot, this also works with an upstream."""
-        return self._thread.wait(self._thread.cluster._cluster.take_baseline)
+        return self._thread.wait(self._thread.cluster._cluster.engine.take_baseline)
 
     def _read_usage(self, recording: str | None) -> dict[str, Any]:
         try:

@@ -8,11 +8,11 @@ from trinamo.world import Clock
 
 def open_cluster(config: Config, *, single: SingleNode | None = None, clock: Clock | None = None) -> Cluster:
     if config.upstream is not None:
-        from trinamo.server.upstream.cluster import Upstream
+        from trinamo.server.upstream.upstream import Upstream
 
         return Cluster(config, clock=clock, engine=Upstream)
     if config.compare is not None:
-        from trinamo.server.compare.cluster import Compared
+        from trinamo.server.compare.compared import Compared
 
         return Cluster(config, clock=clock, engine=Compared)
     return Cluster(config, single=single, clock=clock)

@@ -124,12 +124,6 @@ class Cluster:
             task_status.started()
             await trio.sleep_forever()  # even if no node is alive, since one may be restarted
 
-    async def finish(self) -> list[str]:
-        return await self.engine.finish()
-
-    async def take_baseline(self) -> str:
-        return await self.engine.take_baseline()
-
     async def add_node(self) -> str:
         return await self.require_nodes().add_node()
 

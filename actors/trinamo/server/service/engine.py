@@ -1,8 +1,8 @@
 """What a `Cluster` needs of the engine that stores its data.
 
 Nodes       our own nodes                         nodes/engine.py
-Upstream    another endpoint (`--upstream`)       upstream/cluster.py
-Compared    both, side by side (`--compare`)      compare/cluster.py
+Upstream    another endpoint (`--upstream`)       upstream/upstream.py
+Compared    both, side by side (`--compare`)      compare/compared.py
 """
 
 from collections.abc import Mapping

@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING, Any, Final
 import orjson
 import pytest
 
-from trinamo.server.compare.cluster import Compared
+from trinamo.server.compare.compared import Compared
 from trinamo.server.compare.differences import Differences, report
 from trinamo.server.service.cluster import Cluster
 

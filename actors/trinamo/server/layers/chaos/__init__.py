@@ -6,5 +6,5 @@ It only reads and changes the JSON of requests and answers, so it works in front
     chaos        performs a request with a given behaviour, by `pages`, `batches` and `stale_reads`
     at_random    the layer of `trinamo dev --chaos`. pytest chooses in another way (`trinamo.testing.chaos`)
 
-Of its sibling packages it may import `http` and `operations`.
+Of its sibling packages it may import none.
 """

@@ -17,7 +17,7 @@ from trinamo.gateway.request_faults import Billing
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.requests.operations import HOST, SERVICES
 from trinamo.model.tables.specs import TableAddress
-from trinamo.server.control.live_cluster import needs_nodes as needs_nodes
+from trinamo.server.control.live_cluster import needs_nodes
 from trinamo.server.service.cluster import Cluster
 from trinamo.server.upstream.engine import RemoteEngine, open_engine
 from trinamo.server.upstream.faults import send_with_faults
