@@ -99,13 +99,13 @@ def test_requests_are_filtered_and_plotted(browser: Browser) -> None:
         rows = (
             "return [...document.querySelectorAll('.row')].map((row) => row.innerText.split('\\n')[1]).join()"
         )
-        browser.wait_until(f"{rows} === 'GetItem,GetItem,PutItem'")
+        browser.wait_until(f"{rows} === 'GetItem,GetItem,PutItem,CreateTable'")
         browser.wait_until("return document.querySelector('rect.ok') && document.querySelector('rect.error')")
         browser.write("Filter", "getitem orders")
-        browser.wait_for("1 of the last 3")
+        browser.wait_for("1 of the last 4")
         browser.write("Filter", " ")
         browser.click("Only errors")
-        browser.wait_for("1 of the last 3")
+        browser.wait_for("1 of the last 4")
         browser.wait_for("ResourceNotFoundException")
 
 
