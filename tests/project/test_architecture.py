@@ -17,6 +17,7 @@ ROOT = Path(__file__).resolve().parents[2]
 SOURCE_ROOTS = ("runtime", "actors", "client", "tools")
 ARCHITECTURE = (ROOT / "ARCHITECTURE.md").read_text()
 CONTRIBUTING = (ROOT / "CONTRIBUTING.md").read_text()
+PLANTED = list((ROOT / "tests/sim/planted").glob("*.py"))  # CONTRIBUTING.md says how to add a planted bug
 
 NAME = re.compile(r"[A-Za-z_]\w*(\.[A-Za-z_]\w*)*")
 PATH = re.compile(r"[\w.-][\w./-]*/[\w.-]*|\w+\.(?:py|md|json|toml)")  # URLs begin with a slash
@@ -95,7 +96,7 @@ def exists(name: str) -> bool:
     return (
         name in modules()
         or name in OPERATIONS
-        or any(name in defined_in(path) for path in sources().values())
+        or any(name in defined_in(path) for path in (*sources().values(), *PLANTED))
     )
 
 
