@@ -8,6 +8,7 @@ from typing import Any, Final
 import attrs
 import click
 
+from trinamo.access.schemas import TableSchema
 from trinamo.cli.common.output import warn
 from trinamo.cli.common.service import Service, ServiceError
 from trinamo.cli.data.batch_writer import BatchWriter
@@ -36,7 +37,7 @@ class Importer:
         """Import what `read` yields. Raises `click.ClickException`."""
         described = self._existing_table()
         if described is not None:
-            key, types = tuple(key_names(described)), _types(described)
+            key, types = tuple(key_names(described)), dict(TableSchema.of(described).types)
         else:
             key, types = self._wanted_key()
         changes = read(attrs.evolve(options, key=key, key_types=types, warn=self._warn))
@@ -73,7 +74,7 @@ class Importer:
         """Return the names in `create`, and the types that it states."""
         assert self.create is not None
         request = table_request(self.table, self.create)
-        key, types = tuple(key_names(request)), _types(request)
+        key, types = tuple(key_names(request)), TableSchema.of(request).types
         return key, {name: types[name] for name, word in zip(key, self.create, strict=False) if word != name}
 
     def _existing_table(self) -> dict[str, Any] | None:
@@ -87,7 +88,7 @@ class Importer:
             if error.code != "ResourceNotFoundException":
                 raise
             return None
-        found, names = _types(described), key_names(described)
+        found, names = TableSchema.of(described).types, key_names(described)
         if tuple(names) != key or not types.items() <= found.items():
             raise click.ClickException(
                 f"table {self.table} exists with the key {','.join(f'{name}:{found[name]}' for name in names)},"
@@ -131,7 +132,3 @@ class Importer:
                 f"{self.replaced:,} of {writer.written:,} items replaced an earlier one with the same key;"
                 f" the first is {replacements.first}"
             )
-
-
-def _types(described: dict[str, Any]) -> dict[str, str]:
-    return {each["AttributeName"]: each["AttributeType"] for each in described["AttributeDefinitions"]}
