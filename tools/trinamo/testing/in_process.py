@@ -14,6 +14,7 @@ from trinamo.gateway.http import HttpServer, ReplyDropped
 from trinamo.gateway.http.protocol import Admission
 from trinamo.gateway.tcp_port import CallServer
 from trinamo.model.requests.errors import ApiError
+from trinamo.model.requests.limits import PARTITION_WRITE_UNITS
 from trinamo.s3.choice import StoreChoice
 from trinamo.server.config import Config
 from trinamo.server.launch.clusters import open_cluster
@@ -187,7 +188,7 @@ async def cluster(
     address: socket | None = None,
     s3: StoreChoice = None,
     throttling: bool = False,
-    partition_limit: int = 1000,
+    partition_limit: int = PARTITION_WRITE_UNITS,
     regions: bool = False,
 ) -> AsyncIterator[TrioCluster]:
     """Run a cluster in memory, in this event loop, until the end of the block.
