@@ -83,7 +83,7 @@ def test_a_planted_bug_is_reported_with_its_cause_and_line(examples, test):
     assert PLANTED[test][2] in line
     explanation, text = EXPLANATIONS[Behaviour(behaviour)], " ".join(failure.split())
     assert explanation.why in text
-    assert explanation.mend in text
+    assert explanation.fix in text
 
 
 def test_every_behaviour_has_a_planted_bug():

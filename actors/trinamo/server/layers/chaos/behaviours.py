@@ -39,70 +39,70 @@ LAGS: Final = frozenset({Behaviour.STALE_READS, Behaviour.INDEX_LAG, Behaviour.R
 
 
 class Explanation(NamedTuple):
-    """`event` ends the sentence "The test fails when …"."""
+    """`event` ends the sentence "The outcome is wrong when …"."""
 
     event: str
     why: str
-    mend: str
+    fix: str
 
 
 EXPLANATIONS: Final[Mapping[Behaviour, Explanation]] = {
     Behaviour.SHORT_PAGES: Explanation(
-        "a result comes in several pages",
-        "DynamoDB ends a page after 1 MB of items, which the tables of tests rarely have.",
-        "Repeat the request with ExclusiveStartKey until the answer has no LastEvaluatedKey, or use a paginator.",
+        "a result has more than one page",
+        "DynamoDB ends a page after 1 MB of items. Tables in tests are rarely that large.",
+        "Repeat the request with ExclusiveStartKey until the response has no LastEvaluatedKey, or use a paginator.",
     ),
     Behaviour.EMPTY_PAGES: Explanation(
         "a page is empty although more items follow",
-        "DynamoDB reads up to 1 MB and applies the filter afterwards, so a page may have no item at all.",
-        "Go on until the answer has no LastEvaluatedKey, whether or not it has items.",
+        "DynamoDB applies a filter after it has read the page, so a page can be empty.",
+        "Continue until the response has no LastEvaluatedKey, even if a page has no items.",
     ),
     Behaviour.UNPROCESSED_ITEMS: Explanation(
-        "a batch is written only in part",
-        "If a partition is busy, BatchWriteItem succeeds with some writes undone, and no SDK retries those.",
-        "Send UnprocessedItems again, after a pause, until none are left; boto3's batch_writer does that.",
+        "a batch is only partly written",
+        "If a partition is busy, BatchWriteItem succeeds but skips some writes. The SDKs do not retry those writes.",
+        "Resend UnprocessedItems with backoff until none are left, or use boto3's batch_writer.",
     ),
     Behaviour.UNPROCESSED_KEYS: Explanation(
-        "a batch is read only in part",
-        "If a partition is busy or the items exceed 16 MB, BatchGetItem succeeds with some keys unread.",
-        "Ask for UnprocessedKeys again, after a pause, until none are left.",
+        "a batch is only partly read",
+        "If a partition is busy or the items exceed 16 MB, BatchGetItem succeeds but skips some keys.",
+        "Request UnprocessedKeys again with backoff until none are left.",
     ),
     Behaviour.STALE_READS: Explanation(
         "a read misses the latest write",
-        "Without ConsistentRead, DynamoDB may answer from a copy that does not have the last second's writes.",
-        "Read with ConsistentRead=True, use what the write returns, or give the next write a condition.",
+        "Without ConsistentRead, DynamoDB can read from a replica that does not have the latest writes yet.",
+        "Read with ConsistentRead=True, use the values that the write returns, or add a condition to the next write.",
     ),
     Behaviour.INDEX_LAG: Explanation(
-        "a global index lags behind its table",
-        "DynamoDB updates a global index after it has answered the write, and no read of it is consistent.",
-        "Decide by the table: to keep a value unique, put an item with that key under attribute_not_exists."
-        " For a limit, count in an item under a condition.",
+        "a GSI lags behind its table",
+        "DynamoDB updates a GSI after it has responded to the write. Reads of a GSI are never strongly consistent.",
+        "Do not base a write on a GSI read. For uniqueness, write an item keyed by the value, with the condition"
+        " attribute_not_exists. For a limit, update a counter with a condition.",
     ),
     Behaviour.REPLICA_LAG: Explanation(
         "a write has not reached another Region yet",
-        "A global table replicates after it has answered the write, and ConsistentRead holds only within a Region.",
-        "Read in the Region that has written, or create the table with MultiRegionConsistency STRONG.",
+        "A global table replicates a write after it has responded. ConsistentRead applies only within one Region.",
+        "Read in the Region that received the write, or create the table with MultiRegionConsistency STRONG.",
     ),
     Behaviour.LOST_ANSWER: Explanation(
-        "a write takes effect, its answer is lost, and it is sent again",
-        "After a timeout or a 500 nobody knows whether a write was done, and SDKs send it again by themselves.",
-        "Make the repeat harmless: record an id under a condition, or use TransactWriteItems, which has a token,"
-        " and retry its conflicts.",
+        "a write succeeds, its response is lost, and it is sent again",
+        "After a timeout or a 500 error, the write may or may not have been applied. The SDKs retry it automatically.",
+        "Make the write idempotent: record a request ID with a condition, or use TransactWriteItems, which has an"
+        " idempotency token.",
     ),
     Behaviour.THROTTLE: Explanation(
         "a request is throttled once",
-        "DynamoDB throttles briefly when a partition is hot or traffic grows fast, also on demand.",
-        "This client was made without retries: leave those of the SDK on, or retry after a pause.",
+        "DynamoDB throttles briefly when a partition is hot or traffic grows quickly, even in on-demand mode.",
+        "This client was created without retries. Keep the SDK's retries on, or retry with backoff.",
     ),
     Behaviour.TRANSACTION_CONFLICT: Explanation(
-        "a transaction meets another one",
-        "DynamoDB cancels a transaction if another request is changing one of its items, and SDKs do not retry that.",
-        "Look at CancellationReasons, and try again after a pause if one is TransactionConflict.",
+        "a transaction conflicts with another request",
+        "If another request is changing the same item, DynamoDB cancels the transaction. The SDKs do not retry it.",
+        "Check CancellationReasons. If a reason is TransactionConflict, retry with backoff or raise the error.",
     ),
     Behaviour.DUPLICATE_RECORDS: Explanation(
         "stream records are delivered twice",
-        "Lambda delivers each record at least once, and may repeat a batch that has succeeded.",
-        "Store the record's eventID together with the effect, under a condition, and skip those that you have seen.",
+        "Lambda delivers each record at least once, and can repeat a batch that has succeeded.",
+        "Store the record's eventID in the same write as its effect, with a condition that rejects a known eventID.",
     ),
 }
 
