@@ -73,9 +73,12 @@ def test_pytest_ends_with_the_line_of_each_mistake_of_the_code_under_test(tmp_pa
     write(tmp_path, {"shop.py": SHOP, "test_shop.py": TESTS})
     output = pytest_run(tmp_path, "--dynamodb-advice", *more)
     assert "3 passed" in output
-    assert "[read-then-write] (stock, 2 times)\n  at:   shop.py:10 in test_shop.py::test_a_sale[" in output
-    assert "  seen: GetItem at shop.py:7 found the item with sku=" in output
-    assert "\n1 finding in 38 requests\n" in output
+    assert re.search(r"^shop.py:10: advice: .* \[read-then-write\]$", output, re.MULTILINE), output
+    assert "called from shop.py:13 in sell\n" in output
+    assert "GetItem at shop.py:7 found the item with sku=" in output
+    assert all(f" test_shop.py::test_a_sale[{sku}]\n" in output for sku in ("tea", "ink"))
+    assert "\n1 finding: 0 confirmed, 1 advice\n" in output
+    assert re.search(r"the adviser examined 3 tests, 30 calls and 4 request sites\n  skipped \d+ req", output)
 
 
 def test_the_examples_get_no_wrong_advice(tmp_path):
@@ -85,9 +88,9 @@ def test_the_examples_get_no_wrong_advice(tmp_path):
         ignore=shutil.ignore_patterns("test_least_policy.py"),
     )
     output = pytest_run(folder, "-o", "trio_mode=false", "--dynamodb-advice", "-W", "ignore")
-    blamed = re.findall(r"^  at: +(\w+)\.py", output, re.MULTILINE)
+    blamed = re.findall(r"^(\w+)\.py:\d+: advice", output, re.MULTILINE)
     assert set(blamed) == {"library_faulty"}, output
-    assert f"\n{len(blamed)} findings in " in output
+    assert f"\n{len(blamed)} findings: " in output
 
 
 def test_the_command_shows_what_several_processes_have_seen():

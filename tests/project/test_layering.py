@@ -42,7 +42,8 @@ MAY_IMPORT: dict[str, set[str]] = {
     "faults": {"base", "wire", "model", "access"},
     "triggers": {"base"},
     "usage": {"base", "wire", "model", "access"},
-    "advice": {"base", "wire", "model", "expressions", "access", "usage"},
+    "findings": {"base"},
+    "advice": {"base", "wire", "model", "expressions", "access", "usage", "findings"},
     "formats": {"base", "wire", "model"},
     "s3": {"base", "wire", "world"},
     "partition": RUNTIME | PURE_ACTORS,
@@ -78,6 +79,7 @@ MAY_IMPORT: dict[str, set[str]] = {
         "gateway",
         "usage",
         "advice",
+        "findings",
         "permissions",
         "console",
         "node",
@@ -108,7 +110,7 @@ EXCEPTIONS: dict[str, set[str]] = {
     "trinamo.server.nodes.directory": {"migration"},
 }
 
-PURE = {"base", "permissions", "wire", "raft", "advice", "usage", *PURE_ACTORS}
+PURE = {"base", "permissions", "wire", "raft", "advice", "findings", "usage", *PURE_ACTORS}
 IMPURE_FILES = {"trinamo.raft.storage"}
 IMPURE_MODULES = {
     "asyncio", "multiprocessing", "os", "random", "secrets", "select", "selectors", "signal", "socket",

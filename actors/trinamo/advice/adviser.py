@@ -4,8 +4,6 @@ import math
 from collections.abc import Hashable, Iterable
 from typing import Any
 
-import attrs
-
 from trinamo.advice.distribution import HotKeys, IndexUses, unread_indexes
 from trinamo.advice.exchanges import Exchange
 from trinamo.advice.findings import FINDINGS_MAX, Finding, merged
@@ -51,7 +49,7 @@ class Adviser:
             return
         cause = finding.rule, finding.table, finding.subject, finding.sender.line
         if (known := self._findings.get(cause)) is not None:
-            self._findings[cause] = attrs.evolve(known, times=known.times + 1)
+            self._findings[cause] = known.seen_again(finding)
         elif len(self._findings) < FINDINGS_MAX:
             self._findings[cause] = finding
         else:

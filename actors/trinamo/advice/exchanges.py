@@ -12,6 +12,7 @@ from trinamo.access.batches import unprocessed_request
 from trinamo.access.operations import Trait, row_of
 from trinamo.access.schemas import TableSchema
 from trinamo.expressions.syntax import Path
+from trinamo.findings.model import Location
 from trinamo.model.tables.specs import TableAddress
 from trinamo.model.values.numbers import canonical
 
@@ -32,6 +33,8 @@ class Sender(NamedTuple):
     """False for what a test does to arrange and to assert. That gets no advice, but counts as a follow-up."""
     accepted: frozenset[str] = frozenset()
     """The rules that comments in the user's code accept."""
+    lines: tuple[Location, ...] = ()
+    """That line, followed by its callers."""
 
 
 @attrs.frozen

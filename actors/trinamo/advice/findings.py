@@ -15,6 +15,7 @@ K = TypeVar("K")
 V = TypeVar("V")
 
 FINDINGS_MAX: Final = 200
+SOURCES_MAX: Final = 500  # tests and chains of callers of one finding
 REMEMBERED_MAX: Final = 2_000  # items, pages or indexes, by each rule
 
 
@@ -91,6 +92,27 @@ class Finding:
     evidence: str
     cost: str | None = None
     times: int = 1
+    related: tuple[Sender, ...] = ()
+    """The senders of the other requests involved, such as the read before a write."""
+    later: tuple["Finding", ...] = ()
+    """Further occurrences, one for each other test or chain of callers."""
+
+    def seen_again(self, other: "Finding") -> "Finding":
+        is_new = len(self.later) < SOURCES_MAX and all(
+            each._origin != other._origin for each in (self, *self.later)
+        )
+        return attrs.evolve(self, times=self.times + 1, later=(*self.later, other) if is_new else self.later)
+
+    @property
+    def _origin(self) -> tuple[object, ...]:
+        return self.sender.test, self.sender.lines, [each.lines for each in self.related]
+
+    def _source(self) -> dict[str, Any]:
+        return {
+            "test": self.sender.test,
+            "lines": [line.tree() for line in self.sender.lines],
+            "related": [line.tree() for each in self.related for line in each.lines],
+        }
 
     @property
     def is_accepted(self) -> bool:
@@ -110,6 +132,7 @@ class Finding:
             "times": self.times,
             "line": self.sender.line or None,
             "test": self.sender.test or None,
+            "sources": [each._source() for each in (self, *self.later) if each.sender.test],
         }
 
 
@@ -121,9 +144,10 @@ def merged(findings: Iterable[dict[str, Any]]) -> list[dict[str, Any]]:
     found: dict[tuple[str, ...], dict[str, Any]] = {}
     for each in findings:
         cause = tuple(each[name] or "" for name in ("rule", "account", "region", "table", "subject", "line"))
-        found[cause] = (
-            each if cause not in found else found[cause] | {"times": found[cause]["times"] + each["times"]}
-        )
+        if (known := found.get(cause)) is not None:
+            found[cause] = known | {name: known[name] + each[name] for name in ("times", "sources")}
+        else:
+            found[cause] = each
     order = [rule.id for rule in Rule]
     return sorted(found.values(), key=lambda each: order.index(each["rule"]))
 

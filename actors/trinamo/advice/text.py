@@ -1,28 +1,41 @@
-"""Advice as text for a terminal."""
+"""Turns the adviser's JSON into the findings that reports show."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import Any
 
-from trinamo.base.text import printable
+from trinamo.findings import text
+from trinamo.findings.model import Finding, Location
+from trinamo.findings.report import Group
 
 
-def lines_of(advice: dict[str, Any]) -> Iterator[str]:
-    """Yield the lines for the result of `conclude`. Those that are not indented begin a finding, or sum up."""
-    for finding in advice["findings"]:
-        times = f", {finding['times']:,} times" if finding["times"] > 1 else ""
-        yield printable(f"{finding['title']} [{finding['rule']}] ({finding['table']}{times})")
-        where = " in ".join(filter(None, (finding["line"], finding["test"])))
-        for name, text in (
-            ("at", where),
-            ("seen", finding["evidence"]),
-            ("cost", finding["cost"]),
-            ("fix", finding["fix"]),
-        ):
-            if text:
-                yield printable(f"  {name + ':':<6}{text}")
+def findings_of(advice: Mapping[str, Any]) -> Iterator[Finding]:
+    """Yield a finding for each test and chain of callers in the result of `conclude`."""
+    for each in advice["findings"]:
+        for number, source in enumerate(each.get("sources") or [{"test": "", "lines": (), "related": ()}]):
+            yield Finding(
+                each["rule"],
+                confirmed=False,
+                title=each["title"],
+                evidence=each["evidence"],
+                fix=each["fix"],
+                lines=tuple(Location(**line) for line in source["lines"]),
+                related=tuple(Location(**line) for line in source["related"]),
+                table=each["table"],
+                cost=each["cost"] or "",
+                test=source["test"],
+                accept=f"# advice: accept {each['rule']}" if source["lines"] else "",
+                times=0 if number else each["times"],
+            )
+
+
+def lines_of(advice: Mapping[str, Any]) -> Iterator[str]:
+    """Yield the lines for the advice of a server. Those that are not indented begin a finding, or sum up."""
+    for finding in findings_of(advice):
+        yield from text.lines_of(Group((finding,)))
         yield ""
     count = len(advice["findings"])
+    found = text.counted(count, "finding") if count else "no findings"
     more = (
         f", and {advice['dropped']:,} occurrences of others that were not kept" if advice["dropped"] else ""
     )
-    yield f"{count or 'no'} finding{'' if count == 1 else 's'} in {advice['requests']:,} requests{more}"
+    yield f"{found} in {advice['requests']:,} requests{more}"

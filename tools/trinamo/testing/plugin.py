@@ -23,6 +23,7 @@ from trinamo.testing.pytest_hooks.settings import declare_settings, read_remote,
 
 if TYPE_CHECKING:
     from trinamo.client import Client
+    from trinamo.testing.pytest_hooks.findings import Finder
     from trinamo.testing.pytest_hooks.remote import RemoteRun
     from trinamo.testing.pytest_hooks.run import Run
     from trinamo.testing.senders import Calls
@@ -67,6 +68,19 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         help="End with the mistakes and the waste in the requests of the code under test.",
     )
     group.addoption(
+        "--dynamodb-sarif",
+        metavar="FILE",
+        help="Also write the findings of chaos and advice to FILE as SARIF.",
+    )
+    group.addoption(
+        "--dynamodb-baseline", metavar="FILE", help="Report only the findings that FILE does not list."
+    )
+    group.addoption(
+        "--dynamodb-update-baseline",
+        action="store_true",
+        help="Replace the baseline file with the findings of this run, and fail no test for them.",
+    )
+    group.addoption(
         "--dynamodb-usage",
         action="store_true",
         help="End with the tests that would cost most on AWS; with -v, with all.",
@@ -84,11 +98,20 @@ def pytest_configure(config: pytest.Config) -> None:
             lambda: config.stash[_RUN].shared.cluster if _RUN in config.stash else None
         )
         config.pluginmanager.register(expensive, "trinamo-usage")
+    _configure_finders(config)
+
+
+def _configure_finders(config: pytest.Config) -> None:
+    finders: list[Finder] = []
+    advice = None
     if _wants_chaos(config.option):
         from trinamo.testing.chaos.hooks import ChaosHooks
+        from trinamo.testing.chaos.summary import Summary
 
         hooks = ChaosHooks(config, _run_of(config).shared, calls_of(config))
         config.pluginmanager.register(hooks, "trinamo-chaos")
+        finders.append(summary := Summary())
+        config.pluginmanager.register(summary, "trinamo-chaos-summary")
     if getattr(config.option, "dynamodb_advice", False):
         from trinamo.testing.pytest_hooks.advice import AdviceHooks
 
@@ -99,6 +122,15 @@ def pytest_configure(config: pytest.Config) -> None:
         advice = AdviceHooks(calls_of(config))
         _run_of(config).shared.on_start.append(advice.watch)
         config.pluginmanager.register(advice, "trinamo-advice")
+        finders.append(advice)
+    for option in ("--dynamodb-sarif", "--dynamodb-baseline", "--dynamodb-update-baseline"):
+        if not finders and config.getoption(option, default=None):
+            raise pytest.UsageError(f"{option} needs --dynamodb-chaos or --dynamodb-advice")
+    if finders and not hasattr(config, "workerinput"):
+        from trinamo.testing.pytest_hooks.findings import FindingsHooks
+
+        report = FindingsHooks(config, finders, list if advice is None else advice.findings)
+        config.pluginmanager.register(report, "trinamo-findings")
 
 
 def _wants_chaos(options: object) -> bool:

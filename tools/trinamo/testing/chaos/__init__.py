@@ -7,7 +7,8 @@
     excuses    failures that are no fault of the code under test
     syntax     what the source of that code does with an answer
     waiting    the sleeps of a test, of which back-off is skipped
-    report     the text under a failure
+    report     turns what was found into findings
+    summary    what a run has examined and skipped
 
 Of its sibling packages it may import none.
 """

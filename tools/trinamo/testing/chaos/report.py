@@ -1,6 +1,7 @@
 """The text under a failure that chaos has caused, and the summary of a run."""
 
 import json
+import os
 import shlex
 import textwrap
 from collections import Counter
@@ -10,8 +11,10 @@ from typing import Any, Final
 import pytest
 
 from trinamo.base.text import printable
-from trinamo.server.layers.chaos.behaviours import EXPLANATIONS, Behaviour
+from trinamo.findings import model
+from trinamo.server.layers.chaos.behaviours import EXPLANATIONS, Behaviour, Explanation
 from trinamo.testing.chaos.search import Finding
+from trinamo.testing.locations import locations
 
 WIDTH: Final = 100
 REQUEST_LENGTH_MAX: Final = 260
@@ -30,6 +33,44 @@ REASONS: Final = {
     "not repeatable": "fail at times without chaos when they run again, so nothing is blamed",
 }
 """Why tests have no verdict."""
+
+
+def finding_of_test(found: Finding, item: pytest.Item, seed: int | None) -> model.Finding:
+    """Return the finding of a test that has failed when it ran again."""
+    behaviour, disturbance = found.behaviour, found.disturbance
+    sent, missed = disturbance.sent, disturbance.missed
+    only = f"{behaviour}:{found.run.trial.numbers[disturbance.plan]}"
+    return _finding(
+        str(behaviour),
+        EXPLANATIONS[behaviour],
+        confirmed=True,
+        evidence=f"The test failed after this disturbance: {disturbance.text}",
+        lines=locations(found.lines),
+        related=() if missed is None else locations(missed.place.lines),
+        request="" if sent is None else _request(sent.call.operation, sent.call.parameters),
+        test=item.nodeid,
+        repeat=f"{_command(item)} --dynamodb-chaos-only={only} --dynamodb-seed={seed}",
+    )
+
+
+def failure_text(found: Finding) -> str:
+    return "\n\n".join(each.longreprtext for each in found.run.outcome.reports if each.failed)
+
+
+def _finding(kind: str, explanation: Explanation, **fields: Any) -> model.Finding:
+    return model.Finding(
+        kind,
+        title=f"The outcome is wrong when {explanation.event}",
+        why=explanation.why,
+        fix=explanation.fix,
+        accept=f"# chaos: accept {kind}",
+        **fields,
+    )
+
+
+def _command(item: pytest.Item) -> str:
+    path = os.path.relpath(item.path, item.config.invocation_params.dir)
+    return "pytest " + shlex.quote(f"{path}::{item.nodeid.partition('::')[2]}")
 
 
 def explain(finding: Finding, test: str, seed: int | None) -> None:
@@ -64,7 +105,7 @@ def _lines(finding: Finding, test: str, seed: int | None) -> Iterator[str]:
     if (missed := disturbance.missed) is not None:
         yield _row("missed", f"{missed.call.operation} at {', from '.join(map(str, missed.place.lines))}")
     yield _row("why", explanation.why)
-    yield _row("mend", explanation.mend)
+    yield _row("fix", explanation.fix)
     option = f"--dynamodb-chaos-only={behaviour}:{finding.run.trial.numbers[disturbance.plan]}"
     yield f"repeat    pytest {shlex.quote(test)} {option} --dynamodb-seed={seed}"
     yield f'accept    @pytest.mark.dynamodb_chaos(accept=["{behaviour}"]) on the test,'

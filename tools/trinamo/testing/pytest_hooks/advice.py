@@ -1,5 +1,7 @@
-"""`pytest --dynamodb-advice`: shows the requests of the code under test to the adviser, and ends the run with its findings."""
+"""`pytest --dynamodb-advice`: shows the requests of the code under test to the adviser."""
 
+from collections import Counter
+from collections.abc import Iterator
 from types import FrameType
 from typing import TYPE_CHECKING, Any, Final
 
@@ -7,10 +9,14 @@ import pytest
 
 from trinamo.advice.adviser import conclude
 from trinamo.advice.exchanges import Sender
-from trinamo.advice.text import lines_of
+from trinamo.advice.findings import FINDINGS_MAX
+from trinamo.advice.text import findings_of
+from trinamo.findings.model import Finding
+from trinamo.findings.text import counted
 from trinamo.gateway.http.protocol import ApiRequest
 from trinamo.server.layers.advice.watcher import Watcher
 from trinamo.server.layers.chain import Place
+from trinamo.testing.locations import locations
 from trinamo.testing.senders import Calls
 from trinamo.usage.prices import PRICES
 
@@ -24,6 +30,8 @@ _RULES: Final = {"lost_answer": "applied-twice"}  # who accepts a behaviour of c
 class AdviceHooks:
     """One adviser sees all tests of a process, also if their cluster is started again in another mode."""
 
+    name = "advice"
+
     def __init__(self, calls: Calls) -> None:
         self._calls = calls
         self._watcher: Watcher | None = None
@@ -31,6 +39,9 @@ class AdviceHooks:
         self._test = ""
         self._entry: FrameType | None = None
         self._entries = 0
+        self._counts: Counter[str] = Counter()
+        self._tests: set[str] = set()
+        self._sites: set[str] = set()
 
     def watch(self, cluster: "Cluster") -> None:
         watcher = Watcher(cluster.layers.engine, cluster.clock, PRICES, self._find_sender)
@@ -44,13 +55,20 @@ class AdviceHooks:
             return None
         call = self._calls.find(request.operation, request.parameters)
         if call is None:  # from another process, or an SDK that is not patched
+            self._counts["unknown"] += 1
+            self._tests.add(self._test)
             return Sender(test=self._test)
         if not call.stack.under_test:
+            self._counts["of tests"] += 1
             return Sender(test=self._test, judged=False)
         if call.stack.entry is not self._entry:  # a number, since frames would keep the test's objects alive
             self._entry, self._entries = call.stack.entry, self._entries + 1
+            self._counts["calls"] += 1
+        self._tests.add(self._test)
+        self._sites.add(str(call.stack.lines[0]))
         accepted = {_RULES.get(name, name) for line in call.stack.lines for name in line.accepted}
-        return Sender(str(call.stack.lines[0]), self._test, self._entries, accepted=frozenset(accepted))
+        lines = locations(call.stack.lines)
+        return Sender(str(lines[0]), self._test, self._entries, accepted=frozenset(accepted), lines=lines)
 
     def pytest_runtest_logstart(self, nodeid: str) -> None:
         self._test, self._entry = nodeid, None
@@ -60,13 +78,33 @@ class AdviceHooks:
 
     def pytest_sessionfinish(self, session: pytest.Session) -> None:
         if (output := getattr(session.config, "workeroutput", None)) is not None:
-            output[_OUTPUT] = self._observations()
+            output[_OUTPUT] = self._observations(), dict(self._counts), list(self._tests), list(self._sites)
 
     @pytest.hookimpl(optionalhook=True)
     def pytest_testnodedown(self, node: Any) -> None:
-        self._of_workers += getattr(node, "workeroutput", {}).get(_OUTPUT, ())
+        if (output := getattr(node, "workeroutput", {}).get(_OUTPUT)) is not None:
+            observations, counts, tests, sites = output
+            self._of_workers += observations
+            self._counts.update(counts)
+            self._tests.update(tests)
+            self._sites.update(sites)
 
-    def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter) -> None:
-        terminalreporter.section("DynamoDB advice")
-        for line in lines_of(conclude(self._observations(), PRICES)):
-            terminalreporter.write_line(line, bold=not line.startswith(" "))
+    def findings(self) -> Iterator[Finding]:
+        return findings_of(conclude(self._observations(), PRICES))
+
+    @property
+    def tests(self) -> int:
+        return len(self._tests)
+
+    def summary(self) -> Iterator[str]:
+        counts = self._counts
+        yield (
+            f"the adviser examined {counted(self.tests, 'test')}, {counted(counts['calls'], 'call')} and"
+            f" {counted(len(self._sites), 'request site')}"
+        )
+        if counts["of tests"]:
+            yield f"  skipped {counted(counts['of tests'], 'request')}: sent by test code or fixtures"
+        if counts["unknown"]:
+            yield f"  found no line of code for {counted(counts['unknown'], 'request')}: sent by another process or SDK"
+        if dropped := sum(each["dropped"] for each in self._observations()):
+            yield f"  dropped {counted(dropped, 'occurrence')}: the limit of {FINDINGS_MAX} findings was reached"

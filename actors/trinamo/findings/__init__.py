@@ -1,0 +1,10 @@
+"""What chaos and the adviser have found, in one form for terminals, JSON and SARIF (docs/chaos.md).
+
+    model      a finding, and its JSON
+    report     groups findings by line of code, and sets aside those of a baseline
+    baseline   identifies a finding without its line number
+    text       the report for a terminal
+    sarif      the report for code scanning tools
+
+It may import `base`.
+"""

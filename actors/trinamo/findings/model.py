@@ -1,0 +1,89 @@
+"""A finding: one observation of a bug or a risk. It holds only plain data, so it can pass between processes as JSON."""
+
+from collections.abc import Mapping
+from typing import Any, Self
+
+import attrs
+
+
+@attrs.frozen
+class Location:
+    """A line of the user's project. `path` is relative to the project's root, if the file is inside it."""
+
+    path: str
+    line: int
+    function: str = ""
+    code: str = ""
+    in_test: bool = False
+    occurrence: int = 0
+    """How many earlier lines of the function have the same code."""
+
+    def __str__(self) -> str:
+        return f"{self.path}:{self.line}"
+
+    def tree(self) -> dict[str, Any]:
+        return attrs.asdict(self)
+
+
+@attrs.frozen
+class Step:
+    """What one of the two callers in a race did. `caller` is "A" or "B"."""
+
+    caller: str
+    text: str
+    location: Location | None = None
+
+
+@attrs.frozen
+class Finding:
+    """`kind` names a behavior of chaos or a rule of the adviser."""
+
+    kind: str
+    confirmed: bool
+    """Whether a run has shown a wrong outcome. Other findings are advice, which never fails a test."""
+    title: str
+    evidence: str
+    fix: str
+    why: str = ""
+    lines: tuple[Location, ...] = ()
+    """The line to fix, followed by its callers. It is empty if the sender of the request is unknown."""
+    related: tuple[Location, ...] = ()
+    """Other lines that are involved, such as the read before a write."""
+    request: str = ""
+    steps: tuple[Step, ...] = ()
+    expected: tuple[str, ...] = ()
+    """The results and items without the disturbance. `actual` has those with it."""
+    actual: tuple[str, ...] = ()
+    table: str = ""
+    cost: str = ""
+    test: str = ""
+    repeat: str = ""
+    """A command that shows the finding again."""
+    accept: str = ""
+    """A comment that hides the finding."""
+    times: int = 1
+
+    @property
+    def place(self) -> str:
+        """Findings with the same place are reported as one."""
+        return str(self.lines[0]) if self.lines else f"{self.kind} {self.table} {self.evidence}"
+
+    def tree(self) -> dict[str, Any]:
+        return {
+            name: list(value) if isinstance(value, tuple) else value
+            for name, value in attrs.asdict(self).items()
+        }
+
+    @classmethod
+    def of(cls, tree: Mapping[str, Any]) -> Self:
+        """Read the result of `tree`."""
+        fields = dict(tree)
+        for name in ("lines", "related"):
+            fields[name] = tuple(Location(**each) for each in tree[name])
+        for name in ("expected", "actual"):
+            fields[name] = tuple(tree[name])
+        fields["steps"] = tuple(
+            Step(each["caller"], each["text"], each["location"] and Location(**each["location"]))
+            for each in tree["steps"]
+        )
+        return cls(**fields)

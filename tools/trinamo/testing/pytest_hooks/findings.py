@@ -1,0 +1,170 @@
+"""The one report of `--dynamodb-chaos` and `--dynamodb-advice`: failed tests, the terminal, SARIF and the baseline.
+
+A test with findings arrives as passed. Only the main process decides which tests fail, because the workers of
+pytest-xdist do not know each other's findings.
+"""
+
+import json
+import os
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from pathlib import Path
+from typing import Any, NamedTuple, Protocol
+
+import pytest
+
+from trinamo.base.text import decode_text
+from trinamo.findings.baseline import Baseline
+from trinamo.findings.model import Finding
+from trinamo.findings.report import Group, Report
+from trinamo.findings.sarif import sarif_of
+from trinamo.findings.text import counted, headline, lines_of, totals
+
+
+class Finder(Protocol):
+    """Chaos or the adviser."""
+
+    name: str
+
+    @property
+    def tests(self) -> int:
+        """The number of tests that it has examined."""
+
+    def summary(self) -> Iterable[str]: ...
+
+
+class _Crash(NamedTuple):
+    """The line that pytest shows in its short summary, and with `--tb=line`."""
+
+    message: str
+
+    def __str__(self) -> str:
+        return self.message
+
+
+class _Failure:
+    """The `longrepr` of a test that fails for its findings. JUnit files get the full text; the terminal has it in the report."""
+
+    def __init__(self, findings: Sequence[Finding], traceback: str) -> None:
+        self._findings = findings
+        self._traceback = traceback
+        self.reprcrash = _Crash("; ".join(f"{each.kind} at {each.place}" for each in findings))
+
+    def __str__(self) -> str:
+        return "\n\n".join(filter(None, [self._traceback, *map(_text, self._findings)]))
+
+    def toterminal(self, writer: Any) -> None:
+        if self._traceback:
+            writer.line(f"{self._traceback}\n")
+        for finding in self._findings:
+            writer.line(headline(finding), red=True)
+        writer.line('This test passes without chaos. The details are under "DynamoDB chaos" below.')
+
+
+class FindingsHooks:
+    """`advice` returns the adviser's findings at the end of the run. Raises `pytest.UsageError`."""
+
+    def __init__(
+        self, config: pytest.Config, finders: Sequence[Finder], advice: Callable[[], Iterable[Finding]]
+    ) -> None:
+        self._finders = finders
+        self._advice = advice
+        self._root = config.rootpath
+        self._sarif = _path(config, "--dynamodb-sarif")
+        self._baseline = _path(config, "--dynamodb-baseline")
+        self._updates = config.getoption("--dynamodb-update-baseline")
+        if self._updates and self._baseline is None:
+            raise pytest.UsageError("--dynamodb-update-baseline needs --dynamodb-baseline=FILE")
+        self._report = Report(None if self._baseline is None else _read(self._baseline, self._updates))
+        self._problems: list[str] = []
+        self._notices: list[str] = []
+        self._is_concluded = False
+
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
+        note = getattr(report, "dynamodb_chaos", {})
+        found = [Finding.of(each) for each in note.get("findings", ())]
+        new = [each for each in found if self._report.add(each)]
+        if new and not self._updates and not report.failed:
+            failure: Any = _Failure(new, note.get("failure", ""))
+            report.outcome, report.longrepr = "failed", failure
+
+    def pytest_sessionfinish(self, session: pytest.Session) -> None:
+        if any(session.config.getoption(name, False) for name in ("collectonly", "setuponly")):
+            return
+        self._is_concluded = True
+        for finding in self._advice():
+            self._report.add(finding)
+        self._problems += (
+            f"--dynamodb-{each.name} examined no test, so this run fails"
+            for each in self._finders
+            if not each.tests
+        )
+        is_complete = session.exitstatus == pytest.ExitCode.OK and not self._problems
+        if self._sarif is not None:
+            sarif = sarif_of(self._report, self._root, problem="; ".join(self._problems))
+            self._write(self._sarif, json.dumps(sarif, indent=2) + "\n", "the SARIF report")
+        if self._baseline is not None and self._updates:
+            if is_complete:
+                self._write(self._baseline, self._report.as_baseline().dump(), "the baseline")
+            else:
+                self._problems.append("the baseline was not updated, because the run has failed")
+        if self._problems and session.exitstatus == pytest.ExitCode.OK:
+            session.exitstatus = pytest.ExitCode.TESTS_FAILED
+
+    def _write(self, path: Path, text: str, what: str) -> None:
+        try:
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.write_text(text, encoding="utf-8")
+        except OSError as error:
+            self._problems.append(f"cannot write {what} to {path}: {error.strerror}")
+        else:
+            self._notices.append(f"wrote {what} to {path}")
+
+    def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter) -> None:
+        if not self._is_concluded:
+            return
+        groups = self._report.new()
+        is_red = bool(self._problems) or any(each.first.confirmed for each in groups)
+        terminalreporter.section(f"DynamoDB {self._finders[0].name}", red=is_red)
+        for group in groups:
+            title, *rest = lines_of(group)
+            terminalreporter.line(title, bold=True, red=group.first.confirmed)
+            terminalreporter.line("\n".join([*rest, ""]))
+        for line in self._summary(groups):
+            terminalreporter.line(line)
+        for problem in self._problems:
+            terminalreporter.line(f"error: {problem}", red=True, bold=True)
+
+    def _summary(self, groups: list[Group]) -> Iterator[str]:
+        known = self._report.known()
+        yield totals(groups) + (f"; the baseline hides {counted(len(known), 'finding')}" if known else "")
+        for finder in self._finders:
+            yield from finder.summary()
+        yield from self._notices
+
+
+def _text(finding: Finding) -> str:
+    return "\n".join(lines_of(Group((finding,))))
+
+
+def _path(config: pytest.Config, option: str) -> Path | None:
+    """A test may change the working directory, so the path is made absolute now."""
+    given = config.getoption(option)
+    path = None if given is None else config.invocation_params.dir / os.path.expanduser(given)
+    if path is not None and path.is_dir():
+        raise pytest.UsageError(f"{option} takes a file, but {path} is a directory")
+    return path
+
+
+def _read(path: Path, may_be_missing: bool) -> Baseline:
+    try:
+        return Baseline.parse(decode_text(path.read_bytes()))
+    except FileNotFoundError:
+        if may_be_missing:
+            return Baseline()
+        cause = "the file does not exist; create it with --dynamodb-update-baseline"
+    except OSError as error:
+        cause = str(error.strerror)
+    except ValueError as error:
+        cause = str(error)
+    raise pytest.UsageError(f"--dynamodb-baseline: {path}: {cause}")
