@@ -123,9 +123,10 @@ def _configure_finders(config: pytest.Config) -> None:
         _run_of(config).shared.on_start.append(advice.watch)
         config.pluginmanager.register(advice, "trinamo-advice")
         finders.append(advice)
-    for option in ("--dynamodb-sarif", "--dynamodb-baseline", "--dynamodb-update-baseline"):
-        if not finders and config.getoption(option, default=None):
-            raise pytest.UsageError(f"{option} needs --dynamodb-chaos or --dynamodb-advice")
+    for name in ("sarif", "baseline", "update-baseline"):
+        given = getattr(config.option, f"dynamodb_{name.replace('-', '_')}", None)
+        if not finders and (given is True or isinstance(given, str)):
+            raise pytest.UsageError(f"--dynamodb-{name} needs --dynamodb-chaos or --dynamodb-advice")
     if finders and not hasattr(config, "workerinput"):
         from trinamo.testing.pytest_hooks.findings import FindingsHooks
 
