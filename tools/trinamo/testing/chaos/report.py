@@ -13,8 +13,10 @@ import pytest
 from trinamo.base.text import printable
 from trinamo.findings import model
 from trinamo.server.layers.chaos.behaviours import EXPLANATIONS, Behaviour, Explanation
+from trinamo.testing.chaos import discoveries
+from trinamo.testing.chaos.discoveries import Discovery
 from trinamo.testing.chaos.search import Finding
-from trinamo.testing.locations import locations
+from trinamo.testing.locations import location, locations
 
 WIDTH: Final = 100
 REQUEST_LENGTH_MAX: Final = 260
@@ -33,6 +35,36 @@ REASONS: Final = {
     "not repeatable": "fail at times without chaos when they run again, so nothing is blamed",
 }
 """Why tests have no verdict."""
+
+
+def finding_of(found: Discovery, test: str) -> model.Finding:
+    """Return the finding of a repeated call."""
+    explanations: Mapping[Any, Explanation] = {**EXPLANATIONS, **discoveries.EXPLANATIONS}
+    first_lines = {step.caller: step.line for step in reversed(found.steps) if step.line is not None}
+    is_one_call = (
+        len(set(first_lines.values())) <= 1
+    )  # otherwise the second caller may come from another test
+    return _finding(
+        str(found.kind),
+        explanations[found.kind],
+        confirmed=found.confirmed,
+        evidence=found.text,
+        lines=locations(found.lines),
+        related=locations(found.related),
+        request="" if found.request is None else _request(*found.request),
+        steps=tuple(
+            model.Step(
+                step.caller,
+                f"{step.operation} {step.text}".strip(),
+                location(step.line) if step.line else None,
+            )
+            for step in found.steps
+        ),
+        expected=found.expected,
+        actual=found.actual,
+        test=test,
+        repeat=shlex.join(["pytest", *[test] * is_one_call, f"--dynamodb-chaos-only={found.kind}"]),
+    )
 
 
 def finding_of_test(found: Finding, item: pytest.Item, seed: int | None) -> model.Finding:
@@ -57,10 +89,11 @@ def failure_text(found: Finding) -> str:
     return "\n\n".join(each.longreprtext for each in found.run.outcome.reports if each.failed)
 
 
-def _finding(kind: str, explanation: Explanation, **fields: Any) -> model.Finding:
+def _finding(kind: str, explanation: Explanation, *, confirmed: bool, **fields: Any) -> model.Finding:
     return model.Finding(
         kind,
-        title=f"The outcome is wrong when {explanation.event}",
+        confirmed,
+        title=f"The outcome {'is' if confirmed else 'may be'} wrong when {explanation.event}",
         why=explanation.why,
         fix=explanation.fix,
         accept=f"# chaos: accept {kind}",

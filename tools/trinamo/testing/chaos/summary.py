@@ -8,6 +8,7 @@ import pytest
 
 from trinamo.base.text import printable
 from trinamo.findings.text import LISTED_MAX, counted
+from trinamo.testing.chaos.discoveries import SKIPS
 
 REASONS: Final = {
     "exempt": "exempt by a marker",
@@ -17,6 +18,8 @@ REASONS: Final = {
     "shared data": "the test uses the data of other tests",
     "repeats itself": "Hypothesis or the flaky marker repeats the test",
     "not repeatable": "the test can fail without chaos when it runs again",
+    "calls skipped": "none of the test's calls could be repeated",
+    "stopped": "the run stopped early",
     "failed": "the test fails without chaos",
     "no DynamoDB": "no request reached Trinamo",
 }
@@ -71,4 +74,4 @@ class Summary:
             if reason == "not repeatable":
                 yield from (f"    {printable(test)}" for test in tests[:LISTED_MAX])
         for reason, calls in sorted(self._skipped_calls.items()):
-            yield f"  did not repeat {counted(calls, 'call')}: {reason}"
+            yield f"  did not repeat {counted(calls, 'call')}: such calls {SKIPS.get(reason, reason)}"
