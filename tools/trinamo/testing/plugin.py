@@ -1,5 +1,6 @@
 """The pytest plugin: fixtures that need no import, a mark, settings and an option.
 
+    pytest --trinamo                                             # a suite for moto runs on the cluster
     def test_orders(dynamodb_url): ...                           # boto3's requests reach the cluster
     async def test_orders(dynamodb): ...                         # a trinamo.client, on Trio or asyncio
     def test_retries(dynamodb_cluster, dynamodb_faults): ...
@@ -19,7 +20,12 @@ import pytest
 
 from trinamo.testing.pytest_hooks.detection import FIXTURES, Project
 from trinamo.testing.pytest_hooks.marks import CHAOS_MARK, MARK, has_own_mark, uses_cluster
-from trinamo.testing.pytest_hooks.settings import declare_settings, read_remote, read_settings
+from trinamo.testing.pytest_hooks.settings import (
+    asks_for_switch,
+    declare_settings,
+    read_remote,
+    read_settings,
+)
 
 if TYPE_CHECKING:
     from trinamo.client import Client
@@ -36,6 +42,11 @@ _CALLS = pytest.StashKey["Calls"]()
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     group = parser.getgroup("dynamodb", "trinamo")
+    group.addoption(
+        "--trinamo",
+        action="store_true",
+        help="Send the DynamoDB requests of all tests to Trinamo. moto's mocks stay in place for the other services.",
+    )
     group.addoption("--dynamodb-seed", type=int, help="The seed of the clusters' random numbers.")
     group.addoption(
         "--dynamodb-chaos",
@@ -91,6 +102,8 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line("markers", MARK)
     config.addinivalue_line("markers", CHAOS_MARK)
+    if asks_for_switch(config):  # a plugin that conftest.py loads has missed the first hook
+        _switch(config)
     if config.getoption("--dynamodb-usage", default=False):
         from trinamo.testing.pytest_hooks.expensive_tests import ExpensiveTests
 
@@ -139,6 +152,23 @@ def _wants_chaos(options: object) -> bool:
     return getattr(options, "dynamodb_chaos", None) is True or isinstance(only, str)
 
 
+def _examines_requests(options: object) -> bool:
+    """Whether an option is given that finds nothing unless requests reach the cluster."""
+    return _wants_chaos(options) or any(
+        getattr(options, f"dynamodb_{name}", None) is True for name in ("advice", "usage")
+    )
+
+
+def _switch(config: pytest.Config) -> None:
+    if not config.pluginmanager.has_plugin("trinamo-switch"):
+        from trinamo.testing.switch.hooks import SwitchHooks
+
+        has_nodes = read_settings(config).endpoint is None and read_remote(config) is None
+        hooks = SwitchHooks(config, _run_of(config).shared, has_nodes=has_nodes)
+        config.add_cleanup(hooks.close)
+        config.pluginmanager.register(hooks, "trinamo-switch")
+
+
 def calls_of(config: pytest.Config) -> "Calls":
     """Return what knows the senders of this run's requests."""
     if _CALLS not in config.stash:
@@ -158,13 +188,18 @@ def pytest_load_initial_conftests(early_config: pytest.Config) -> None:
     project = Project(root, _places(config), config.getini("python_files"), config.getini("norecursedirs"))
     plugins = [each for each in config.pluginmanager.get_plugins() if each is not sys.modules[__name__]]
     others = {name for name in FIXTURES for plugin in plugins if name in getattr(plugin, "__dict__", ())}
-    if (
+    uses_trinamo = (
         read_settings(config).given
-        or read_remote(config) is not None
         or not FIXTURES.difference(others).isdisjoint(config.getini("usefixtures"))
         or project.uses_trinamo(has_own_mark=has_own_mark(config), other_fixtures=others)
-    ):
-        _run_of(config, project)
+    )
+    switches = asks_for_switch(config) or (
+        not uses_trinamo and _examines_requests(config.known_args_namespace)
+    )
+    if uses_trinamo or switches or read_remote(config) is not None:
+        _run_of(config, project, only_moto=switches and not uses_trinamo)
+    if switches:
+        _switch(config)
     if _wants_chaos(config.known_args_namespace):
         calls_of(config)  # it must see who makes a client
 
@@ -193,14 +228,14 @@ def pytest_collection_finish(session: pytest.Session) -> None:
         _run_of(config)
 
 
-def _run_of(config: pytest.Config, project: Project | None = None) -> "Run":
+def _run_of(config: pytest.Config, project: Project | None = None, *, only_moto: bool = False) -> "Run":
     if _RUN not in config.stash:
         from trinamo.testing.pytest_hooks.run import Run
         from trinamo.testing.routing.patches import CannotRoute
 
         remote = _remote_run(config)  # before the run changes the environment
         try:
-            run = config.stash[_RUN] = Run(read_settings(config), project)
+            run = config.stash[_RUN] = Run(read_settings(config), project, only_moto=only_moto)
         except CannotRoute as error:
             raise pytest.UsageError(str(error)) from None
         config.add_cleanup(run.close)

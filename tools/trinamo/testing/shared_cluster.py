@@ -49,7 +49,9 @@ class SharedCluster:
         self.on_start: list[Callable[[Cluster], None]] = []
         """Are called in the thread of each cluster that starts, for example to add layers."""
         self.fresh_blocks = 0
-        """Counts the blocks that began with fresh data."""
+        """Counts the blocks that began with fresh data, and with `--trinamo` the resets of moto."""
+        self.outer_mock_has_data: Callable[[], bool] = bool
+        """Whether a block would begin inside a mock of moto, whose data it must keep."""
         self.remote: Callable[[], dict[str, Any]] = dict
         """Returns the fields of `Config` that name another endpoint."""
         self._lock = threading.RLock()
@@ -69,7 +71,7 @@ class SharedCluster:
         self._in_thread: ThreadCluster | None = None
         self._kind = defaults.kind(Kind())
         self._baselines: list[_Baseline] = []
-        self._blocks = 0
+        self._blocks = self._called_on_start = 0
         self._faults_ended = False
         self._guards_variables = False
 
@@ -80,6 +82,7 @@ class SharedCluster:
         global _current
         if _current is self:
             _current = None
+        self._cluster = self._in_thread = None
         self._resources.close()
 
     def stop(self) -> None:
@@ -103,12 +106,13 @@ class SharedCluster:
         self._variables.close()
         if not self._guards_variables:
             return
-        if for_test and "moto" in sys.modules:  # it answers only what is addressed to AWS
+        takes_all = self.router.takes_all is not None
+        if for_test and not takes_all and "moto" in sys.modules:  # it answers only what is addressed to AWS
             return
         names = [
             name
             for name, streams in zip(environment.ENDPOINTS, (False, True), strict=True)
-            if self.router.chosen_endpoint(streams=streams) is None
+            if takes_all or self.router.chosen_endpoint(streams=streams) is None
         ]
         self._variables.enter_context(environment.changed(environment.endpoint_variables(self.url, names)))
 
@@ -145,7 +149,7 @@ class SharedCluster:
             return self._in_thread  # without the lock: a reset may wait for the trigger that sends this
         with self._lock:
             before, self.before_request = self.before_request, None
-            if before is not None and not self._blocks:
+            if before is not None and not self._shares_data:
                 before()
             if self._cluster is None:
                 self._renewed(self.defaults)
@@ -166,7 +170,7 @@ class SharedCluster:
             finally:
                 with self._lock:
                     self._blocks -= 1
-                    if not self._blocks and not self._faults_ended:
+                    if not self._blocks and not self._faults_ended and cluster is self._cluster:
                         end_faults(cluster)
 
     def end_faults_early(self, cluster: "BlockingCluster") -> None:
@@ -182,6 +186,14 @@ class SharedCluster:
     @property
     def in_block(self) -> bool:
         return self._blocks > 0
+
+    @property
+    def has_baseline(self) -> bool:
+        return bool(self._baselines)
+
+    @property
+    def _shares_data(self) -> bool:
+        return self.in_block or self.outer_mock_has_data()
 
     @property
     def is_nested(self) -> bool:
@@ -200,7 +212,7 @@ class SharedCluster:
         finally:
             with self._lock:
                 self._baselines.remove(baseline)
-                if baseline.snapshot is not None:
+                if baseline.snapshot is not None and cluster is self._cluster:
                     cluster.remove_snapshot(baseline.snapshot)
 
     def reset(self, options: Options) -> None:
@@ -208,8 +220,13 @@ class SharedCluster:
         with self._lock:
             self._load(self._renewed(options._replace(**self._kind._asdict())), options)
 
+    def renew(self, options: Options) -> None:
+        """Return to the latest baseline, or else to an empty cluster with `options`. Raises `WrongOptions`."""
+        with self._lock:
+            self._renewed(options._replace(**self._kind._asdict()) if self._baselines else options)
+
     def _prepared(self, options: Options, *, reset: bool) -> "BlockingCluster":
-        if self._cluster is None or (reset and not self._blocks):
+        if self._cluster is None or (reset and not self._shares_data):
             cluster = self._renewed(options)
             self.fresh_blocks += 1
         else:
@@ -274,7 +291,7 @@ class SharedCluster:
             from trinamo.base.collector import importing
 
             with importing():
-                from trinamo.testing.threaded import call_with_cluster, cluster_in_thread
+                from trinamo.testing.threaded import cluster_in_thread
 
             cluster = self._in_thread = self._running.enter_context(
                 cluster_in_thread(
@@ -287,10 +304,19 @@ class SharedCluster:
                     _settings=kind.settings() | remote,
                 )
             )
-            for prepare in self.on_start:
-                call_with_cluster(cluster, prepare)
+            self._called_on_start = 0
+            self.call_on_start()
         self._cluster, self._kind = cluster, kind
         return cluster
+
+    def call_on_start(self) -> None:
+        """Call those of `on_start` that the running cluster has missed. A request at import starts it before they are added."""
+        if self._in_thread is not None:
+            from trinamo.testing.threaded import call_with_cluster
+
+            for prepare in self.on_start[self._called_on_start :]:
+                call_with_cluster(self._in_thread, prepare)
+            self._called_on_start = len(self.on_start)
 
     def _load(self, cluster: "BlockingCluster", options: Options) -> None:
         """Create the tables of `options`, and then those of the settings: the first table of a name counts."""

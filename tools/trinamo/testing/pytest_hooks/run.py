@@ -43,9 +43,14 @@ _Routing = Literal["always", "last", "never"]
 
 
 class Run:
-    """`project` is given if none of its modules has been imported yet."""
+    """`project` is given if none of its modules has been imported yet.
 
-    def __init__(self, settings: ProjectSettings, project: Project | None) -> None:
+    With `only_moto`, no test is known to use Trinamo. Such a project sets the credentials and the Region that it needs itself.
+    """
+
+    def __init__(
+        self, settings: ProjectSettings, project: Project | None, *, only_moto: bool = False
+    ) -> None:
         self._settings = settings
         self._resources = ExitStack()
         self.shared = shared_cluster(settings.defaults, settings.endpoint)
@@ -56,7 +61,7 @@ class Run:
         self._dotenv = {} if project is None else project.dotenv_variables()
         missing = environment.missing_credentials(self.shared.key)
         missing |= environment.missing_region(self._defaults | self._dotenv)
-        self._resources.enter_context(environment.changed(missing))
+        self._resources.enter_context(environment.changed({} if only_moto else missing))
         self._guard()
         self._routing = self._resources.enter_context(ExitStack())
         self._routes = False

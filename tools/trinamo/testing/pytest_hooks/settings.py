@@ -43,6 +43,18 @@ def declare_settings(parser: pytest.Parser) -> None:
         parser.addini(name, text, type="linelist")
     for name, text in _STRINGS.items():
         parser.addini(name, text)
+    parser.addini("trinamo", "Run as with --trinamo.", type="bool", default=False)
+
+
+def asks_for_switch(config: pytest.Config) -> bool:
+    """Whether `--trinamo` or its setting is given. Works before the command line is parsed in full."""
+    try:
+        setting = config.getini("trinamo")
+    except (TypeError, ValueError):
+        raise pytest.UsageError("the setting trinamo is true or false") from None
+    return bool(
+        setting or config.getoption("trinamo", None) or getattr(config.known_args_namespace, "trinamo", None)
+    )
 
 
 def read_settings(config: pytest.Config) -> ProjectSettings:

@@ -49,6 +49,7 @@ def _patch_libraries() -> None:
     _patch("botocore.client", lambda module: _route_requests(module.BaseClient))
     _patch("aiobotocore.client", lambda module: _route_requests(module.AioBaseClient))
     _patch("botocore.configprovider", _name_endpoints)
+    _patch("botocore.serialize", _correct_tables)
     _patch("botocore.utils", _skip_instance_metadata)
 
 
@@ -79,6 +80,22 @@ def _route_requests(client_class: Any) -> None:
     client_class._make_request = make_request
 
 
+def _correct_tables(module: Any) -> None:
+    """The serializer comes after botocore's validation, and before anything that reads the body of a request."""
+    original = module.JSONSerializer.serialize_to_request
+
+    @functools.wraps(original)
+    def serialize_to_request(serializer: Any, parameters: Any, operation_model: Any) -> Any:
+        creates = (
+            operation_model.name == "CreateTable" and operation_model.service_model.service_name == "dynamodb"
+        )
+        if creates and _router is not None and _router.correct_table is not None:
+            parameters = _router.correct_table(parameters)
+        return original(serializer, parameters, operation_model)
+
+    module.JSONSerializer.serialize_to_request = serialize_to_request
+
+
 def _name_endpoints(module: Any) -> None:
     provider_class = getattr(module, "ConfiguredEndpointProvider", None)
     if provider_class is None:  # botocore before 1.31
@@ -101,7 +118,7 @@ def _skip_instance_metadata(module: Any) -> None:
 
     @functools.wraps(original)
     def assert_enabled(fetcher: Any) -> None:
-        if _router is not None and _router.users and environment.missing_credentials():
+        if _router is not None and _router.is_routing and environment.missing_credentials():
             raise fetcher._RETRIES_EXCEEDED_ERROR_CLS()
         original(fetcher)
 

@@ -8,13 +8,14 @@
 | AWS, because nobody chose an endpoint      | the cluster                 | with the guard: moto, or nowhere        |
 
 A variable or a profile that names DynamoDB on AWS is no choice of the project: it may be left in a developer's shell.
+With `--trinamo` the first column always holds. Outside tests that use Trinamo themselves, clients keep their own endpoints then.
 """
 
 import functools
 import os
 import re
 import sys
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 from urllib.parse import urlsplit
@@ -43,6 +44,12 @@ class SdkRouter:
         """Whether the cluster also answers what the guard would refuse."""
         self.yields_to_moto = False
         """Whether moto gets the clients that are made under its mock, unless the cluster has a further user."""
+        self.takes_all: Callable[[str], None] | None = None
+        """With `--trinamo`: is called with the client's endpoint before each request that is routed."""
+        self.correct_table: Callable[[Mapping[str, Any]], Mapping[str, Any]] | None = None
+        """Returns the parameters to send in place of those of a CreateTable call."""
+        self.replaced_ports: set[int] = set()
+        """Those of moto's servers in this process, whose DynamoDB the cluster replaces."""
         self.kept: Collection[str] = ()
         """The endpoints whose requests are never routed."""
         self.account: str | None = None
@@ -51,13 +58,17 @@ class SdkRouter:
         self._in_process = in_process
         self._configured = {value.rstrip("/") for value in os.environ.values() if value.startswith("http")}
 
+    @property
+    def is_routing(self) -> bool:
+        return self.users > 0 or self.takes_all is not None
+
     def route(self, client: Any, request: dict[str, Any]) -> Any:
         """Change the URL of a request if necessary, and return the client that is to send it."""
         from trinamo.testing.routing import transports
 
         endpoint = client.meta.endpoint_url.rstrip("/")
         streams = client.meta.service_model.service_name != "dynamodb"
-        if self.users and not (self._leaves_to_moto() and not _has_chosen_endpoint(client)):
+        if self.is_routing and not (self._leaves_to_moto() and not _has_chosen_endpoint(client)):
             return client if self._is_kept(endpoint) else self._to_cluster(client, request)
         if endpoint != self.url:
             if not self.guards or _has_chosen_endpoint(client):
@@ -65,7 +76,7 @@ class SdkRouter:
         elif (chosen := self._hidden_endpoint(streams=streams)) is not None:
             request["url"] = f"{chosen.rstrip('/')}/"
             return client
-        if (moto := _active_moto()) is not None:
+        if (moto := active_moto()) is not None:
             if endpoint == self.url:
                 request["url"] = (
                     f"https://{'streams.' * streams}dynamodb.{client.meta.region_name}.amazonaws.com/"
@@ -83,9 +94,9 @@ class SdkRouter:
         """
         from trinamo.testing.routing import transports
 
-        if not self.users:
+        if not self.is_routing:
             return client
-        goes_to_aws = not (_has_chosen_endpoint(client) or _active_moto() or transports.is_replaced(client))
+        goes_to_aws = not (_has_chosen_endpoint(client) or active_moto() or transports.is_replaced(client))
         is_ours = goes_to_aws and _ABOUT_DYNAMODB.search(request["body"])
         return (
             self._to_cluster(client, request)
@@ -106,12 +117,25 @@ class SdkRouter:
         return self.guards and configured.rstrip("/") not in self.kept and environment.is_at_aws(configured)
 
     def _leaves_to_moto(self) -> bool:
-        return self.yields_to_moto and self.users == 1 and _active_moto() is not None
+        return self.yields_to_moto and self.users == 1 and not self.takes_all and active_moto() is not None
+
+    def send_prepared(self, request: Any) -> Any:
+        """Return the cluster's response to a request for AWS that a library has prepared and signed without `route`."""
+        from trinamo.testing.routing import transports
+
+        cluster = self._started(request.url)
+        request.url = f"{self.url}/"
+        return transports.send_prepared(request, cluster)
+
+    def _started(self, endpoint: str) -> "ThreadCluster | None":
+        if self.takes_all is not None:
+            self.takes_all(endpoint)
+        return self._cluster()
 
     def _to_cluster(self, client: Any, request: dict[str, Any]) -> Any:
         from trinamo.testing.routing import transports
 
-        cluster = self._cluster()
+        cluster = self._started(client.meta.endpoint_url.rstrip("/"))
         request["url"] = f"{self.url}/"
         transports.supply_credentials(client, request["context"], self.account)
         if client.meta.config.proxies and client.meta.endpoint_url == self.url:
@@ -130,6 +154,7 @@ class SdkRouter:
         return (
             parts.hostname in _THIS_MACHINE
             and (parts.port or 0) >= _first_ephemeral_port()
+            and parts.port not in self.replaced_ports
             and endpoint not in self._configured
         )
 
@@ -140,7 +165,7 @@ class SdkRouter:
         if found is not None and self._is_refused(found):
             return self.url
         if found == self.url:
-            found = self._hidden_endpoint(streams=streams) or found
+            found = self._hidden_endpoint(streams=streams) or (None if self.takes_all else found)
         if found is not None:
             self._configured.add(found.rstrip("/"))
         return found
@@ -153,7 +178,7 @@ def _has_chosen_endpoint(client: Any) -> bool:
     return builtins.get("SDK::Endpoint") is not None
 
 
-def _active_moto() -> Any:
+def active_moto() -> Any:
     """Return moto's handler of requests, if one of its mocks is started."""
     handler = getattr(sys.modules.get("moto.core.models"), "botocore_stubber", None)
     return handler if getattr(handler, "enabled", False) else None

@@ -1,13 +1,14 @@
 """Copies of a botocore client that send one request in another way. Signatures, event handlers and retries stay botocore's."""
 
 from collections.abc import Callable
+from contextlib import closing
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any
 
 from botocore.awsrequest import AWSResponse
 from botocore.credentials import Credentials
 from botocore.exceptions import ConnectionClosedError, EndpointConnectionError, ReadTimeoutError
-from botocore.httpsession import ProxyConfiguration
+from botocore.httpsession import ProxyConfiguration, URLLib3Session
 
 from trinamo.testing.environment import KEY
 
@@ -60,23 +61,31 @@ def in_process(client: Any, cluster: "ThreadCluster") -> Any:
     """Return a client that hands its request to the cluster's thread. It raises what it would raise over HTTP."""
 
     def send(request: Any) -> AWSResponse:
-        headers = {name: _text(value) for name, value in request.headers.items()}
-        body = request.body or b""
         timeout = getattr(request, "context", {}).get("read_timeout") or client.meta.config.read_timeout
-        try:
-            answer = cluster.send(
-                request.method, "/", headers, body.encode() if isinstance(body, str) else body, timeout
-            )
-        except TimeoutError as error:
-            raise ReadTimeoutError(endpoint_url=request.url, error=error) from error
-        except ConnectionRefusedError as error:
-            raise EndpointConnectionError(endpoint_url=request.url, error=error) from error
-        except ConnectionError as error:
-            raise ConnectionClosedError(endpoint_url=request.url, error=error, request=request) from error
-        raw = SimpleNamespace(stream=lambda: (answer.body,))
-        return AWSResponse(request.url, answer.status, answer.headers, raw)
+        return send_prepared(request, cluster, timeout)
 
     return _with_endpoint(client, http_session=SimpleNamespace(send=send))
+
+
+def send_prepared(request: Any, cluster: "ThreadCluster | None", timeout: float | None = None) -> AWSResponse:
+    """Hand a prepared request to the cluster's thread. Without a cluster in this process, send it to its URL."""
+    if cluster is None:
+        with closing(URLLib3Session()) as session:
+            return session.send(request)
+    headers = {name: _text(value) for name, value in request.headers.items()}
+    body = request.body or b""
+    try:
+        answer = cluster.send(
+            request.method, "/", headers, body.encode() if isinstance(body, str) else body, timeout
+        )
+    except TimeoutError as error:
+        raise ReadTimeoutError(endpoint_url=request.url, error=error) from error
+    except ConnectionRefusedError as error:
+        raise EndpointConnectionError(endpoint_url=request.url, error=error) from error
+    except ConnectionError as error:
+        raise ConnectionClosedError(endpoint_url=request.url, error=error, request=request) from error
+    raw = SimpleNamespace(stream=lambda: (answer.body,))
+    return AWSResponse(request.url, answer.status, answer.headers, raw)
 
 
 def without_proxy(client: Any) -> Any:

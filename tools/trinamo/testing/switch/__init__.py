@@ -1,0 +1,9 @@
+"""`pytest --trinamo`: runs a suite that was written for moto on the cluster, without an edit (docs/moto.md).
+
+    hooks          the plugin: it routes all requests, and warns about corrected tables
+    lifetime       empties the cluster whenever moto drops its own tables
+    moto_patches   tells `lifetime` what moto does
+    corrections    the CreateTable requests that only moto accepts, and how each is corrected
+
+Of its sibling packages it may import `routing`.
+"""

@@ -1,0 +1,86 @@
+"""The hooks of `--trinamo`. moto's mocks stay in place for the other services."""
+
+import os
+import re
+import warnings
+from collections.abc import Mapping
+from contextlib import ExitStack
+from typing import Any, Final
+
+import pytest
+
+from trinamo.testing.options import Options
+from trinamo.testing.shared_cluster import SharedCluster, WrongOptions
+from trinamo.testing.switch.corrections import corrected
+from trinamo.testing.switch.lifetime import MotoLifetime
+from trinamo.testing.switch.moto_patches import followed_by
+
+_MOTO_ACCOUNT: Final = "123456789012"
+
+
+class InvalidTableWarning(UserWarning):
+    """Test code has sent a CreateTable request that AWS would reject, and it was corrected."""
+
+
+class SwitchHooks:
+    """`has_nodes` says whether the cluster runs in this process and without another endpoint."""
+
+    def __init__(self, config: pytest.Config, shared: SharedCluster, *, has_nodes: bool) -> None:
+        self._config = config
+        self._shared = shared
+        self._warned: set[tuple[str, int, tuple[str, ...]]] = set()
+        self._lifetime = MotoLifetime(shared, _like_moto(shared.defaults, has_nodes=has_nodes))
+        self._resources = ExitStack()
+        self._resources.enter_context(followed_by(self._lifetime))
+        shared.outer_mock_has_data = self._lifetime.holds_data
+        shared.router.takes_all = self._lifetime.on_request
+        shared.router.correct_table = self._correct
+        shared.update_guard()
+
+    def close(self) -> None:
+        self._resources.close()
+
+    def pytest_report_header(self) -> str:
+        return "dynamodb: Trinamo answers all requests (--trinamo)"
+
+    @pytest.hookimpl(trylast=True)
+    def pytest_collection_finish(self, session: pytest.Session) -> None:
+        """Start before the first test, which may start a subprocess, or replace sockets or the file system."""
+        if session.items and not session.config.option.collectonly:
+            try:
+                self._lifetime.start()
+            except WrongOptions as error:
+                raise pytest.UsageError(str(error)) from None
+
+    def _correct(self, parameters: Mapping[str, Any]) -> Mapping[str, Any]:
+        """Return the CreateTable request to send. That of the code under test would fail on AWS, so it must fail here."""
+        request, fixes = corrected(parameters)
+        if not fixes:
+            return parameters
+        from trinamo.testing.stacks import Sources
+
+        lines = Sources(self._config.rootpath, self._config.getini("python_files")).stack().lines
+        if not lines or not lines[0].in_test:
+            return parameters
+        self._warn(lines[0].code.co_filename, lines[0].number, tuple(fixes))
+        return request
+
+    def _warn(self, filename: str, number: int, fixes: tuple[str, ...]) -> None:
+        """Add a warning to pytest's summary. `warnings.warn` would raise it in a project that runs with `-W error`."""
+        if (filename, number, fixes) in self._warned:
+            return
+        self._warned.add((filename, number, fixes))
+        text = "\n".join(("AWS would reject this CreateTable request, so Trinamo corrected it.", *fixes))
+        message = warnings.WarningMessage(InvalidTableWarning(text), InvalidTableWarning, filename, number)
+        self._config.hook.pytest_warning_recorded.call_historic(
+            kwargs={"warning_message": message, "when": "runtest", "nodeid": "", "location": None}
+        )
+
+
+def _like_moto(defaults: Options, *, has_nodes: bool) -> Options:
+    """Return the options of a cluster with moto's account, in which each Region has its own tables."""
+    if not has_nodes:
+        return Options("--trinamo")
+    given = os.environ.get("MOTO_ACCOUNT_ID", "")
+    account = defaults.account or (given if re.fullmatch("[0-9]{12}", given) else _MOTO_ACCOUNT)
+    return Options("--trinamo", account=account, regions=True)

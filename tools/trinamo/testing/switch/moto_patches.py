@@ -1,0 +1,95 @@
+"""Patches moto 4 and 5, so that a `Follower` learns what moto does. Nothing here imports moto.
+
+moto decides when its data ends, by rules that differ between versions and between the forms of its mocks. So these patches
+watch the resets of its backends, and know nothing of decorators or fixtures. They stay for the life of the process.
+"""
+
+import functools
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import Any, Final, Protocol
+
+from trinamo.testing.routing.import_hooks import when_imported
+
+_BACKENDS: Final = ("moto.dynamodb.models", "moto.dynamodb2.models")
+
+
+class Follower(Protocol):
+    def on_reset(self) -> None:
+        """moto has dropped its tables."""
+
+    def on_server(self, port: int) -> None:
+        """A `ThreadedMotoServer` has started."""
+
+    def answer(self, request: Any) -> Any:
+        """Return the response to a prepared DynamoDB request that is about to reach moto, or None to let it pass."""
+
+
+_follower: Follower | None = None
+
+
+@contextmanager
+def followed_by(follower: Follower) -> Iterator[None]:
+    global _follower
+    _patch_moto()
+    _follower = follower
+    try:
+        yield
+    finally:
+        _follower = None
+
+
+@functools.cache
+def _patch_moto() -> None:
+    when_imported("moto.core.base_backend", _watch_resets)
+    when_imported("moto.core.botocore_stubber", _watch_requests)
+    when_imported("moto.moto_server.threaded_moto_server", _watch_servers)
+
+
+def _watch_resets(module: Any) -> None:
+    """moto 4 resets the backends of one service. moto 5 resets all that were used, and its DynamoDB never is."""
+    reset_one = module.BaseBackend.reset
+
+    @functools.wraps(reset_one)
+    def reset_backend(backend: Any) -> None:
+        reset_one(backend)
+        if _follower is not None and type(backend).__module__ in _BACKENDS:
+            _follower.on_reset()
+
+    module.BaseBackend.reset = reset_backend
+    reset_all = getattr(getattr(module, "BackendDict", None), "reset", None)
+    if reset_all is None:
+        return
+
+    @functools.wraps(reset_all)
+    def reset_backends(_: type) -> None:
+        reset_all()
+        if _follower is not None:
+            _follower.on_reset()
+
+    module.BackendDict.reset = classmethod(reset_backends)
+
+
+def _watch_requests(module: Any) -> None:
+    """PynamoDB 5 bypasses the method of botocore that is routed, but it calls moto's handler of the event `before-send`."""
+    original = module.BotocoreStubber.__call__
+
+    @functools.wraps(original)
+    def call(stubber: Any, event_name: str, request: Any, **named: Any) -> Any:
+        is_dynamodb = event_name.startswith("before-send.dynamodb")
+        response = _follower.answer(request) if is_dynamodb and _follower is not None else None
+        return original(stubber, event_name, request, **named) if response is None else response
+
+    module.BotocoreStubber.__call__ = call
+
+
+def _watch_servers(module: Any) -> None:
+    original = module.ThreadedMotoServer.start
+
+    @functools.wraps(original)
+    def start(server: Any) -> None:
+        original(server)
+        if _follower is not None:
+            _follower.on_server(server._server.server_address[1])
+
+    module.ThreadedMotoServer.start = start
