@@ -128,4 +128,4 @@ def test_a_fault_selects_requests_by_its_fields(fields: dict[str, Any], selected
     fault = add(faults, verb="throttle", **fields)
     request = {"TableName": "tab", "Item": {**KEY, "n": {"N": "1"}}}
     parts = accesses(Call("PutItem", request, "000000000000", "us-east-1"))
-    assert faults.selecting("PutItem", parts) == ([fault] if selected else [])
+    assert faults.selecting("PutItem", parts, "000000000000") == ([fault] if selected else [])

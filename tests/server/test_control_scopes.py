@@ -3,6 +3,7 @@
 import json
 import re
 from contextlib import asynccontextmanager
+from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 from urllib.parse import quote
@@ -20,6 +21,7 @@ from trinamo.gateway.control_router import ControlPolicy
 from trinamo.gateway.control_routes import Scope
 from trinamo.gateway.http import Admission
 from trinamo.gateway.http.request_log import RequestLog, Subject
+from trinamo.model.requests.errors import ApiError
 from trinamo.model.requests.signing import Credentials, sign, stamp
 from trinamo.server.config import Config
 from trinamo.server.control.live_cluster import NeedsNodes
@@ -80,9 +82,9 @@ ROUTES = {
     "POST advice": Entry(WHOLE, "advice"),
     "DELETE advice": Entry(WHOLE, "advice"),
     "POST clock": Entry(WHOLE, "clock", {"advance": "1h"}),
-    "DELETE faults/{id}": Entry(WHOLE, "faults/f1"),
-    "POST faults": Entry(WHOLE, "faults", {"verb": "throttle", "table": "ledgers"}),
-    "DELETE faults": Entry(WHOLE, "faults"),
+    "DELETE faults/{id}": Entry(OWN, "faults/f1"),
+    "POST faults": Entry(OWN, "faults", {"verb": "throttle", "table": "ledgers"}),
+    "DELETE faults": Entry(OWN, "faults"),
     "POST nodes": Entry(WHOLE, "nodes"),
     "DELETE nodes/{id}": Entry(WHOLE, "nodes/n9", status=400),
     "POST reset": Entry(OWN, "reset"),
@@ -157,7 +159,7 @@ class Server:
         )  # the adviser finds a lost update
         await db.advance(1)
         db.cluster.triggers.add("ledgers", handler, mapping_of())
-        await perform("POST", "faults", {"verb": "throttle", "table": "ledgers", "operation": "Query"})
+        await perform("POST", "faults", {"verb": "throttle", "table": f"{ARN}ledgers", "operation": "Query"})
         await perform("POST", "credentials", {"policy": EVERYTHING, "principal": "auditor"})
         self.log.show()
         self.log.add(0.0, Subject(OWNER, "GetItem", "ledgers"), json.dumps(KEY).encode(), b"{}")
@@ -291,6 +293,52 @@ async def test_an_account_resets_snapshots_and_splits_its_own_tables(autojump_cl
         await change("reset")
         assert await tables() == [[], ["ledgers", "reset", "restore"]]
         assert (await server.ask("POST", "restore", {"id": snapshot}, key=OTHER))[0] == 400
+
+
+async def test_the_faults_of_an_account_affect_only_that_account(autojump_clock, serving):
+    async with serving(TWO_ACCOUNTS) as server:
+        own = Db(server.db.cluster, OTHER)
+        await own.create("ledgers")
+
+        async def ask(method, path, **body):
+            status, text = await server.ask(method, path, body, key=OTHER)
+            return json.loads(text) if status == 200 else text
+
+        async def failures(operation, **parameters):
+            found = []
+            for db in own, server.db:
+                try:
+                    await getattr(db, operation)(**parameters)
+                except ApiError:
+                    found.append(db)
+            return found
+
+        assert await ask("GET", "faults") == {"faults": []}  # the owner's is for a table of the same name
+        for selection in {}, {"table": "ledgers"}, {"operation": "GetItem"}:
+            id_ = (await ask("POST", "faults", verb="fail_before", **selection))["id"]
+            assert await failures("GetItem", TableName="ledgers", Key=KEY) == [own]
+            assert await ask("DELETE", f"faults/{id_}") == {"removed": [id_]}
+        id_ = (await ask("POST", "faults", verb="fail_before", operation="ListTables"))["id"]
+        assert await failures("ListTables") == [own]
+        assert await ask("DELETE", "faults") == {"removed": [id_]}
+        assert "another account" in await ask("POST", "faults", verb="throttle", table=f"{ARN}ledgers")
+        for body in {"verb": "crash", "node": "n1"}, {"verb": "region_outage", "region": "us-east-1"}:
+            assert "--control-token" in await ask("POST", "faults", **body)
+        assert [each.id for each in server.db.cluster.faults.active] == ["f1"]
+
+
+async def test_a_reset_to_a_snapshot_ends_the_faults_and_seen_actions_of_an_account(autojump_clock, serving):
+    async with serving(TWO_ACCOUNTS) as server:
+        server.admission.admit(
+            server.request("POST", "/", {}, OTHER, **{"x-amz-target": "DynamoDB_20120810.ListTables"}),
+            b"application/json",
+        )
+        ask = partial(server.ask, key=OTHER)
+        assert (await ask("POST", "faults", {"verb": "throttle"}))[0] == 200
+        assert "ListTables" in (await ask("GET", "policy"))[1]
+        await ask("POST", "reset", {"snapshot": json.loads((await ask("POST", "snapshot"))[1])["id"]})
+        assert "ListTables" not in (await ask("GET", "policy"))[1]
+        assert [each.id for each in server.db.cluster.faults.active] == ["f1"]
 
 
 @pytest.mark.parametrize("route", ["past", "changes"])

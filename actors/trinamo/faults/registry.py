@@ -97,12 +97,12 @@ class Faults:
     def __iter__(self) -> Iterator[Fault]:
         return iter(list(self._faults.values()))
 
-    def selecting(self, operation: str, parts: Sequence[Access]) -> list[Fault]:
+    def selecting(self, operation: str, parts: Sequence[Access], caller: str) -> list[Fault]:
         """Return the faults that select a request. Whether each affects it is decided by `Fault.fires`."""
         return [
             fault
             for fault in self._faults.values()
-            if fault.verb.kind is Kind.REQUEST and selects_request(fault.fields, operation, parts)
+            if fault.verb.kind is Kind.REQUEST and selects_request(fault.fields, operation, parts, caller)
         ]
 
     def of_kind(self, kind: Kind) -> list[Fault]:

@@ -31,8 +31,14 @@ def split_table_arn(fields: Fields, namespace: Namespace) -> dict[str, Any]:
     return found
 
 
-def selects_request(fields: Fields, operation: str, parts: Sequence[Access]) -> bool:
-    """A fault without an operation selects only requests for items, so that a test can create tables while it is active."""
+def selects_request(fields: Fields, operation: str, parts: Sequence[Access], caller: str) -> bool:
+    """A fault without an operation selects only requests for items, so that a test can create tables while it is active.
+
+    The `account` of a fault is that of the tables. If a request has none, it is compared with the `caller`.
+    """
+    accounts = [part.table.account for part in parts if part.table is not None] or [caller]
+    if "account" in fields and fields["account"] not in accounts:
+        return False
     if "operation" in fields:
         is_selected = fields["operation"] == operation
     else:

@@ -126,7 +126,7 @@ async def perform_with_faults(
 async def choose_effects(faults: Faults, clock: Clock, billing_of: BillingOf, request: ApiRequest) -> Effects:
     """Apply the faults that act before an operation, and return the effects of the others. Raises `ApiError`."""
     effects = Effects()
-    for fault in faults.selecting(request.operation, request.accesses):
+    for fault in faults.selecting(request.operation, request.accesses, request.account):
         await _apply(fault, request, clock, billing_of, effects)
     return effects
 

@@ -1,4 +1,7 @@
-"""The control requests `/_trinamo/faults`. A fault selects tables by name in all accounts (`trinamo.faults.verbs`)."""
+"""The control requests `/_trinamo/faults`.
+
+A fault selects tables by name in all accounts (`trinamo.faults.verbs`). A confined signer has only faults within its account.
+"""
 
 from collections import Counter
 from typing import Final
@@ -24,33 +27,36 @@ def fault_routes(cluster: Cluster) -> list[Route]:
         if (account := request.confined_to) is not None:
             records = (each for node in cluster.nodes for each in node.view.tables.values())
             own = {None, *(each.spec.name for each in records if each.owner == account)}
-            faults = [each for each in faults if each.get("table") in own]
+            faults = [
+                each
+                for each in faults
+                if (each["account"] == account if "account" in each else each.get("table") in own)
+            ]
         return {"faults": [each | {name: counts[each["id"], name] for name in _COUNTS} for each in faults]}
 
     async def inject(request: ControlRequest) -> Tree:
         try:
-            result = await cluster.faults.request(request.parameters)
+            if request.confined_to is None:
+                result = await cluster.faults.request(request.parameters)
+            else:
+                result = {"id": cluster.faults.add_within(request.confined_to, request.parameters).id}
         except (InvalidFault, OperatingError) as error:
-            raise _rejection(error) from None
+            raise error if isinstance(error, BadControlRequest) else BadControlRequest(str(error)) from None
         await cluster.faults.share()
         return result
 
     async def remove(request: ControlRequest) -> Tree:
-        faults = cluster.faults
-        try:
-            removed = [faults.remove(request.path["id"])] if request.path else faults.clear()
-        except InvalidFault as error:
-            raise _rejection(error) from None
+        faults, account, id_ = cluster.faults, request.confined_to, request.path.get("id")
+        own = [each.id for each in faults.active] if account is None else faults.ids_within(account)
+        if id_ not in (None, *own):
+            raise BadControlRequest(f"there is no fault {id_!r}")
+        removed = [faults.remove(each) for each in own if id_ in (None, each)]
         await faults.share()
         return {"removed": removed}
 
     return [
         Route("GET", "faults", show, Scope.OWN_ACCOUNT),
-        Route("POST", "faults", inject, Scope.WHOLE_CLUSTER),
-        Route("DELETE", "faults", remove, Scope.WHOLE_CLUSTER),
-        Route("DELETE", "faults/{id}", remove, Scope.WHOLE_CLUSTER),
+        Route("POST", "faults", inject, Scope.OWN_ACCOUNT),
+        Route("DELETE", "faults", remove, Scope.OWN_ACCOUNT),
+        Route("DELETE", "faults/{id}", remove, Scope.OWN_ACCOUNT),
     ]
-
-
-def _rejection(error: Exception) -> BadControlRequest:
-    return error if isinstance(error, BadControlRequest) else BadControlRequest(str(error))

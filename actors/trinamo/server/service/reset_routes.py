@@ -9,11 +9,20 @@ def reset_routes(cluster: Cluster) -> list[Route]:
     async def may_use(request: ControlRequest, id_: str) -> bool:
         return request.confined_to is None or await cluster.snapshots.is_of(id_, request.confined_to)
 
+    async def reset_account(account: str | None, *, keep_keys: bool) -> None:
+        """Remove what a confined signer has besides its tables. `Cluster.reset` does that only for the whole cluster."""
+        if account is not None:
+            for id_ in cluster.faults.ids_within(account):
+                cluster.faults.remove(id_)
+            await cluster.faults.share()
+            await cluster.permissions.reset(account, keep_keys=keep_keys)
+
     async def reset(request: ControlRequest) -> Tree:
         body, account = request.parameters, request.confined_to
         if list(body) == ["snapshot"] and isinstance(id_ := body["snapshot"], str):
             if not await may_use(request, id_):
                 raise no_snapshot(id_)
+            await reset_account(account, keep_keys=True)
             await cluster.reset(account, snapshot=id_)
             return {}
         await cluster.reset(*_namespace("reset", request))
@@ -21,7 +30,7 @@ def reset_routes(cluster: Cluster) -> list[Route]:
             await cluster.permissions.stop_acting(account)  # of a test run that was killed
             if account is not None:
                 cluster.snapshots.remove_of(account)
-                await cluster.permissions.reset(account, keep_keys=False)
+            await reset_account(account, keep_keys=False)
         return {}
 
     async def take(request: ControlRequest) -> Tree:
