@@ -42,7 +42,7 @@ from trinamo.gateway.control_routes import (
 )
 from trinamo.gateway.http.background import OPERATOR_HEADER
 from trinamo.gateway.http.keyring import KeyHolder
-from trinamo.gateway.http.protocol import CONTROL_PREFIX, JSON, json_type
+from trinamo.gateway.http.protocol import CONTROL_PREFIX, JSON, ApiRequest, json_type
 from trinamo.gateway.http.requests import HttpRequest
 from trinamo.gateway.http.responses import Answer
 from trinamo.gateway.http.web_pages import WebPolicy, host_of, is_loopback, is_own_page
@@ -110,8 +110,8 @@ class ControlRouter:
         result = None if self._delegate is None else await self._delegate(method, path, parameters, signer)
         return await self.routes.perform(method, path, parameters, signer) if result is None else result
 
-    def is_operator(self, request: HttpRequest) -> bool:
-        """Whether a request of the API has the `OPERATOR_HEADER`, and its sender may change the whole cluster."""
+    def is_operator(self, request: HttpRequest, asked: ApiRequest) -> bool:
+        """Whether a request of the API has the `OPERATOR_HEADER`, and its sender may reset the tables that it names."""
         policy, sent = self._policy, request.header(OPERATOR_HEADER)
         if sent is None or request.layout.from_browser:
             return False
@@ -121,7 +121,10 @@ class ControlRouter:
             signer = self._signer(request)
         except _Rejected:
             return False
-        return not policy.exposed if signer is None else not signer.is_confined
+        if signer is None:
+            return not policy.exposed
+        owners = {part.table.account for part in asked.accesses if part.table is not None}
+        return not signer.is_confined or owners <= {signer.account}
 
     def _admit(self, route: Route, request: HttpRequest) -> Signer | None:
         """Return the signer of a request. Raises `_Rejected`."""

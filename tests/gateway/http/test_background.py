@@ -1,5 +1,6 @@
 """Only the console's polling and an operator's initial items are background requests."""
 
+import json
 from functools import partial
 
 import pytest
@@ -16,7 +17,7 @@ from trinamo.testing.running import RunningCluster
 CONSOLE, LOCAL_PAGE = "Origin: http://localhost:8000", "Origin: http://localhost:3000"
 OPERATOR = "X-Trinamo-Operator: secret"
 OPEN = ControlPolicy()
-ACCOUNTS = ControlPolicy(authenticate=lambda _: Caller("1" * 12, "us-east-1"))
+ACCOUNTS = ControlPolicy(authenticate=lambda _: Caller("0" * 12, "us-east-1"))
 
 
 @pytest.mark.parametrize(
@@ -35,7 +36,6 @@ ACCOUNTS = ControlPolicy(authenticate=lambda _: Caller("1" * 12, "us-east-1"))
         ("PutItem", (OPERATOR,), ControlPolicy(exposed=True), False),
         ("PutItem", (OPERATOR,), ControlPolicy(exposed=True, token="secret"), True),
         ("PutItem", (OPERATOR,), ControlPolicy(token="another"), False),
-        ("PutItem", (OPERATOR,), ACCOUNTS, False),
     ],
 )
 async def test_the_url_alone_makes_no_background_request(operation, headers, policy, expected):
@@ -43,6 +43,14 @@ async def test_the_url_alone_makes_no_background_request(operation, headers, pol
     async with running(control=[Route("GET", "nothing", None, Scope.PUBLIC)], policy=policy) as site:
         response = await site.connect().ask(post(target, url="/?background", headers=headers))
     assert response.json["background"] is expected
+
+
+@pytest.mark.parametrize(("owner", "expected"), [("0" * 12, True), ("2" * 12, False)])
+async def test_one_of_several_accounts_loads_only_its_own_tables_for_free(owner, expected):
+    body = json.dumps({"TableName": f"arn:aws:dynamodb:us-east-1:{owner}:table/small"}).encode()
+    request = post(f"{SERVICES['PutItem']}.PutItem", body, url="/?background", headers=(OPERATOR,))
+    async with running(control=[Route("GET", "nothing", None, Scope.PUBLIC)], policy=ACCOUNTS) as site:
+        assert (await site.connect().ask(request)).json["background"] is expected
 
 
 @pytest.mark.slow

@@ -83,6 +83,15 @@ def caller_of(key: str, region: str) -> Caller | None:
     return Caller(_account_in(key), region)
 
 
+def initial_account(keys: Credentials) -> str:
+    """Return the account of `--init` and of triggers: the default one, unless `aws_account_id` has taken all keys out of it."""
+    keyring = Keyring()
+    keyring.add(keys)
+    if DEFAULT_ACCOUNT in keyring.accounts.values():
+        return DEFAULT_ACCOUNT
+    return next((each.account for each in keys.values() if isinstance(each, AccountSecret)), DEFAULT_ACCOUNT)
+
+
 def _account_in(key: str) -> str:
     return key if _ACCOUNT.fullmatch(key) else DEFAULT_ACCOUNT
 

@@ -253,7 +253,7 @@ class HttpServer(ConnectionServer[HttpConnection]):
                 if isinstance(outcome, ApiRequest):
                     subject, asked = subject_of(outcome), outcome
                     if request.url == BACKGROUND_URL:
-                        asked.background = is_background(request, asked.operation, self._is_operator)
+                        asked.background = is_background(request, asked, self._is_operator)
                     await self._reserve_memory(connection, memory_of(outcome.operation, body_size))
                     if result is not None:
                         outcome = result
