@@ -92,6 +92,10 @@ def test_which_operations_are_reads() -> None:
         "BatchExecuteStatement", {"Statements": [{"Statement": "SELECT"}, {"Statement": "DELETE"}]}
     )
     assert not is_read("ExecuteStatement", {"Statement": None})
+    for comment in "-- why\n", " /* why\n*/ /**/", "--\r":
+        assert is_read("ExecuteStatement", {"Statement": f"{comment}select * from t"})
+    for comment in "-- SELECT\n", "/* SELECT */":
+        assert not is_read("ExecuteStatement", {"Statement": f"{comment}DELETE FROM t /* */ SELECT"})
     assert not is_read("ExecuteTransaction", {"TransactStatements": [{"Statement": "UPDATE"}]})
 
 

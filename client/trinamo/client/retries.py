@@ -38,6 +38,8 @@ IN_PROGRESS_MAX_S: Final = 30.0
 _IN_PROGRESS_PAUSE_S: Final = 1.0
 _READS: Final = re.compile(r"Get|Query$|Scan$|BatchGet|Describe|List|TransactGet|SearchVectors$")
 _STATEMENTS: Final = frozenset({"ExecuteStatement", "BatchExecuteStatement", "ExecuteTransaction"})
+_SELECT: Final = re.compile(r"(\s|--[^\r\n]*[\r\n]|/\*((?!\*/).)*\*/)*SELECT", re.IGNORECASE | re.DOTALL)
+"""Matches a PartiQL statement that reads, also after comments."""
 _SINGLE: Final = frozenset({"PutItem", "DeleteItem", "UpdateItem"})
 _CONDITIONS: Final = ("ConditionExpression", "Expected")
 _TOKENS: Final = ("ClientRequestToken", "ClientToken")
@@ -151,4 +153,4 @@ def is_repeatable(operation: str, parameters: Mapping[str, Any]) -> bool:
 
 def _is_select(statement: Any) -> bool:
     text = statement.get("Statement", "") if isinstance(statement, Mapping) else ""
-    return isinstance(text, str) and text.lstrip()[:6].upper() == "SELECT"
+    return isinstance(text, str) and _SELECT.match(text) is not None
