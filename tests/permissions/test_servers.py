@@ -3,6 +3,7 @@
 import json
 import os
 import signal
+import socket
 
 import pytest
 
@@ -88,6 +89,29 @@ def test_the_keys_of_the_auth_file_have_their_accounts_and_policies(tmp_path, co
         assert [code(ann, "GetItem", get(name)) for name in ("ann", "bob")] == ["", DENIED]
         shop.control("POST", "acting", policy=policy(deny()))
         assert (code(shop, "ListTables", {}), code(bank, "ListTables", {})) == (DENIED, "")
+
+
+def test_initial_tables_and_triggers_follow_keys_that_name_their_account(tmp_path):
+    (tmp_path / "keys").write_text(
+        f"[shop]\naws_access_key_id = shop\naws_secret_access_key = test\naws_account_id = {ONE}\n"
+    )
+    guard = json.dumps(policy(deny("PutItem", ARN + "docs", Principal="*")))
+    stream = {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}
+    table = {**DOCS, "ResourcePolicy": guard, "StreamSpecification": stream}
+    (tmp_path / "tables.json").write_text(json.dumps({"tables": [table]}))
+    flags = "--nodes", "1", "--data", str(tmp_path / "data"), "--auth", str(tmp_path / "keys")
+    with serving(*flags[:4]) as server:
+        signed(server, "test").request("CreateTable", {**DOCS, "TableName": "earlier"})
+    with socket.socket() as function:
+        function.bind(("127.0.0.1", 0))  # it rejects every call
+        trigger = f"docs=http://127.0.0.1:{function.getsockname()[1]}/"
+        with serving(*flags, "--init", str(tmp_path / "tables.json"), "--trigger", trigger) as server:
+            shop = signed(server, "shop")
+            assert (code(shop, "GetItem", get("ann")), code(shop, "PutItem", put("ann"))) == ("", DENIED)
+            shop.request("UpdateItem", get("ann"))
+            wait_until(lambda: shop.control("GET", "triggers")["triggers"][0]["last_error"], "a call", 30)
+            server.stderr.seek(0)
+            assert "no key of --auth belongs to the default account" in server.stderr.read()
 
 
 def test_all_processes_know_a_key_also_after_one_has_started_again(tmp_path, monkeypatch):

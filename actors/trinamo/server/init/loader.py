@@ -32,13 +32,14 @@ _UNKNOWN: Final = "UnknownOperationException"
 
 @attrs.frozen(eq=False)
 class InitialLoader:
-    """Creates initial tables in the default account. `region` is that of tables which name none."""
+    """Creates initial tables in an `account`. `region` is that of tables which name none."""
 
     perform: Handle
     clock: Clock
     region: str
     is_remote: bool = False
     """Whether requests also reach another endpoint, where replicas may take minutes and cost money."""
+    account: str = DEFAULT_ACCOUNT
 
     async def load(self, tables: Sequence[InitialTable]) -> list[str]:
         """Create all tables with their items, and return a line about each. Raises `ValueError` with one line."""
@@ -165,7 +166,10 @@ class InitialLoader:
         await self.clock.sleep_until(now + POLL_INTERVAL_S)
 
     async def _ask(self, operation: str, parameters: dict[str, Any]) -> dict[str, Any]:
-        return await call(self.perform, operation, parameters, (DEFAULT_ACCOUNT, self.region))
+        for name in ("ResourcePolicy", "Policy"):  # templates are read as if they were in the default account
+            if isinstance(document := parameters.get(name), str):
+                parameters[name] = document.replace(f":{DEFAULT_ACCOUNT}:", f":{self.account}:")
+        return await call(self.perform, operation, parameters, (self.account, self.region))
 
 
 def _leave_out(table: InitialTable, reason: object, what: str) -> None:

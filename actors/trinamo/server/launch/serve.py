@@ -22,6 +22,7 @@ import trio
 from trinamo.base import StorageDamaged, StorageError
 from trinamo.base.log import Logger, load_structlog
 from trinamo.console.pages import console_page
+from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.connections import CONNECTIONS_MAX
 from trinamo.gateway.control_router import ControlPolicy
 from trinamo.gateway.dispatcher import Dispatcher
@@ -192,6 +193,7 @@ async def _run(
         await _start(cluster, process)
         if service.single is not None and service.single.restarted:
             await cluster.permissions.catch_up()
+        _warn_of_tables_without_key(cluster)
         if service.tables:
             await _load(service.tables, cluster)
         if config.advice:
@@ -212,6 +214,16 @@ async def _run(
                 servers.start_soon(calls.serve, *call_listeners)
         await stopped(cluster)
         process.cancel_scope.cancel()
+
+
+def _warn_of_tables_without_key(cluster: Cluster) -> None:
+    """Earlier releases ignored `aws_account_id` for a key without a policy, so its tables may be in the default account."""
+    records = (each for node in cluster.nodes for each in node.view.tables.values())
+    if cluster.account != DEFAULT_ACCOUNT and any(each.owner == DEFAULT_ACCOUNT for each in records):
+        _log.warning(
+            "no key of --auth belongs to the default account, which has tables",
+            fix="to use these tables, remove aws_account_id from a key",
+        )
 
 
 def _start_chaos(cluster: Cluster) -> None:
@@ -314,7 +326,8 @@ async def _load(tables: Sequence["InitialTable"], cluster: Cluster) -> None:
     from trinamo.server.init.loader import InitialLoader
     from trinamo.server.init.tables import tell
 
-    loader = InitialLoader(cluster.handle, cluster.clock, cluster.config.region, cluster.config.is_remote)
+    config = cluster.config
+    loader = InitialLoader(cluster.handle, cluster.clock, config.region, config.is_remote, cluster.account)
     try:
         tell(await loader.load(tables))
     except ValueError as error:

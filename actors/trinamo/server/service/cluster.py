@@ -9,8 +9,8 @@ import trio
 
 from trinamo.actor import keep_running
 from trinamo.base import NodeId
-from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.http.keyring import initial_account
 from trinamo.gateway.http.protocol import Handle
 from trinamo.node.node import Node
 from trinamo.partition.replica.bounds import Bounds
@@ -51,6 +51,8 @@ class Cluster:
         engine: "Callable[[Cluster], ServiceEngine] | None" = None,
     ) -> None:
         self.config = config
+        self.account = initial_account({} if config.auth is None or config.shared else config.auth)
+        """The account of `--init` and of triggers."""
         self.clock = clock or SystemClock()
         self.random = system_random() if config.seed is None else seeded_random(config.seed)
         alone = single is not None and not config.processes
@@ -162,10 +164,10 @@ class Cluster:
         *,
         background: bool = False,
     ) -> dict[str, Any]:
-        """Perform an operation of the API for the default account, past the layers. Parameters and result are JSON trees.
+        """Perform an operation of the API for `account`, past the layers. Parameters and result are JSON trees.
 
         A request in the `background` is no usage. Raises `ApiError`.
         """
         body: dict[str, Any] = orjson.loads(orjson.dumps(parameters))  # a copy: operations change it
-        sender = DEFAULT_ACCOUNT, region or self.config.region
+        sender = self.account, region or self.config.region
         return await call(self.layers.engine, operation, body, sender, background=background)

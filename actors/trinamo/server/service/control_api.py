@@ -40,7 +40,7 @@ def routes_of(cluster: Cluster) -> RouteTable:
         *backup_routes(cluster),
         *past_routes(cluster, cluster.config.region, partial(authorize, cluster.permissions)),
         *region_routes(cluster),
-        *trigger_routes(partial(everywhere, cluster, "show")),
+        *trigger_routes(cluster.account, partial(everywhere, cluster, "show")),
         *usage_routes(cluster.usage, shared=cluster.config.shared),
         *cluster.advising.routes(),
         *permission_routes(cluster.permissions),
