@@ -1,5 +1,6 @@
-"""What `--dynamodb-chaos` costs: a suite of tests is timed with and without the flag, in turn."""
+"""What chaos and advice cost: a suite of tests is timed with and without both flags, in turn."""
 
+import re
 import statistics
 import subprocess
 import sys
@@ -16,7 +17,7 @@ from trinamo.bench.harness.systems import BenchmarkFailed
 _PLUGIN = """
 import pathlib, time, pytest
 
-@pytest.hookimpl(wrapper=True)
+@pytest.hookimpl(wrapper=True, tryfirst=True)  # outermost, so that it includes the second pass of chaos
 def pytest_runtestloop():
     begin = time.perf_counter()
     try:
@@ -36,12 +37,12 @@ class Timing(NamedTuple):
 
 
 def measure(folder: Path, arguments: Sequence[str], rounds: int, progress: Progress) -> tuple[Timing, Timing]:
-    """Return the medians without and with the flag. Raises `BenchmarkFailed`."""
+    """Return the medians without and with the flags. Raises `BenchmarkFailed`."""
     runs: tuple[list[Timing], list[Timing]] = [], []
     for number in range(rounds):
         progress(f"round {number + 1} of {rounds}")
         runs[0].append(_time(folder, arguments))
-        runs[1].append(_time(folder, [*arguments, "--dynamodb-chaos"]))
+        runs[1].append(_time(folder, [*arguments, "--dynamodb-chaos", "--dynamodb-advice"]))
     usual, disturbed = (Timing(*map(statistics.median_low, zip(*each, strict=True))) for each in runs)
     return usual, disturbed
 
@@ -64,6 +65,8 @@ def _time(folder: Path, arguments: Sequence[str]) -> Timing:
             raise BenchmarkFailed(
                 f"pytest ran no tests in {folder}: {(ended.stdout + ended.stderr)[-500:].strip()}"
             )
+        if refusal := re.search(r"^error: (--dynamodb-\w+ examined no test)", ended.stdout, re.MULTILINE):
+            raise BenchmarkFailed(f"{refusal[1]} in {folder}, so there is nothing to time")
         suite = ElementTree.parse(f"{own}/junit.xml").getroot()[0].attrib
         return Timing(
             seconds, float(Path(own, "seconds").read_text()), int(suite["tests"]), int(suite["failures"])
