@@ -44,6 +44,6 @@ def test_a_repeated_request_changes_the_balance_once(web: TestClient) -> None:
 def test_a_lost_answer_does_not_change_the_balance_twice(web: TestClient, dynamodb_faults: Any) -> None:
     """The update is executed, but its answer is a 500. The service repeats it and finds that it was executed."""
     deposit(web, 100, "d1")
-    fault = dynamodb_faults.fail_after(operation="UpdateItem", count=1)
+    fault = dynamodb_faults.lost_answer(operation="UpdateItem", count=1)
     assert withdraw(web, 30, "w1").json() == {"cents": 70}
     assert fault.fired == 1

@@ -36,7 +36,7 @@ def test_every_trade_is_counted_once() -> None:
             for part in (range(1, 41), range(41, 81)):
                 async with trio.open_nursery() as nursery:
                     await nursery.start(partial(totals.follow, db))
-                    cluster.faults.fail_after(operation="UpdateItem", table=totals.TOTALS, count=2)
+                    cluster.faults.lost_answer(operation="UpdateItem", table=totals.TOTALS, count=2)
                     await trade(db, part)
                     if part.start == 41:
                         await cluster.faults.crash("n1")

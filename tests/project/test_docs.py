@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from dynamodb.support.server import serving
-from trinamo.faults.verbs import KNOWN
+from trinamo.faults.verbs import EVENT_NAMES, KNOWN
 
 DOCS = Path(__file__).resolve().parents[2] / "docs"
 SHOWN = re.compile(r"<!-- pytest: (?P<name>\S+) -->\n```python\n(?P<code>.*?)^```$", re.DOTALL | re.MULTILINE)
@@ -126,4 +126,4 @@ def test_every_example_is_listed() -> None:
 def test_every_fault_is_described() -> None:
     table = (DOCS / "faults.md").read_text().split("| verb |", 1)[1].split("\n\n", 1)[0]
     described = {verb for row in table.splitlines() for verb in re.findall(r"`(\w+)`", row.split("|")[1])}
-    assert described == set(KNOWN)
+    assert described == {*KNOWN, *EVENT_NAMES.values()}

@@ -78,7 +78,7 @@ _EVERY: Final = (
         errors=SERVER_ERRORS,
         summary="Execute requests, and answer them with a 500.",
         label="Execute, but answer with a 500",
-        examples=("fail-after --operation PutItem --table orders --count 1",),
+        examples=("lost-answer --operation PutItem --table orders --count 1",),
     ),
     Verb(
         "drop_reply",
@@ -94,7 +94,9 @@ _EVERY: Final = (
         ("table", "operation", "key", *_FREQUENCY, "seconds"),
         summary="Refuse writes as if a transaction was changing the item.",
         label="Refuse writes: transaction conflict",
-        examples=("""conflict --table orders --key '{"customer": {"S": "ada"}, "placed": {"N": "1"}}'""",),
+        examples=(
+            """transaction-conflict --table orders --key '{"customer": {"S": "ada"}, "placed": {"N": "1"}}'""",
+        ),
     ),
     Verb(
         "unprocessed",
@@ -111,7 +113,7 @@ _EVERY: Final = (
         one_of=("items", "bytes"),
         summary="End pages of Query and Scan early.",
         label="End pages early",
-        examples=("small-pages --operation Query --items 1",),
+        examples=("short-pages --operation Query --items 1",),
     ),
     Verb(
         "stale_reads",
@@ -178,7 +180,7 @@ _EVERY: Final = (
         ("table", "from", "to", "seconds", "lag_ms"),
         needs=("lag_ms",),
         summary="Make the writes of global tables reach other Regions late.",
-        examples=("replication-lag --table orders --from us-east-1 --to eu-west-1 --lag-ms 2000",),
+        examples=("replica-lag --table orders --from us-east-1 --to eu-west-1 --lag-ms 2000",),
     ),
     Verb(
         "partition_regions",
@@ -231,16 +233,38 @@ _EVERY: Final = (
 VERBS: Final[Mapping[str, Verb]] = {verb.name: verb for verb in _EVERY}
 KNOWN: Final = tuple(name for name in VERBS if name != NETWORK_DELAY)
 
+EVENT_NAMES: Final = {
+    "small_pages": "short_pages",
+    "fail_after": "lost_answer",
+    "conflict": "transaction_conflict",
+    "replication_lag": "replica_lag",
+}
+"""The names that these faults share with chaos. The list of active faults keeps the older verbs, which programs read."""
+
+_SPELLINGS: Final[Mapping[str, Mapping[str, str]]] = {
+    **{name: {"verb": verb} for verb, name in EVENT_NAMES.items()},
+    "unprocessed_items": {"verb": "unprocessed", "operation": "BatchWriteItem"},
+    "unprocessed_keys": {"verb": "unprocessed", "operation": "BatchGetItem"},
+}
+
+
+def event_names(name: str) -> list[str]:
+    """Return the behaviors of chaos that a name stands for. Only the verbs of faults are translated."""
+    return [each for each, spelling in _SPELLINGS.items() if spelling["verb"] == name] or [name]
+
 
 def read_verb(body: Mapping[str, Any]) -> tuple[Verb, dict[str, Any]]:
     """Return the verb and the fields of a fault that is requested. Raises `InvalidFault`."""
     name = body.get("verb")
     if name == NETWORK_DELAY:
         name = "delay"
-    if not isinstance(name, str) or name not in KNOWN:
-        raise InvalidFault(f"unknown verb {name!r}; known are {', '.join(KNOWN)}")
-    fields = {field: value for field, value in body.items() if field != "verb" and value is not None}
-    verb = VERBS[name]
+    if not isinstance(name, str) or name not in (*KNOWN, *_SPELLINGS):
+        known = ", ".join(EVENT_NAMES.get(each, each) for each in KNOWN)
+        raise InvalidFault(f"unknown verb {name!r}; known are {known}")
+    spelling = _SPELLINGS.get(name, {"verb": name})
+    given = {field: value for field, value in body.items() if value is not None}
+    fields = {field: value for field, value in {**spelling, **given}.items() if field != "verb"}
+    verb = VERBS[spelling["verb"]]
     if body["verb"] == NETWORK_DELAY or (name == "delay" and any(field in fields for field in _LINKS)):
         verb = VERBS[NETWORK_DELAY]
     for field, value in fields.items():
@@ -351,6 +375,10 @@ class VerbMethods(ABC, Generic[F]):
         """Delay requests by `ms`."""
         return self.add("delay", ms=ms, **select)
 
+    lost_answer = fail_after
+    short_pages = small_pages
+    transaction_conflict = conflict
+
     # -- faults of Regions ------------------------------------------------------------------------------------
 
     def replication_lag(
@@ -364,6 +392,8 @@ class VerbMethods(ABC, Generic[F]):
     ) -> F:
         """Delay the writes of global tables from one Region to another by `lag_ms`. Reads do not wait for them."""
         return self.add("replication_lag", lag_ms=lag_ms, table=table, from_=from_, to=to, seconds=seconds)
+
+    replica_lag = replication_lag
 
     def partition_regions(self, *groups: list[str] | str, seconds: float | None = None) -> F:
         """Stop replication between groups of Regions. Each still answers requests."""

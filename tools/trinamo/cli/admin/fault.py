@@ -7,7 +7,7 @@ import click
 
 from trinamo.cli.common.control import cluster_options, control_request
 from trinamo.cli.common.examples import examples
-from trinamo.faults.verbs import KNOWN, NETWORK_DELAY, VERBS, Kind
+from trinamo.faults.verbs import EVENT_NAMES, KNOWN, NETWORK_DELAY, VERBS, Kind
 
 _FIELD_HELP: Final = {
     "table": "The name or the ARN of a table.",
@@ -64,7 +64,7 @@ def _option(verb: str, field: str) -> click.Option:
     return click.Option(name, type=kind, help=help_)
 
 
-def _command(verb: str) -> click.Command:
+def _command(verb: str, name: str) -> click.Command:
     fields = VERBS[verb].fields
     if verb == "delay":
         fields = tuple(dict.fromkeys([*fields, *VERBS[NETWORK_DELAY].fields]))
@@ -75,7 +75,8 @@ def _command(verb: str) -> click.Command:
         _show(control_request(url, token, "POST", "faults", body))
 
     epilog = examples(*(f"trinamo fault {example}" for example in VERBS[verb].examples))
-    command = click.command(verb.replace("_", "-"), help=VERBS[verb].summary, epilog=epilog)(ask)
+    command = click.command(name.replace("_", "-"), help=VERBS[verb].summary, epilog=epilog)(ask)
+    command.hidden = name in EVENT_NAMES
     command.params = [*(_option(verb, field) for field in fields), *command.params]
     return command
 
@@ -92,7 +93,8 @@ def fault() -> None:
 
 
 for _verb in KNOWN:
-    fault.add_command(_command(_verb))
+    for _name in {_verb, EVENT_NAMES.get(_verb, _verb)}:
+        fault.add_command(_command(_verb, _name))
 
 
 @fault.command("list", epilog=examples("trinamo fault list"))
