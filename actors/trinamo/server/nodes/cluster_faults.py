@@ -75,22 +75,6 @@ class ClusterFaults(VerbMethods[Fault]):
             )
         return self._injector.add(known, split_table_arn(checked, self._cluster.node_config.namespace))
 
-    def add_within(self, account: str, body: dict[str, Any]) -> Fault:
-        """Add a fault that affects only the tables and requests of an account. Raises `InvalidFault`."""
-        verb, checked = read_verb(body)
-        if verb.kind not in (Kind.REQUEST, Kind.INDEX):
-            raise InvalidFault(
-                f"{verb.name} affects all accounts of --auth, so it needs the token of --control-token"
-            )
-        fields = {"account": account} | split_table_arn(checked, self._cluster.node_config.namespace)
-        if fields["account"] != account:
-            raise InvalidFault("the table belongs to another account")
-        return self._injector.add(verb, fields)
-
-    def ids_within(self, account: str) -> list[str]:
-        """Return the ids of the faults that affect only an account."""
-        return [fault.id for fault in self.active if fault.fields.get("account") == account]
-
     @property
     def active(self) -> list[Fault]:
         """The active faults, in the order in which they were added."""

@@ -7,7 +7,9 @@ from collections import Counter
 from typing import Final
 
 from trinamo.base import OperatingError
-from trinamo.faults import InvalidFault
+from trinamo.faults import Fault, InvalidFault, Kind
+from trinamo.faults.selection import split_table_arn
+from trinamo.faults.verbs import read_verb
 from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope, Tree
 from trinamo.server.control.live_cluster import everywhere
 from trinamo.server.service.cluster import Cluster
@@ -39,7 +41,7 @@ def fault_routes(cluster: Cluster) -> list[Route]:
             if request.confined_to is None:
                 result = await cluster.faults.request(request.parameters)
             else:
-                result = {"id": cluster.faults.add_within(request.confined_to, request.parameters).id}
+                result = {"id": _add_within(cluster, request.confined_to, request.parameters).id}
         except (InvalidFault, OperatingError) as error:
             raise error if isinstance(error, BadControlRequest) else BadControlRequest(str(error)) from None
         await cluster.faults.share()
@@ -47,7 +49,7 @@ def fault_routes(cluster: Cluster) -> list[Route]:
 
     async def remove(request: ControlRequest) -> Tree:
         faults, account, id_ = cluster.faults, request.confined_to, request.path.get("id")
-        own = [each.id for each in faults.active] if account is None else faults.ids_within(account)
+        own = [each.id for each in faults.active] if account is None else faults_within(cluster, account)
         if id_ not in (None, *own):
             raise BadControlRequest(f"there is no fault {id_!r}")
         removed = [faults.remove(each) for each in own if id_ in (None, each)]
@@ -60,3 +62,19 @@ def fault_routes(cluster: Cluster) -> list[Route]:
         Route("DELETE", "faults", remove, Scope.OWN_ACCOUNT),
         Route("DELETE", "faults/{id}", remove, Scope.OWN_ACCOUNT),
     ]
+
+
+def faults_within(cluster: Cluster, account: str) -> list[str]:
+    """Return the ids of the faults that affect only an account."""
+    return [fault.id for fault in cluster.faults.active if fault.fields.get("account") == account]
+
+
+def _add_within(cluster: Cluster, account: str, body: Tree) -> Fault:
+    """Add a fault that affects only the tables and requests of an account. Raises `InvalidFault`."""
+    verb, checked = read_verb(body)
+    if verb.kind not in (Kind.REQUEST, Kind.INDEX):
+        raise InvalidFault(f"{verb.name} affects all accounts of --auth, so it needs --control-token")
+    fields = {"account": account} | split_table_arn(checked, cluster.node_config.namespace)
+    if fields["account"] != account:
+        raise InvalidFault("the table belongs to another account")
+    return cluster.injector.add(verb, fields)

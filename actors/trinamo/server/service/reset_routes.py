@@ -3,6 +3,7 @@
 from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope, Tree
 from trinamo.server.control.snapshots import no_snapshot
 from trinamo.server.service.cluster import Cluster
+from trinamo.server.service.fault_routes import faults_within
 
 
 def reset_routes(cluster: Cluster) -> list[Route]:
@@ -12,7 +13,7 @@ def reset_routes(cluster: Cluster) -> list[Route]:
     async def reset_account(account: str | None, *, keep_keys: bool) -> None:
         """Remove what a confined signer has besides its tables. `Cluster.reset` does that only for the whole cluster."""
         if account is not None:
-            for id_ in cluster.faults.ids_within(account):
+            for id_ in faults_within(cluster, account):
                 cluster.faults.remove(id_)
             await cluster.faults.share()
             await cluster.permissions.reset(account, keep_keys=keep_keys)
