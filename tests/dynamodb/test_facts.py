@@ -13,7 +13,7 @@ _ID = re.compile(r"\"([a-z]+\.\d+)\"")
 def claimed() -> set[str]:
     """Return the ids of facts in the source code of all tests, whichever tests run."""
     here = Path(__file__).parent
-    paths = (*here.rglob("test_*.py"), *here.glob("checks/*.py"))
+    paths = (*here.rglob("test_*.py"), *here.glob("checks/*.py"), *here.parent.glob("permissions/test_*.py"))
     sources = (path.read_text(encoding="utf-8") for path in paths)
     return {name for source in sources for name in _ID.findall(source)}
 
