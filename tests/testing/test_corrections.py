@@ -1,0 +1,104 @@
+"""The CreateTable requests that `--trinamo` corrects: the cluster rejects each, and accepts its correction."""
+
+import copy
+
+import pytest
+
+from trinamo.model.requests.errors import ApiError
+from trinamo.testing.switch.corrections import corrected
+
+UNITS = {"ReadCapacityUnits": 3, "WriteCapacityUnits": 4}
+ALL = {"ProjectionType": "ALL"}
+
+
+def keys(*names):
+    return [
+        {"AttributeName": name, "KeyType": kind} for name, kind in zip(names, ("HASH", "RANGE"), strict=False)
+    ]
+
+
+def defined(**types):
+    return [{"AttributeName": name, "AttributeType": kind} for name, kind in types.items()]
+
+
+def index(**more):
+    return [{"IndexName": "by-owner", "KeySchema": keys("owner"), "Projection": ALL, **more}]
+
+
+def table(**more):
+    whole = {
+        "TableName": "pets",
+        "KeySchema": keys("id", "born"),
+        "AttributeDefinitions": defined(id="S", born="N", owner="S"),
+        "BillingMode": "PAY_PER_REQUEST",
+        "GlobalSecondaryIndexes": index(),
+    }
+    return {name: value for name, value in (whole | more).items() if value is not None}
+
+
+def provisioned(**more):
+    given = {"ProvisionedThroughput": UNITS, "GlobalSecondaryIndexes": index(ProvisionedThroughput=UNITS)}
+    return table(**{"BillingMode": "PROVISIONED", **given, **more})
+
+
+def projecting(**projection):
+    return table(GlobalSecondaryIndexes=index(Projection=projection))
+
+
+CASES = {
+    "Add ProvisionedThroughput": (provisioned(GlobalSecondaryIndexes=index()), provisioned()),
+    "Remove ProvisionedThroughput": (
+        table(GlobalSecondaryIndexes=index(ProvisionedThroughput=UNITS)),
+        table(),
+    ),
+    "not ON_DEMAND": (provisioned(BillingMode="ON_DEMAND"), provisioned()),
+    "Add NonKeyAttributes": (projecting(ProjectionType="INCLUDE"), projecting(ProjectionType="KEYS_ONLY")),
+    "Remove NonKeyAttributes": (projecting(ProjectionType="ALL", NonKeyAttributes=["a"]), table()),
+    "Set the ProjectionType": (projecting(), table()),
+    "Remove tame": (table(AttributeDefinitions=defined(id="S", born="N", owner="S", tame="BOOL")), table()),
+    "List id only once": (
+        table(AttributeDefinitions=table()["AttributeDefinitions"] + defined(id="S")),
+        table(),
+    ),
+    "as N, not Number": (table(AttributeDefinitions=defined(id="S", born="Number", owner="S")), table()),
+    "without the index by-owner": (
+        table(AttributeDefinitions=defined(id="S", born="N", owner="BOOL")),
+        table(AttributeDefinitions=defined(id="S", born="N"), GlobalSecondaryIndexes=None),
+    ),
+    "HASH key first": (table(KeySchema=keys("id", "born")[::-1]), table()),
+    "Move by-owner": (provisioned(GlobalSecondaryIndexes=None, LocalSecondaryIndexes=index()), provisioned()),
+    "Remove StreamViewType": (
+        table(StreamSpecification={"StreamEnabled": False, "StreamViewType": "NEW_IMAGE"}),
+        table(StreamSpecification={"StreamEnabled": False}),
+    ),
+    "Add a StreamViewType": (
+        table(StreamSpecification={"StreamEnabled": True}),
+        table(StreamSpecification={"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"}),
+    ),
+}
+
+
+@pytest.mark.parametrize("fix", CASES)
+def test_a_rejected_table_is_accepted_after_its_correction(dynamodb_cluster, fix):
+    given, expected = CASES[fix]
+    untouched = copy.deepcopy(given)
+    with pytest.raises(ApiError):
+        dynamodb_cluster.request("CreateTable", given)
+    request, fixes = corrected(given)
+    assert (request, given) == (expected, untouched)
+    assert fix in fixes[0]
+    dynamodb_cluster.request("CreateTable", request)
+    assert corrected(request) == (request, [])
+
+
+@pytest.mark.parametrize(
+    "given",
+    [
+        table(GlobalSecondaryIndexes=None, LocalSecondaryIndexes=index(KeySchema=keys("id", "owner"))),
+        table(AttributeDefinitions=defined(id="BOOL", born="N", owner="S")),
+        table(AttributeDefinitions=defined(id="S", born="N")),
+        table(KeySchema=None),
+    ],
+)
+def test_a_valid_or_unclear_table_is_left_as_it_is(given):
+    assert corrected(given) == (given, [])
