@@ -246,3 +246,70 @@ def test_the_decorator_works_under_unittest_and_without_the_modules_of_posix(tmp
     printed = python_run(tmp_path, "-W", "error", "run.py")
     assert "Ran 9 tests" in printed, printed
     assert printed.endswith("\nOK\n"), printed
+
+
+COMBINED = """
+import gc
+import os
+import unittest
+from unittest.mock import patch
+
+import boto3
+from freezegun import freeze_time
+
+from tables import names, table
+from trinamo.testing import mock_dynamodb
+
+DB = boto3.client("dynamodb", region_name="eu-west-1")
+patch.TEST_PREFIX = ("test", "setUp")
+
+
+@mock_dynamodb
+@patch.dict(os.environ, STAGE="blue")
+class TestAPatchedSetUpClass(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        DB.create_table(**table(os.environ["STAGE"]))
+
+    def test_it(self):
+        assert names(DB) == ["blue"]
+
+
+@freeze_time("2015-06-07")
+@mock_dynamodb
+class Frozen(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        DB.create_table(**table("frozen"))
+
+
+class TestBSubclass(Frozen):
+    def test_it(self):
+        assert names(DB) == ["frozen"]
+
+
+class TestCAfterwards(unittest.TestCase):
+    @mock_dynamodb
+    def test_a_no_class_has_left_its_data(self):
+        assert names(DB) == []
+
+    @mock_dynamodb
+    def test_b_the_application_keeps_its_region(self):
+        assert os.getenv("AWS_REGION", "sa-east-1") == boto3.client("dynamodb").meta.region_name == "sa-east-1"
+
+    def test_c_mocks_that_are_never_stopped(self):
+        mock_dynamodb(tables=[table("dropped")]).start()
+        gc.collect()
+        assert names(DB) == ["dropped"]
+        globals()["KEPT"] = mock_dynamodb()
+        KEPT.start(reset=False)
+        assert names(DB) == ["dropped"]
+"""
+
+
+def test_the_decorator_works_beside_other_decorators_and_without_a_stop(tmp_path):
+    write(tmp_path, {"test_a.py": COMBINED})
+    printed = python_run(tmp_path, "-W", "error", "-m", "unittest", "test_a")
+    assert "Ran 5 tests" in printed, printed
+    assert printed.endswith("\nOK\n"), printed
+    assert "5 passed in" in (printed := pytest_run(tmp_path)).splitlines()[-1], printed

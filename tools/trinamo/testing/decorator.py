@@ -18,6 +18,9 @@ if TYPE_CHECKING:
 
 T = TypeVar("T", bound=Callable[..., Any])
 
+_routing: set[ExitStack] = set()
+"""Keeps requests routed after a `start()` whose mock nobody keeps. Its block ends when the mock is collected."""
+
 
 class MockDynamoDB:
     """A decorator and a context manager. While it is started, DynamoDB's requests in this process reach the cluster."""
@@ -26,11 +29,15 @@ class MockDynamoDB:
         self._options = options
         self._started: list[ExitStack] = []
 
-    def start(self) -> "ThreadCluster":
-        """Return the cluster. It is emptied first, unless another mock is started or a test is using it."""
-        stack = ExitStack()
-        cluster = stack.enter_context(self._block())
-        self._started.append(stack)
+    def start(self, reset: bool = True) -> "ThreadCluster":
+        """Return the cluster. With `reset` it is emptied first, unless another mock is started or a test is using it."""
+        with ExitStack() as stack:
+            routing = stack.enter_context(ExitStack())
+            routing.enter_context(shared_cluster().in_use())
+            _routing.add(routing)
+            stack.callback(_routing.discard, routing)
+            cluster = stack.enter_context(self._block(reset=reset))
+            self._started.append(stack.pop_all())
         return cast("ThreadCluster", cluster)  # the public type; with `dynamodb_endpoint` it has no `tcp_url`
 
     def stop(self) -> None:
@@ -75,16 +82,22 @@ class MockDynamoDB:
 
     def _decorate_test_case(self, case: Any) -> None:
         """One block spans `setUp`, the test, `tearDown` and the cleanups."""
-        set_up, run = case.setUpClass.__func__, case.run
+        # It need not be a classmethod: `patch` and `patch.dict` put a plain function in its place.
+        set_up, run = inspect.getattr_static(case, "setUpClass"), case.run
+        baseline = ExitStack()
 
-        @functools.wraps(set_up)
+        @functools.wraps(getattr(case.setUpClass, "__func__", case.setUpClass))
         def set_up_class(cls: Any) -> None:
             if {cls.setUpClass.__module__, cls.tearDownClass.__module__} != {"unittest.case"}:
-                cls.enterClassContext(self._baseline())
-            set_up(cls)
+                baseline.enter_context(self._baseline())
+                cls.addClassCleanup(baseline.close)
+            set_up.__get__(None, cls)()
 
         @functools.wraps(run)
         def run_in_block(test: Any, *args: Any, **kwargs: Any) -> Any:
+            # An outer decorator, such as `freeze_time`, calls `setUpClass` for the class that it wraps, not for a subclass.
+            if (baseline.close, (), {}) not in type(test)._class_cleanups:
+                type(test).addClassCleanup(baseline.close)
             method = getattr(test, test._testMethodName, None)
             options = getattr(method, OPTIONS, None) or getattr(test, OPTIONS)
             with ExitStack() as stack:
@@ -96,7 +109,8 @@ class MockDynamoDB:
                     test.setUp = functools.partial(_raise, error)
                 return run(test, *args, **kwargs)
 
-        case.setUpClass, case.run = classmethod(set_up_class), run_in_block
+        # moto's decorator wraps the plain functions of a class. Inside a wrapped `run`, it would not reset its services.
+        case.setUpClass, case.run = classmethod(set_up_class), functools.partialmethod(run_in_block)
 
     def _decorate_class(self, cls: Any) -> None:
         """Each public method is a block. A test continues with the data of `setup_method`, and helpers with the test's."""

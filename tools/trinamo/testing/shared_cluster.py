@@ -10,14 +10,17 @@
 """
 
 import atexit
+import os
 import socket
 import sys
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import ExitStack, contextmanager
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from trinamo.testing import environment
+from trinamo.testing.fallback_regions import fallback_regions
 from trinamo.testing.options import Kind, Options
 from trinamo.testing.routing.patches import installed
 from trinamo.testing.routing.router import SdkRouter
@@ -54,6 +57,8 @@ class SharedCluster:
         """Whether a block would begin inside a mock of moto, whose data it must keep."""
         self.remote: Callable[[], dict[str, Any]] = dict
         """Returns the fields of `Config` that name another endpoint."""
+        self.project_root: Path | None = Path.cwd()
+        """Where to look for the Region that the application falls back to."""
         self._lock = threading.RLock()
         self._resources = ExitStack()
         self._socket: socket.socket | None = None
@@ -134,9 +139,15 @@ class SharedCluster:
     @contextmanager
     def named_in_environment(self) -> Iterator[None]:
         """Set the variables of the endpoint, and those for credentials and a Region that are missing."""
-        missing = environment.missing_credentials(self.key) | environment.missing_region()
+        missing = environment.missing_credentials(self.key) | self.missing_region({})
         with environment.changed(missing | environment.endpoint_variables(self.url)):
             yield
+
+    def missing_region(self, defaults: Mapping[str, str | None]) -> dict[str, str]:
+        """Return the variables for a Region that are missing. `defaults` are those that the project may still set."""
+        if self.project_root is None or all(map(os.environ.get, environment.REGIONS)):
+            return environment.missing_region(defaults)
+        return environment.missing_region({**fallback_regions(self.project_root), **defaults})
 
     @property
     def key(self) -> str:

@@ -121,7 +121,7 @@ class Project:
     def __init__(
         self, root: Path, places: Iterable[Path], patterns: Sequence[str], ignored: Sequence[str]
     ) -> None:
-        self._root = root
+        self.root = root
         self._modules: dict[Path, _Module] = {}
         for place in places:
             for folder in place.parents:
@@ -136,9 +136,9 @@ class Project:
         module = self._modules[path] = _Module(path, scope)
         if path == scope:
             return
-        bases = [folder for folder in path.parents if folder.is_relative_to(self._root)]
+        bases = [folder for folder in path.parents if folder.is_relative_to(self.root)]
         for name in module.included_modules():
-            for base in *bases, self._root / "src":
+            for base in *bases, self.root / "src":
                 stem = base.joinpath(*name.split("."))
                 self._add(Path(f"{stem}.py"), scope)
                 self._add(stem / "__init__.py", scope)
@@ -166,6 +166,12 @@ class Project:
                 return True
         return False
 
+    def uses_mocks(self) -> bool:
+        """Whether its tests name moto's mock, or ours."""
+        return any(
+            b"mock_aws" in each.text or b"mock_dynamodb" in each.text for each in self._modules.values()
+        )
+
     def default_variables(self) -> dict[str, str | None]:
         """Return the variables of AWS that the project sets with `setdefault`, with the values that are literals."""
         found: dict[str, str | None] = {}
@@ -177,7 +183,7 @@ class Project:
 
     def dotenv_variables(self) -> dict[str, str | None]:
         """Return the variables of AWS in `.env`, with the word that each value begins with, such as a Region."""
-        found = _IN_DOTENV.findall(_read(self._root / ".env"))
+        found = _IN_DOTENV.findall(_read(self.root / ".env"))
         return {name.decode(): value.decode() or None for name, value in found}
 
 

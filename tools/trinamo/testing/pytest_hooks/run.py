@@ -59,9 +59,12 @@ class Run:
         # The project sets these variables only if they are not set, so ours must not come first.
         self._defaults = {} if project is None else project.default_variables()
         self._dotenv = {} if project is None else project.dotenv_variables()
-        missing = environment.missing_credentials(self.shared.key)
-        missing |= environment.missing_region(self._defaults | self._dotenv)
-        self._resources.enter_context(environment.changed({} if only_moto else missing))
+        # Tests that were written for the fixtures may rely on us-east-1.
+        self.shared.project_root = project.root if project is not None and project.uses_mocks() else None
+        if not only_moto:
+            missing = environment.missing_credentials(self.shared.key)
+            missing |= self.shared.missing_region(self._defaults | self._dotenv)
+            self._resources.enter_context(environment.changed(missing))
         self._guard()
         self._routing = self._resources.enter_context(ExitStack())
         self._routes = False
