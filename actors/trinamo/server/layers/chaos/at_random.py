@@ -76,12 +76,13 @@ class RandomChaos:
         return await deliver()
 
     def _choose(self, request: ApiRequest, fits: list[Behaviour]) -> Behaviour | None:
-        """It was drawn for a write whether it lags, so the next read misses it."""
+        """It was drawn for a write whether it lags, so the next read misses it unless it meets another behaviour."""
         lags = [each for each in fits if each in LAGS]
-        if self._draws():
-            others = [each for each in fits if each not in LAGS]
-            return others[self._random.randrange(0, len(others))] if others else None
-        return self._chaos.lag_of(request, lags) if lags else None
+        lag = self._chaos.lag_of(request, lags) if lags else None
+        if not self._draws():
+            return lag
+        choices = [each for each in fits if each not in LAGS or each is lag]
+        return choices[self._random.randrange(0, len(choices))] if choices else None
 
 
 def _identity(request: ApiRequest) -> tuple[str, bytes]:

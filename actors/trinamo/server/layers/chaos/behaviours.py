@@ -9,12 +9,11 @@ from typing import Final, NamedTuple
 
 from trinamo.access.accesses import Action, writes_items
 from trinamo.access.operations import Trait, row_of
+from trinamo.access.pages import has_filter
 from trinamo.gateway.http.protocol import ApiRequest
 
 LIMIT_MAX: Final = 100
 """A page with a Limit up to this ends early only if its items are larger than 10 KB. Few are, so it is left alone."""
-
-_FILTERS: Final = ("FilterExpression", "QueryFilter", "ScanFilter")
 
 
 class Behaviour(StrEnum):
@@ -120,7 +119,7 @@ def fitting(request: ApiRequest) -> list[Behaviour]:
     is_eventual = may_lag and not all(part.members.get("ConsistentRead") for part in parts)
     fits = {
         Behaviour.SHORT_PAGES: is_long and not writes,
-        Behaviour.EMPTY_PAGES: is_long and is_plain and any(map(first.members.get, _FILTERS)),
+        Behaviour.EMPTY_PAGES: is_long and is_plain and has_filter(first.members),
         Behaviour.UNPROCESSED_ITEMS: Trait.BATCH in traits and is_plain and writes,
         Behaviour.UNPROCESSED_KEYS: Trait.BATCH in traits and is_plain and not writes,
         Behaviour.STALE_READS: is_eventual and first.index is None,

@@ -164,7 +164,8 @@ class Chaos:
         tree, result = orjson.loads(answer), None
         with suppress(ApiError):
             if behaviour is Behaviour.SHORT_PAGES:
-                result = await pages.short_page(engine, tree)
+                schema = await self._schemas.of(engine, engine.request.accesses[0])
+                result = await pages.short_page(engine, tree, schema)
             elif behaviour is Behaviour.EMPTY_PAGES:
                 result = await pages.empty_page(engine, tree)
             elif tree.get("UnprocessedKeys"):
