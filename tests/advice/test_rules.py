@@ -57,7 +57,7 @@ def table(running, monkeypatch):
     # Neither how long a follow-up may take nor how fast this machine is decides a test.
     monkeypatch.setattr("trinamo.advice.follow_ups.PATIENCE_S", 0)
     monkeypatch.setattr("trinamo.advice.reads.GET_GAP_MAX_S", 600)
-    monkeypatch.setattr("trinamo.advice.writes.READ_BEFORE_S", 600)
+    monkeypatch.setattr("trinamo.advice.races.READ_BEFORE_S", 600)
     cluster, resource = running
     cluster.reset()
     control(cluster, "POST")
@@ -161,7 +161,7 @@ def test_an_update_is_applied_twice_unless_its_condition_fails_the_second_time(c
 
 
 def test_a_write_long_after_a_read_is_other_work(cluster, table, monkeypatch):
-    monkeypatch.setattr("trinamo.advice.writes.READ_BEFORE_S", -1)
+    monkeypatch.setattr("trinamo.advice.races.READ_BEFORE_S", -1)
     table.get_item(Key=KEY)
     table.put_item(Item=KEY)
     assert rules(cluster) == []

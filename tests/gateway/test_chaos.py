@@ -213,16 +213,48 @@ async def test_a_transaction_of_statements_conflicts_at_its_first_update(autojum
     assert [each["Code"] for each in error.members["CancellationReasons"]] == ["None", "TransactionConflict"]
 
 
-async def test_pages_add_up_and_only_those_called_empty_are(autojump_clock):
+async def test_pages_add_up(autojump_clock):
     operation, parameters = query(values=ZERO, FilterExpression="v > :v")
     async with bench() as b:
         whole = (await b.send(operation, parameters))["Items"]
-        for behaviour, counts in (Behaviour.SHORT_PAGES, [2, 1, 1]), (Behaviour.EMPTY_PAGES, [0, 2, 0, 2]):
+        for behaviour, counts in (Behaviour.SHORT_PAGES, [2, 1, 1, 0]), (Behaviour.EMPTY_PAGES, [0, 2, 0, 2]):
             pages = [await b.send(operation, parameters, behaviour)]
             while start := pages[-1].get("LastEvaluatedKey"):
                 pages.append(await b.send(operation, {**parameters, "ExclusiveStartKey": start}, behaviour))
             assert [page["Count"] for page in pages] == counts
             assert [item for page in pages for item in page["Items"]] == whole
+
+
+@pytest.mark.parametrize(
+    ("read", "gets_cursor"),
+    [
+        (query("k = :k AND n < :v", {":v": {"N": "1"}}), True),
+        (query("g = :k AND s = :v", {":v": {"N": "10"}}, IndexName="by-g"), True),
+        (("ExecuteStatement", {"Statement": 'SELECT * FROM "rows" WHERE s = 7'}), True),
+        (query("k = :k AND n = :v", ZERO), False),
+        (("ExecuteStatement", {"Statement": "SELECT * FROM \"rows\" WHERE k = 'a' AND n = 0"}), False),
+    ],
+)
+async def test_a_last_item_gets_a_cursor_unless_its_whole_key_is_given(autojump_clock, read, gets_cursor):
+    operation, parameters = read
+    async with bench() as b:
+        page = await b.send(*read, Behaviour.SHORT_PAGES)
+        assert (len(page["Items"]), "LastEvaluatedKey" in page) == (1, gets_cursor)
+        if gets_cursor:
+            start = {"ExclusiveStartKey": page["LastEvaluatedKey"]}
+            start = start if operation == "Query" else {"NextToken": page["NextToken"]}
+            rest = await b.send(operation, parameters | start, Behaviour.SHORT_PAGES)
+            assert (rest["Items"], rest.get("LastEvaluatedKey")) == ([], None)
+
+
+async def test_at_the_highest_rate_some_reads_are_stale(autojump_clock):
+    async with bench() as b:
+        layer, responses = RandomChaos(1.0, seeded_random(1), lambda: 0.0, lambda: 0), []
+        for n in range(10, 30):
+            while isinstance(await layer(b.engine, request("PutItem", {**ROWS, "Item": row(n)})), ApiError):
+                pass
+            responses.append(await layer(b.engine, request("GetItem", {**ROWS, "Key": key(n)})))
+        assert b"{}" in responses
 
 
 async def test_unprocessed_writes_are_not_done_and_their_retry_is_spared(autojump_clock):
@@ -280,7 +312,7 @@ async def test_a_malformed_request_gets_an_answer_from_chaos_and_the_adviser(aut
     writes = [("PutItem", {**ROWS, "Item": key(7)}), WRITES[1], puts(key(3), key(7)), WRITES[3]]
     async with bench() as b:
         chaos = RandomChaos(1.0, seeded_random(1), lambda: 0.0, lambda: 0)
-        watcher = Watcher(b.engine, SimpleNamespace(monotonic=lambda: 0.0), PRICES)
+        watcher = Watcher(b.engine, SimpleNamespace(monotonic=lambda: 0.0, wall=lambda: 0.0), PRICES)
         answered = 0
         for operation, valid in writes + reads:
             for parameters in mutations(valid):

@@ -6,15 +6,18 @@ from typing import Any
 
 from trinamo.advice.distribution import HotKeys, IndexUses, unread_indexes
 from trinamo.advice.exchanges import Exchange
+from trinamo.advice.expiry import Expiry
 from trinamo.advice.findings import FINDINGS_MAX, Finding, merged
 from trinamo.advice.follow_ups import FollowUps
+from trinamo.advice.growth import Growth
+from trinamo.advice.races import Races
 from trinamo.advice.reads import Reads
-from trinamo.advice.writes import Writes
+from trinamo.advice.repeats import Repeats
 from trinamo.usage.prices import Prices
 
 
 class Adviser:
-    """What one test leaves open is not followed up by the next. Only the use of indexes is judged over all of them."""
+    """What one test leaves open is not followed up by the next. Only indexes and growth are judged over all of them."""
 
     def __init__(self, prices: Prices) -> None:
         self._prices = prices
@@ -22,14 +25,19 @@ class Adviser:
         self._dropped = 0
         self._requests = 0
         self._indexes = IndexUses()
+        self._growth = Growth()
         self._begin("")
 
     def _begin(self, test: str) -> None:
         self._test = test
-        self._follow_ups = FollowUps()
+        self._follow_ups = FollowUps(self._add)
+        self._repeats = Repeats(self._add)
         self._rules = (
             self._follow_ups,
-            Writes(self._add),
+            Races(self._add),
+            self._repeats,
+            Expiry(self._add),
+            self._growth,
             Reads(self._add, self._prices),
             HotKeys(self._add),
             self._indexes,
@@ -40,6 +48,10 @@ class Adviser:
             for finding in self._follow_ups.overdue(math.inf):
                 self._add(finding)
             self._begin(exchange.sender.test)
+        if exchange.error is not None:
+            self._follow_ups.see_failure(exchange)
+            self._repeats.see_failure(exchange)
+            return
         self._requests += 1
         for rule in self._rules:
             rule.see(exchange)
@@ -57,7 +69,7 @@ class Adviser:
 
     def observations(self, now: float = math.inf) -> dict[str, Any]:
         """Return what `conclude` needs, as a JSON tree. Without `now`, no follow-up is expected any more."""
-        findings = *self._findings.values(), *self._follow_ups.overdue(now)
+        findings = *self._findings.values(), *self._follow_ups.overdue(now), *self._growth.findings()
         return {
             "requests": self._requests,
             "dropped": self._dropped,

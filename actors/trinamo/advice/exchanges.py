@@ -1,4 +1,4 @@
-"""What the rules read: a request that has succeeded, its answer, and the keys and indexes of its tables."""
+"""What the rules read: a request, its answer, and the keys and indexes of its tables."""
 
 from collections.abc import Hashable, Mapping, Sequence
 from functools import cached_property
@@ -13,6 +13,7 @@ from trinamo.access.operations import Trait, row_of
 from trinamo.access.schemas import TableSchema
 from trinamo.expressions.syntax import Path
 from trinamo.findings.model import Location
+from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.specs import TableAddress
 from trinamo.model.values.numbers import canonical
 
@@ -91,6 +92,10 @@ class Exchange:
     ended: float
     accesses: Sequence[Access]
     tables: Mapping[str, TableFacts]
+    now: float = 0.0
+    """The time by which items expire, in seconds since 1970."""
+    error: ApiError | None = None
+    """Why the request failed. The answer is then empty, and the request may be invalid."""
 
     @property
     def table(self) -> TableFacts | None:
@@ -107,6 +112,24 @@ class Exchange:
         """The items that the request names by their keys. A statement has none."""
         return self._items_of(self.accesses)
 
+    @cached_property
+    def writes(self) -> list[ItemAccess]:
+        return [each for each in self.items if each.action not in (Action.GET, Action.CHECK)]
+
+    @cached_property
+    def returned(self) -> list[tuple[TableFacts, Tree]]:
+        """The items in the answer to a read. A statement has none."""
+        found = self.answer.get("Responses")
+        if isinstance(found, dict):
+            return [(self.tables[name], item) for name in self.tables for item in found.get(name, ())]
+        if self.operation == "TransactGetItems":
+            pairs = zip(self.accesses, found or (), strict=False)
+            items = [(self.tables.get(part.name), (each or {}).get("Item")) for part, each in pairs]
+        else:
+            page = self.answer.get("Items", ()) if self.is_page else [self.answer.get("Item")]
+            items = [(self.table, item) for item in page]
+        return [(table, item) for table, item in items if table is not None and item]
+
     @property
     def unprocessed(self) -> list[ItemAccess]:
         """The items of a batch that the answer has left."""
@@ -119,6 +142,14 @@ class Exchange:
             for part in parts
             if part.attributes is not None and part.name in self.tables
         ]
+
+
+def item_id_of(table: TableFacts, item: Tree) -> ItemId | None:
+    """None if a projection has left out the key."""
+    key = table.schema.key
+    return (
+        ItemId(table.address, tuple(text_of(item[name]) for name in key)) if item.keys() >= set(key) else None
+    )
 
 
 def attribute_of(path: Path, members: Mapping[str, Any]) -> str:

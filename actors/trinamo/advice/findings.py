@@ -31,12 +31,21 @@ class Rule(Enum):
         "The rest of a result was never read",
         "Repeat the request with ExclusiveStartKey until an answer has no LastEvaluatedKey, or use a paginator.",
     )
+    WRONG_NEXT_PAGE = Wording(
+        "The request for the next page does not continue the first",
+        "Send the same request again, and change only ExclusiveStartKey. Begin each new Query or Scan without it.",
+    )
     DROPPED_UNPROCESSED = Wording(
         "The unprocessed part of a batch was never sent again",
         "Send UnprocessedItems or UnprocessedKeys again, with pauses that grow, until they are empty.",
     )
+    INDEX_AS_GUARD = Wording(
+        "A GSI is checked before a write that it should prevent",
+        "A GSI lags behind its table, so two callers can both pass the check. For a unique value, put an item with that"
+        " key under attribute_not_exists, in the same transaction. For a limit, count in an item under a condition.",
+    )
     READ_THEN_WRITE = Wording(
-        "An item is read, and then written without a condition",
+        "A write depends on a read, and no condition protects it",
         "A write of another client in between is lost. Add a condition on a version or on what was read, or use"
         " attribute_not_exists for a new item.",
     )
@@ -48,6 +57,11 @@ class Rule(Enum):
     NEVER_EXPIRES = Wording(
         "An item will not expire",
         "The attribute of the time to live must be a number of seconds since 1970.",
+    )
+    EXPIRED_ITEM = Wording(
+        "An expired item is trusted",
+        "DynamoDB may return an item for days after its TTL. If it must not be used then, compare the TTL attribute with"
+        " the current time in your code, in a filter or in a condition.",
     )
     GROWING_ITEM = Wording(
         "An item keeps growing",
@@ -159,7 +173,8 @@ def money(amount: float, prices: Prices) -> str:
 class Recent(Generic[K, V]):
     """A mapping that forgets the entry that was set longest ago."""
 
-    def __init__(self) -> None:
+    def __init__(self, size: int = REMEMBERED_MAX) -> None:
+        self._size = size
         self.entries: OrderedDict[K, V] = OrderedDict()
 
     def get(self, key: K) -> V | None:
@@ -171,6 +186,6 @@ class Recent(Generic[K, V]):
     def set(self, key: K, value: V) -> V:
         self.entries[key] = value
         self.entries.move_to_end(key)
-        if len(self.entries) > REMEMBERED_MAX:
+        if len(self.entries) > self._size:
             self.entries.popitem(last=False)
         return value

@@ -7,10 +7,12 @@ from collections.abc import Hashable, Iterator
 from typing import Final, NamedTuple
 
 from trinamo.access.accesses import Action
-from trinamo.advice.exchanges import Exchange, as_json, text_of
-from trinamo.advice.findings import Finding, Recent, Rule
+from trinamo.access.pages import changed_member, reads_one_item
+from trinamo.advice.exchanges import Exchange, TableFacts, Tree, as_json, shown, text_of
+from trinamo.advice.findings import Finding, Recent, Report, Rule
 
 PATIENCE_S: Final = 10.0  # a program may work on a page, or back off
+PAGES_MAX: Final = 64  # requests of up to 128 KB
 
 
 class _Debt(NamedTuple):
@@ -21,8 +23,23 @@ class _Debt(NamedTuple):
 class FollowUps:
     """Remembers the answers that no request has followed up yet."""
 
-    def __init__(self) -> None:
+    def __init__(self, report: Report) -> None:
+        self._report = report
         self._debts: Recent[Hashable, _Debt] = Recent()
+        self._pages: Recent[Hashable, Tree] = Recent(PAGES_MAX)  # the requests, by call and cursor
+
+    def see_failure(self, exchange: Exchange) -> None:
+        error, table = exchange.error, exchange.table
+        if table is None or error is None or error.code != "ValidationException" or not exchange.is_page:
+            return
+        if self._pages.get((exchange.sender.call, as_json(exchange.request.get("ExclusiveStartKey")))):
+            self._wrong_page(exchange, table, f"was rejected: {shown(error.message or error.code)}")
+
+    def _wrong_page(self, exchange: Exchange, table: TableFacts, what: str) -> None:
+        evidence = f"{exchange.operation} with the LastEvaluatedKey of an earlier page {what}"
+        self._report(
+            Finding(Rule.WRONG_NEXT_PAGE, table.address, exchange.operation, exchange.sender, evidence)
+        )
 
     def see(self, exchange: Exchange) -> None:
         if exchange.is_page:
@@ -54,9 +71,17 @@ class FollowUps:
             texts = {name: text_of(value) for name, value in key.items()}
             return table.address, request.get("IndexName"), as_json(texts)
 
-        if request.get("ExclusiveStartKey"):
-            self._debts.pop(position(request["ExclusiveStartKey"]))
+        call = exchange.sender.call
+        if start := request.get("ExclusiveStartKey"):
+            self._debts.pop(position(start))
+            earlier = self._pages.get((call, as_json(start)))
+            if earlier is not None and (member := changed_member(earlier, request)):
+                self._wrong_page(exchange, table, f"has another {member} than that page")
         if not answer.get("LastEvaluatedKey") or not exchange.sender.judged:
+            return
+        if call is not None:  # different reads of different clients may end at the same item
+            self._pages.set((call, as_json(answer["LastEvaluatedKey"])), request)
+        if reads_one_item(exchange.accesses[0], table.schema):
             return
         if request.get("Limit") is None:
             evidence = f"{exchange.operation} returned {answer['Count']:,} items and a LastEvaluatedKey"

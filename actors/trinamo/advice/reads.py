@@ -1,15 +1,13 @@
 """Rules for reads that cost more than they need: scans, filters, and one GetItem after the other."""
 
 import re
-from collections.abc import Iterator
 from typing import Any, Final
 
 import attrs
 
-from trinamo.advice.exchanges import Exchange, ItemId, Sender, TableFacts, as_json, attribute_of, shown
+from trinamo.access.pages import equated
+from trinamo.advice.exchanges import Exchange, ItemId, Sender, TableFacts, as_json, shown
 from trinamo.advice.findings import Finding, Report, Rule, money
-from trinamo.expressions.parser import parse_condition_text
-from trinamo.expressions.syntax import And, Comparison, ConditionTree, Path, Value
 from trinamo.model.requests.capacity import read_units
 from trinamo.model.values.sizes import item_size
 from trinamo.usage.prices import Prices
@@ -123,10 +121,7 @@ def _source_for_query(request: dict[str, Any], answer: dict[str, Any], table: Ta
     legacy = {} if request.get("ConditionalOperator") == "OR" else request.get("ScanFilter") or {}
     fixed = {name for name, test in legacy.items() if test["ComparisonOperator"] == "EQ"}
     if request.get("FilterExpression"):
-        fixed = {
-            attribute_of(path, request)
-            for path in _equated(parse_condition_text(request["FilterExpression"]))
-        }
+        fixed = equated(request["FilterExpression"], request)
     scanned = request.get("IndexName")
     if scanned is None and table.schema.key[0] in fixed:
         return f"{table.schema.key[0]}, the partition key of the table"
@@ -139,17 +134,6 @@ def _source_for_query(request: dict[str, Any], answer: dict[str, Any], table: Ta
         if (index.name == scanned or can_replace) and fixed.issuperset(index.partition_key):
             return f"{', '.join(index.partition_key)}, the partition key of the index {index.name}"
     return None
-
-
-def _equated(tree: ConditionTree) -> Iterator[Path]:
-    """Yield the top-level attributes that must equal a value for the condition to hold."""
-    if isinstance(tree, And):
-        for term in tree.terms:
-            yield from _equated(term)
-    elif isinstance(tree, Comparison) and tree.operator == "=":
-        for path, value in (tree.left, tree.right), (tree.right, tree.left):
-            if isinstance(path, Path) and len(path.elements) == 1 and isinstance(value, Value):
-                yield path
 
 
 def _with_names(expression: str, request: dict[str, Any]) -> str:

@@ -3,20 +3,31 @@
 from collections.abc import Mapping
 from typing import Any, Final, Literal, NamedTuple
 
-from trinamo.advice.exchanges import ItemAccess, attribute_of
+import orjson
+
+from trinamo.access.accesses import Action as Write
+from trinamo.advice.exchanges import ItemAccess, Tree, as_json, attribute_of
+from trinamo.expressions import compile_condition
 from trinamo.expressions.parser import parse_condition_text, parse_update_text
 from trinamo.expressions.syntax import Action, Between, Call, Comparison, In, Node, Path, Sum, Value, nodes
+from trinamo.model.values.items import Item
+from trinamo.model.values.validation import read_attributes
 
 _SETS: Final = ("SS", "NS", "BS")
 
 
 class Effect(NamedTuple):
-    """`value` is the operand, if it is a single value. `whole` is False for a path inside the attribute."""
+    """`value` is the operand, if it is a single value. `inside` is the rest of a path that leads into the attribute."""
 
     attribute: str
     how: Literal["sets", "adds to", "appends to", "adds members to", "removes from", "computes"]
     value: dict[str, Any] | None
-    whole: bool = True
+    inside: tuple[str | int, ...] = ()
+    subtracts: bool = False
+
+    @property
+    def whole(self) -> bool:
+        return not self.inside
 
 
 def effects_of(access: ItemAccess) -> list[Effect]:
@@ -32,22 +43,25 @@ def _effect(action: Action, members: Mapping[str, Any]) -> Effect:
     values = [
         members["ExpressionAttributeValues"][each.placeholder] for each in parts if isinstance(each, Value)
     ]
-    effect = Effect(attribute_of(action.path, members), "computes", None, len(action.path.elements) == 1)
     names = members.get("ExpressionAttributeNames") or {}
     paths = [
         [names.get(step, step) for step in each.elements]
         for each in (action.path, *parts)
         if isinstance(each, Path)
     ]
+    effect = Effect(attribute_of(action.path, members), "computes", None, tuple(paths[0][1:]))
+    is_negative = any(str(each.get("N")).startswith("-") for each in values)
     is_relative = paths[0] in paths[1:]
     if action.section in ("REMOVE", "DELETE"):
         return effect._replace(how="removes from")
     if action.section == "ADD":
-        return effect._replace(how="adds to" if "N" in values[0] else "adds members to", value=values[0])
+        if "N" in values[0]:
+            return effect._replace(how="adds to", value=values[0], subtracts=is_negative)
+        return effect._replace(how="adds members to", value=values[0])
     if isinstance(operand, Value):
         return effect._replace(how="sets", value=values[0])
     if is_relative and isinstance(operand, Sum):
-        return effect._replace(how="adds to")
+        return effect._replace(how="adds to", subtracts=is_negative != (operand.operator == "-"))
     if is_relative and isinstance(operand, Call) and operand.function == "list_append":
         return effect._replace(
             how="appends to", value=max(values, key=lambda each: len(each.get("L", ())), default=None)
@@ -70,6 +84,33 @@ def _legacy_effect(name: str, change: dict[str, Any]) -> Effect:
 def condition_nodes(access: ItemAccess) -> list[Node]:
     text = access.members.get("ConditionExpression")
     return nodes(parse_condition_text(text)) if text else []
+
+
+def tested_attributes(access: ItemAccess) -> set[str]:
+    return {attribute_of(each, access.members) for each in condition_nodes(access) if isinstance(each, Path)}
+
+
+def holds(members: Mapping[str, Any], member: str, item: Tree | None) -> bool:
+    """Evaluate a condition, a key condition or a filter of a request for an item, which is None if there is none."""
+    values = _stored(members.get("ExpressionAttributeValues") or {})
+    condition = compile_condition(members[member], members.get("ExpressionAttributeNames"), values)
+    return condition(None if item is None else _stored(item))
+
+
+def _stored(attributes: Tree) -> Item:
+    return read_attributes(orjson.loads(as_json(attributes))).tree
+
+
+def item_after(access: ItemAccess, before: Tree | None) -> Tree | None:
+    """Return what is known of an item after a write. It lacks the attributes that an update computes."""
+    if access.action is not Write.UPDATE:
+        return dict(access.attributes) if access.action is Write.PUT else None
+    item = {**(before or {}), **access.attributes}
+    for effect in effects_of(access):
+        item.pop(effect.attribute, None)
+        if effect.how == "sets" and effect.whole:
+            item[effect.attribute] = effect.value
+    return item
 
 
 def fails_when_repeated(access: ItemAccess, effects: list[Effect]) -> bool:

@@ -24,7 +24,14 @@ if TYPE_CHECKING:
     from trinamo.server.service.cluster import Cluster
 
 _OUTPUT: Final = "dynamodb_advice"  # of a worker of xdist
-_RULES: Final = {"lost_answer": "applied-twice"}  # who accepts a behaviour of chaos needs no advice on it
+_RULES: Final = {
+    "lost_answer": "applied-twice",
+    "index_lag": "index-as-guard",
+    "race": "read-then-write",
+    "short_pages": "unread-page",
+    "expired_item": "expired-item",
+}
+"""Who accepts a behaviour of chaos needs no advice on it."""
 
 
 class AdviceHooks:
@@ -45,6 +52,7 @@ class AdviceHooks:
 
     def watch(self, cluster: "Cluster") -> None:
         watcher = Watcher(cluster.layers.engine, cluster.clock, PRICES, self._find_sender)
+        watcher.wall = cluster.wall_clock.now
         if self._watcher is not None:
             watcher.adviser = self._watcher.adviser
         self._watcher = watcher

@@ -10,6 +10,7 @@ from trinamo.base import OperatingError, Stopped
 from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope
 from trinamo.server.control.live_cluster import LiveCluster, elsewhere
 from trinamo.server.control.usage import ClusterUsage
+from trinamo.server.control.wall_clock import WallClock
 from trinamo.server.layers.chain import Layers, Place
 
 if TYPE_CHECKING:
@@ -21,6 +22,7 @@ class WatchedCluster(LiveCluster, Protocol):
 
     layers: Layers
     usage: ClusterUsage
+    wall_clock: WallClock
 
     @property
     def can_perform(self) -> bool: ...
@@ -49,6 +51,7 @@ class Advising:
 
         cluster = self._cluster
         self._watcher = Watcher(cluster.layers.engine, cluster.clock, cluster.usage.prices)
+        self._watcher.wall = cluster.wall_clock.now
         if cluster.processes is not None:
             self._watcher.pass_on = self._pass_on
         cluster.layers.set(Place.ADVISER, self._watcher.layer)

@@ -8,6 +8,7 @@ import orjson
 
 from trinamo.access.accesses import Call, accesses, tables_of
 from trinamo.access.operations import Trait, changes_tables, row_of
+from trinamo.access.pages import start_of
 from trinamo.access.schemas import TableSchema
 from trinamo.advice.adviser import Adviser, conclude
 from trinamo.advice.exchanges import Exchange, Sender, TableFacts
@@ -37,6 +38,8 @@ class Watcher:
         self.adviser = Adviser(prices)
         self.pass_on: Callable[[dict[str, Any]], Awaitable[bool]] | None = None
         """Gives an observation to another process. Returns False if this one is to take it."""
+        self.wall: Callable[[], float] = clock.wall
+        """The time by which items expire."""
         self._engine = engine
         self._clock = clock
         self._prices = prices
@@ -53,21 +56,29 @@ class Watcher:
             began, body = self._clock.monotonic(), orjson.dumps(request.parameters)
         except orjson.JSONEncodeError:  # nested so deeply that the operation refuses it
             return await handle(request)
-        answer = await handle(request)
-        if isinstance(answer, bytes):
-            seen = {
-                "operation": request.operation,
-                "account": request.account,
-                "region": request.region,
-                "request": body,
-                "answer": answer,
-                "seconds": self._clock.monotonic() - began,
-            }
-            if self.pass_on is None or not await self.pass_on(seen):
-                await self.observe(seen, sender)
+        is_next_page = start_of(request.parameters) is not None
+        try:
+            answer = await handle(request)
+        except ApiError as error:
+            answer = error
+        seen = {
+            "operation": request.operation,
+            "account": request.account,
+            "region": request.region,
+            "request": body,
+            "answer": answer if isinstance(answer, bytes) else b"{}",
+            "seconds": self._clock.monotonic() - began,
+        }
+        if isinstance(answer, ApiError):
+            if sender.call is not None and (answer.status >= 500 or is_next_page):
+                await self.observe(seen, sender, answer)
+        elif self.pass_on is None or not await self.pass_on(seen):
+            await self.observe(seen, sender)
         return answer
 
-    async def observe(self, seen: dict[str, Any], sender: Sender = Sender()) -> None:
+    async def observe(
+        self, seen: dict[str, Any], sender: Sender = Sender(), error: ApiError | None = None
+    ) -> None:
         if changes_tables(seen["operation"]):
             self._facts = Recent()
             return
@@ -78,11 +89,12 @@ class Watcher:
             for name, address in tables_of(parts).items():
                 try:
                     tables[name] = await self._facts_of(address, sender.test)
-                except ApiError as error:
-                    self._warn_once(address, error)
+                except ApiError as problem:
+                    self._warn_once(address, problem)
             answer, ended = orjson.loads(seen["answer"]), self._clock.monotonic()
+            now = self.wall() if any(each.expiry for each in tables.values()) else 0.0
             self.adviser.see(
-                Exchange(seen["operation"], request, answer, sender, began, ended, parts, tables)
+                Exchange(seen["operation"], request, answer, sender, began, ended, parts, tables, now, error)
             )
         except Exception:  # noqa: BLE001 - advice must never fail a request
             _log.exception("request not judged", operation=seen["operation"])
