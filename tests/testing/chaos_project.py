@@ -1,7 +1,8 @@
-"""A user's project for `test_chaos.py`. A test that must fail has the behaviour in its name, and the line has it in a comment."""
+"""A user's project for `test_chaos.py`. A test that must have a finding has the behaviour in its name, and the line has it in a comment."""
 
 APP = """
 import asyncio, os, time
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from time import sleep
 
@@ -125,6 +126,12 @@ def with_paginator():
     return client.get_paginator("scan").paginate(TableName="rows", FilterExpression=Attr("n").ne(1)).build_full_result()
 
 
+def in_a_thread():
+    "Its requests have no line of a test, so only whole tests can be repeated."
+    with ThreadPoolExecutor() as pool:
+        return pool.submit(lambda: with_paginator()).result()
+
+
 def with_batch_writer(numbers):
     with rows.batch_writer() as batch:
         for n in numbers:
@@ -208,6 +215,7 @@ def add_with_a_lock(amount):
         item = get(9) or {"v": 0}
         with suppress(errors.ConditionalCheckFailedException):
             unchanged = Attr("v").eq(item["v"]) | Attr("v").not_exists()
+            # chaos: accept lost_answer
             return rows.put_item(Item={**key(9), "v": item["v"] + amount}, ConditionExpression=unchanged)
 
 
@@ -531,7 +539,7 @@ def test_a_library_that_is_installed_in_a_folder_of_the_project(rows, monkeypatc
 
 def test_each_run_has_its_own_timeout(rows, request):
     request.node.runs_on_timer += 1
-    app.with_paginator()
+    app.in_a_thread()
     assert request.node.runs_on_timer == 1
 
 
@@ -550,12 +558,6 @@ def test_what_one_call_writes_another_shows(rows):
     assert app.get(7)
     app.revoke(7)
     assert not app.get(7)
-
-
-def test_what_the_test_arranges_has_long_been_there(rows):
-    rows.put_item(Item={**app.key(9), "v": 1})
-    app.add_without_a_lock(1)
-    assert rows.get_item(Key=app.key(9))["Item"]["v"] == 2
 
 
 def test_code_that_polls_or_waits(rows, dynamodb_cluster):
@@ -624,9 +626,9 @@ def test_faults_of_its_own(rows, dynamodb_faults):
     assert fault.fired == 1
 
 
-@pytest.mark.parametrize("passes", [{0}, {0, 2, 4, 6, 8}, {0, 2, 3, 6}], ids=["once", "alternately", "at_times"])
+@pytest.mark.parametrize("passes", [{0}, {0, 1, 3, 5, 7, 9}, {0, 1, 3, 4, 7}], ids=["once", "alternately", "at_times"])
 def test_that_is_not_repeatable(rows, passes, request, runs={}):
-    app.with_paginator()
+    app.in_a_thread()
     assert next(runs.setdefault(request.node.name, itertools.count())) in passes
 
 
@@ -638,23 +640,6 @@ def checked(rows):
 
 def test_only_the_first_teardown_counts(checked):
     app.all_or_error([7, 8])
-
-
-class TestSharedData:
-    @pytest.fixture(scope="class")
-    @classmethod
-    def shared(cls):
-        from trinamo.testing import mock_dynamodb
-
-        with mock_dynamodb():
-            fill()
-            yield
-
-    def test_writes(self, shared):
-        app.add_without_a_lock(len(app.first_page()))
-
-    def test_has_run_once(self, shared):
-        assert app.get(9)["v"] == 4
 """
 
 FILES = {

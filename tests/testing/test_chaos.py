@@ -1,14 +1,14 @@
-"""`pytest --dynamodb-chaos` fails exactly the tests of faulty code, each with its cause and line."""
+"""`pytest --dynamodb-chaos` reports exactly the faulty code, with the cause and the line."""
 
 import re
 import shlex
 import shutil
 from pathlib import Path
-from xml.etree import ElementTree
 
 import pytest
 
 from testing.chaos_project import FILES
+from testing.chaos_runs import run
 from testing.fresh_project import pytest_run, write
 from trinamo.server.layers.chaos.behaviours import EXPLANATIONS, Behaviour
 
@@ -28,22 +28,6 @@ PLANTED = {
     "test_members_are_known": ("throttle", "is_member", "get_item("),
     "test_a_copy_is_lent_once": ("transaction_conflict", "lend", "transact_write_items("),
 }
-BLAME = re.compile(r"DynamoDB chaos: (\w+).*?\n\n(\S+):(\d+): in (\w+)\n", re.DOTALL)
-
-
-def run(folder, *arguments):
-    """Return the output, and the text of each test's failure, which is None if it has passed."""
-    output = pytest_run(folder, "-o", "trio_mode=false", "--junitxml=junit.xml", *arguments)
-    cases = ElementTree.parse(folder / "junit.xml").iter("testcase")
-    problems = {
-        case.get("name"): [each.text for each in case if each.tag in ("failure", "error")] for case in cases
-    }
-    return output, {name: "\n".join(texts) or None for name, texts in problems.items()}
-
-
-def blamed(folder, failure):
-    behaviour, path, number, function = BLAME.search(failure).groups()
-    return behaviour, function, (folder / path).read_text().splitlines()[int(number) - 1]
 
 
 @pytest.fixture(scope="module")
@@ -53,7 +37,7 @@ def examples(tmp_path_factory):
         tmp_path_factory.mktemp("chaos") / "examples",
         ignore=shutil.ignore_patterns("test_least_policy.py"),
     )
-    return folder, *run(folder, "--dynamodb-chaos", "-W", "ignore")
+    return run(folder, "--dynamodb-chaos", "-W", "ignore")
 
 
 @pytest.fixture(
@@ -63,25 +47,22 @@ def project(tmp_path_factory, request):
     """Sleeps of an hour in it would end the run, unless they are skipped."""
     folder = tmp_path_factory.mktemp("chaos")
     write(folder, FILES)
-    return folder, *run(
-        folder, "--dynamodb-chaos", "--dynamodb-usage", "-n", request.param, "--dist", "loadfile"
-    )
+    return run(folder, "--dynamodb-chaos", "--dynamodb-usage", "-n", request.param, "--dist", "loadfile")
 
 
 def test_of_all_examples_exactly_the_faulty_library_fails(examples):
-    _, output, failures = examples
-    assert {name for name in failures if failures[name]} == {f"{name}[faulty]" for name in PLANTED}, output
-    assert len(failures) >= 40
+    assert examples.failed == {f"{name}[faulty]" for name in PLANTED}, examples.output
+    assert {each.path for each in examples.findings if each.confirmed} == {"library_faulty.py"}
+    assert len(examples.tests) >= 40
 
 
 @pytest.mark.parametrize("test", PLANTED)
 def test_a_planted_bug_is_reported_with_its_cause_and_line(examples, test):
-    folder, _, failures = examples
-    failure = failures[f"{test}[faulty]"]
-    behaviour, function, line = blamed(folder, failure)
-    assert (behaviour, function) == PLANTED[test][:2]
-    assert PLANTED[test][2] in line
-    explanation, text = EXPLANATIONS[Behaviour(behaviour)], " ".join(failure.split())
+    behaviour, function, code = PLANTED[test]
+    (found,) = (each for each in examples.of(f"{test}[faulty]") if each.kinds[0] == behaviour)
+    assert found.function == function
+    assert code in found.code
+    explanation, text = EXPLANATIONS[Behaviour(behaviour)], " ".join(found.text.split())
     assert explanation.why in text
     assert explanation.fix in text
 
@@ -94,7 +75,7 @@ def test_the_readme_shows_a_real_report(examples):
     shown = re.search(
         r"shortened -->\n```text\n(.*?)```", (DOCS.parent / "README.md").read_text(), re.DOTALL
     )[1]
-    assert set(shown.splitlines()) <= set(examples[2]["test_an_address_has_one_member[faulty]"].splitlines())
+    assert set(shown.splitlines()) <= set(examples.output.splitlines())
 
 
 def test_the_page_shows_the_code_that_is_tested():
@@ -109,42 +90,40 @@ def test_the_page_shows_the_code_that_is_tested():
             assert code.removeprefix(f"# {kind}\n") in (DOCS / f"examples/library_{kind}.py").read_text()
 
 
-def test_the_command_of_a_report_repeats_its_one_run(examples):
-    folder, _, failures = examples
-    failure = failures["test_an_address_has_one_member[faulty]"]
-    output, again = run(folder, *shlex.split(re.search(r"repeat +pytest (.*)", failure)[1]))
-    assert [blamed(folder, each) for each in again.values()] == [blamed(folder, failure)]
-    assert "disturbed 1 test in 1 run:" in output
+def test_the_command_of_a_report_repeats_its_finding(examples):
+    found = next(each for each in examples.findings if each.kinds[0] == "index_lag")
+    command = shlex.split(re.search(r"repeat: +pytest (.*)", found.text)[1])
+    assert [each.code for each in run(examples.folder, *command).findings] == [found.code]
+
+
+def test_a_number_disturbs_the_one_ordinary_run(examples):
+    test = "test_library.py::test_an_address_has_one_member[faulty]"
+    again = run(examples.folder, test, "--dynamodb-chaos-only=index_lag:2")
+    assert "DID NOT RAISE" in again.output
+    assert [each.function for each in again.findings] == ["join"]
 
 
 def test_faulty_code_is_found_with_any_client_and_kind_of_test(project):
-    folder, output, failures = project
-    tests = re.findall(r"def (test_\w+)", FILES["test_faulty.py"])
-    for test in tests:
-        assert failures[test], f"{test}\n{output}"
-        behaviour, _, line = blamed(folder, failures[test])
-        assert test.startswith(f"test_{behaviour}")
-        assert line.endswith(f"# {behaviour}")
+    for test in re.findall(r"def (test_\w+)", FILES["test_faulty.py"]):
+        assert any(
+            test.startswith(f"test_{kind}") and each.code.endswith(f"# {kind}") and each.confirmed
+            for each in project.of(test)
+            for kind in each.kinds
+        ), f"{test}\n{project.output}"
 
 
 def test_correct_code_raises_no_alarm(project):
-    _, output, failures = project
-    correct = {
-        name: text
-        for name, text in failures.items()
-        if f"def {name.partition('[')[0]}(" in FILES["test_correct.py"]
-    }
-    assert len(correct) >= 34
-    assert not any(correct.values()), output
+    correct = [name for name in project.tests if f"def {name.partition('[')[0]}(" in FILES["test_correct.py"]]
+    assert len(correct) >= 30
+    assert not project.failed.intersection(correct), project.output
+    assert not [each for name in correct for each in project.of(name) if each.confirmed], project.output
 
 
 def test_the_summary_says_which_tests_have_no_verdict(project):
-    _, output, _ = project
-    assert "tests that are exempt: 1\n" in output
-    assert "tests that inject faults themselves: 1\n" in output
-    assert "tests that count requests with usage(): 1\n" in output
-    assert "tests that continue with the data of other tests: 2\n" in output
-    assert "so nothing is blamed: 3\n  test_correct.py::test_that_is_not_repeatable[once]\n" in output
+    assert "skipped 1 test: exempt by a marker\n" in project.output
+    assert "skipped 1 test: the test injects faults itself\n" in project.output
+    assert "skipped 3 tests: the test can fail without chaos when it runs again\n" in project.output
+    assert "    test_correct.py::test_that_is_not_repeatable[once]\n" in project.output
 
 
 @pytest.mark.parametrize(

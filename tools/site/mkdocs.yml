@@ -99,5 +99,6 @@ nav:
       - Strong consistency: design/strong.md
       - Time: design/time.md
       - Simulation: design/simulation.md
+      - Finding bugs: design/finding-bugs.md
   - Contributing: contributing.md
   - Changes: changelog.md

@@ -9,7 +9,7 @@ import os
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from contextvars import ContextVar
-from typing import Any, Final
+from typing import Any, Final, Protocol
 
 import attrs
 import orjson
@@ -23,7 +23,22 @@ _MAKER: Final = "_trinamo_made_under_test"
 latest_call: ContextVar["Call | None"] = ContextVar("latest_call", default=None)
 """That of this thread or task."""
 
+current_caller: ContextVar["Repeating | None"] = ContextVar("current_caller", default=None)
+"""Set in the thread in which chaos repeats a call of the code under test."""
+
 _calls: "Calls | None" = None
+
+
+class Repeating(Protocol):
+    """One of the callers of a repeat."""
+
+    name: str
+
+    def before_request(self, stack: Stack) -> Stack:
+        """Return the stack with the lines of the test, which runs in another thread. Another caller may run first."""
+
+    def sleep(self, seconds: float) -> None:
+        """Count a sleep that is skipped."""
 
 
 @attrs.define(eq=False)
@@ -37,6 +52,7 @@ class Call:
     """Whether the code under test has turned off the retries of its client."""
     may_back_off: bool = False
     """Whether chaos has given the caller a reason for its next sleep."""
+    caller: Repeating | None = None
 
 
 class Calls:
@@ -69,7 +85,9 @@ class Calls:
             parameters = orjson.loads(body)
         except orjson.JSONDecodeError:  # the cluster will refuse it
             parameters = {}
-        call = Call(operation, parameters, self.sources.stack(), retries_off)
+        stack, caller = self.sources.stack(), current_caller.get()
+        stack = stack if caller is None else caller.before_request(stack)
+        call = Call(operation, parameters, stack, retries_off, caller=caller)
         latest_call.set(call)
         self._open[call] = None
         try:

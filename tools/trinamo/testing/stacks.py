@@ -32,6 +32,7 @@ _SET_UP: Final = frozenset(
     {"setUp", "asyncSetUp", "tearDown", "asyncTearDown", "_callSetUp", "_callTearDown", "_callCleanup"}
 )
 _ACCEPT: Final = re.compile(r"# (?:chaos|advice): accept(.*)")
+_TEST_CLIENTS: Final = ("starlette.", "anyio._backends.")
 _TRIGGERS: Final = "trinamo.server.triggers.functions"
 
 
@@ -97,6 +98,8 @@ class Stack:
     arranges: bool
     """Whether a fixture or `setUp` is running."""
     in_trigger: bool
+    in_test_client: bool = False
+    """Whether this is a thread in which the test client of FastAPI or Starlette runs a view."""
 
     @property
     def under_test(self) -> bool:
@@ -110,6 +113,7 @@ class Sources:
         self._root = root.resolve()
         self._patterns = patterns
         self._files: dict[str, tuple[Origin, str]] = {}
+        self._modules: dict[str, bool] = {}
         self._fixtures: set[CodeType] = set()
 
     @pytest.hookimpl(wrapper=True)
@@ -120,11 +124,11 @@ class Sources:
             self._fixtures.add(code)
         return (yield)
 
-    def stack(self) -> Stack:
-        """Return the stack of the calling thread or task."""
+    def stack(self, innermost: FrameType | None = None) -> Stack:
+        """Return the stack of a frame, or of the calling thread or task."""
         lines: list[Line] = []
-        entry, arranges, in_trigger, in_test = None, False, False, False
-        frame: FrameType | None = sys._getframe(1)
+        entry, arranges, in_trigger, in_test, in_client = None, False, False, False, False
+        frame: FrameType | None = innermost or sys._getframe(1)
         while frame is not None:
             code, module = frame.f_code, str(frame.f_globals.get("__name__"))
             if module.startswith("_pytest."):  # what is further out has started pytest
@@ -138,8 +142,16 @@ class Sources:
             of_tests = module.startswith("unittest.") or (line is not None and line.in_test)
             arranges |= code in self._fixtures or (of_tests and code.co_name in _SET_UP)
             in_trigger |= module == _TRIGGERS
+            in_client |= module.startswith(_TEST_CLIENTS)
             frame = frame.f_back
-        return Stack(tuple(lines), entry, arranges, in_trigger)
+        return Stack(tuple(lines), entry, arranges, in_trigger, in_client)
+
+    def is_own(self, module: str) -> bool:
+        """Whether the module with a name belongs to the project, as test code or as code under test."""
+        if module not in self._modules:
+            filename = getattr(sys.modules.get(module), "__dict__", {}).get("__file__") or ""
+            self._modules[module] = bool(filename) and self._read(filename, module)[0] is not Origin.LIBRARY
+        return self._modules[module]
 
     def line(self, code: CodeType, number: int, globals_: dict[str, Any]) -> Line | None:
         """Return a line of a function, None if that is a library's."""

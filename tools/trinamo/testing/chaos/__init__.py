@@ -1,14 +1,14 @@
-"""`pytest --dynamodb-chaos`: runs each test again under the behaviours that fit its requests (docs/chaos.md).
+"""`pytest --dynamodb-chaos`: repeats calls of the code under test under disturbances (docs/design/finding-bugs.md).
 
-    hooks      the plugin: which tests run again, and the summary
-    search     which runs are made, and when a behaviour is blamed
-    attempts   runs a test once more without telling pytest
-    trial      the layer of one run: it disturbs requests and records them
-    excuses    failures that are no fault of the code under test
-    syntax     what the source of that code does with an answer
-    waiting    the sleeps of a test, of which back-off is skipped
-    report     turns what was found into findings
-    summary    what a run has examined and skipped
+    hooks, attempts             the plugin with its two passes; runs a test without telling pytest
+    selection, examination      which calls are worth repeating; what is tried with each
+    invocations, callers        catches a call at its entry; makes it again in a thread
+    journal, objects            snapshots of the tables and of Python objects
+    repeats, trial, outcomes    one repeat; its layer, which disturbs and records requests; how two repeats are compared
+    races, stale_data, failures, pages      the verdicts, each a `discoveries.Discovery`
+    search, excuses, syntax     runs a whole test again, if its calls cannot be repeated
+    waiting                     the sleeps of a test, of which back-off is skipped
+    report, summary             findings and counts for the report
 
 Of its sibling packages it may import none.
 """

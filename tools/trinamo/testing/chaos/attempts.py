@@ -1,8 +1,4 @@
-"""Runs one test several times, of which pytest hears of one.
-
-Each attempt begins by tearing down the fixtures of the one before, so those of the last are alive while its failure is
-reported, as `--pdb` needs. Fixtures of a wider scope stay. pytest has no public way to do this.
-"""
+"""Runs the phases of a test, as often as necessary, and holds back their reports. pytest has no public way to do this."""
 
 import inspect
 import sys
@@ -59,24 +55,27 @@ class _Hooks:
 
 
 class Attempts:
-    """The attempts at a test. The first one begins with `set_up`."""
+    """The attempts at a test. Each has a `set_up` and a `tear_down`."""
 
     def __init__(self, item: Any) -> None:
         self._item = item
         self._hooks = _Hooks(item.ihook)
         self._function = getattr(item, "obj", None)
         self._properties = list(item.user_properties)
-        self._first: tuple[list[Any], list[Any]] | None = None  # its output and its properties
-        self._first_teardown: Outcome | None = None
-        self.repeats = 0
+        self._count = 0
 
-    def set_up(self) -> bool:
+    @property
+    def repeats(self) -> int:
+        return self._count - 1
+
+    def set_up(self) -> Outcome:
         item = self._item
-        if hasattr(item, "_request") and not item._request:
+        if self._count:
+            self._forget()
+        if self._count or not item._request:
             item._initrequest()
-        outcome = self._phase("setup")
-        self.publish(outcome)
-        return outcome.reports[-1].passed
+        self._count += 1
+        return self._phase("setup")
 
     def call(self, context: AbstractContextManager[object], *, is_shown: bool = True) -> Outcome:
         """A traceback through an SDK takes longer than most tests, so it is only made if it may be shown."""
@@ -89,17 +88,30 @@ class Attempts:
         finally:
             option.tbstyle = style
 
-    def begin_again(self) -> None:
-        """Tear down the fixtures of the test, and set them up anew. Raises `NotRepeatable`."""
+    def tear_down(self, nextitem: Any) -> Outcome:
         item = self._item
-        if TIMEOUT in item.stash:  # each attempt gets the whole time
+        stops = item.session.shouldfail or item.session.shouldstop
+        try:
+            return self._phase("teardown", nextitem=None if stops else nextitem)
+        finally:
+            item._request, item.funcargs = False, None
+
+    def begin_again(self) -> None:
+        """Tear down the test's own fixtures, and set them up anew. Raises `NotRepeatable`."""
+        self.restart_timer()
+        self._phase("teardown", nextitem=self._item.parent)
+        if not self.set_up().passed:
+            raise NotRepeatable
+
+    def restart_timer(self) -> None:
+        """Give the test its whole time again, if pytest-timeout watches it."""
+        item = self._item
+        if TIMEOUT in item.stash:
             item.config.hook.pytest_timeout_cancel_timer(item=item)
             item.config.hook.pytest_timeout_set_timer(item=item, settings=item.stash[TIMEOUT])
-        teardown = self._phase("teardown", nextitem=item.parent)
-        if self._first is None:
-            self._first = list(item._report_sections), list(item.user_properties)
-            self._first_teardown = teardown
-        self.repeats += 1
+
+    def _forget(self) -> None:
+        item = self._item
         self._forget_subtests()
         item._report_sections.clear()
         item.user_properties[:] = self._properties
@@ -109,21 +121,6 @@ class Attempts:
             item._obj = None
         else:
             item.obj = self._function  # plugins for async tests wrap it
-        item._initrequest()
-        if not self._phase("setup").passed or (self.repeats == 1 and teardown.failed):
-            raise NotRepeatable
-
-    def tear_down(self, nextitem: pytest.Item | None) -> None:
-        item = self._item
-        if self._first is not None:
-            item._report_sections[:], item.user_properties[:] = self._first
-        stops = item.session.shouldfail or item.session.shouldstop
-        try:
-            last, first = self._phase("teardown", nextitem=None if stops else nextitem), self._first_teardown
-            self.publish(first if first is not None and first.failed else last)
-        finally:
-            if hasattr(item, "_request"):
-                item._request, item.funcargs = False, None
 
     def _phase(self, when: Any, **arguments: Any) -> Outcome:
         self._hooks.outcome = outcome = Outcome()

@@ -1,29 +1,64 @@
-"""The hooks of `--dynamodb-chaos`. The first run of a test is the usual one, in which no request is changed or added."""
+"""The hooks of `--dynamodb-chaos`, which runs the tests in two passes (docs/design/finding-bugs.md).
 
-import os
-from collections.abc import Awaitable, Callable, Collection, Generator, Iterable, Iterator
-from contextlib import contextmanager, nullcontext, suppress
+1. In the first pass each test runs as usual, and no request is changed or added. The reports of a test whose calls are worth
+   examining are held back.
+2. The second pass begins after the last ordinary test of the process, so nothing that it does can affect one. It runs the chosen
+   tests again, examines their calls, and publishes the held reports with the findings.
+"""
+
+from collections.abc import Awaitable, Callable, Collection, Generator, Hashable, Iterable, Iterator
+from contextlib import contextmanager, nullcontext
 from functools import partial
 from typing import Any, Final
 
+import attrs
 import pytest
 
+from trinamo.access.accesses import writes_items
+from trinamo.access.operations import changes_tables
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.chain import Place
 from trinamo.server.layers.chaos.behaviours import Behaviour
 from trinamo.server.service.cluster import Cluster
 from trinamo.testing.chaos.attempts import TIMEOUT, Attempts, NotRepeatable, Outcome
-from trinamo.testing.chaos.report import Summary, explain
+from trinamo.testing.chaos.discoveries import EXPLANATIONS, Discovery
+from trinamo.testing.chaos.examination import Examination, Partners
+from trinamo.testing.chaos.invocations import Tracer
+from trinamo.testing.chaos.journal import Journal
+from trinamo.testing.chaos.repeats import Proven, Stage
+from trinamo.testing.chaos.report import failure_text, finding_of, finding_of_test
 from trinamo.testing.chaos.search import Finding, Run, Search
+from trinamo.testing.chaos.selection import Choice, Selection
 from trinamo.testing.chaos.trial import Trial, TrialPlan
 from trinamo.testing.senders import Calls
 from trinamo.testing.shared_cluster import SharedCluster
 from trinamo.testing.stacks import Line
+from trinamo.testing.threaded import ThreadCluster
 from trinamo.testing.used import on_read
+
+KINDS: Final = (*Behaviour, *EXPLANATIONS)
 
 _NOTE: Final = "dynamodb_chaos"
 """The name of the mark, and the attribute of a report that says what chaos did to its test."""
+
+
+@attrs.define(eq=False)
+class _Test:
+    """A test, as the first pass has seen it."""
+
+    item: pytest.Function
+    attempts: Attempts
+    kinds: list[str]
+    held: list[Outcome] = attrs.Factory(list)
+    note: dict[str, Any] = attrs.Factory(dict)
+    choice: Choice = attrs.Factory(Choice)
+    blocks: tuple[bool, int] | None = None
+    """The blocks of the shared cluster when the test's own fixtures began."""
+    shares_data: bool = False
+    sends: bool = False
+    writes: bool = False
+    can_repeat_calls: bool = True
 
 
 class ChaosHooks:
@@ -35,61 +70,98 @@ class ChaosHooks:
                 "--dynamodb-chaos needs the cluster in the process of the tests: add -o dynamodb_endpoint=,"
                 " or start that server with --chaos"
             )
-        self._behaviours, self._number = _read_only(config.getoption("--dynamodb-chaos-only"))
+        self._kinds, self._number = _read_only(config.getoption("--dynamodb-chaos-only"))
         self._shared = shared
         self._calls = calls
-        self._summary = Summary()
+        self._selection = Selection()
+        self._partners = Partners()
+        self._tracer = Tracer()
         self._proven: set[tuple[Behaviour, Line]] = set()
+        self._confirmed: Proven = {}
+        self._examined: set[Hashable] = set()  # the sites of requests
+        self._known: dict[Hashable, list[Discovery]] = {}  # by the shape of the call
+        self._waiting: list[_Test] = []
+        self._test: _Test | None = None
         self._trial: Trial | None = None
-        self._attempts: Attempts | None = None
-        self._before: tuple[bool, int] | None = None  # the blocks when the test's own fixtures began
-        self._saw_request = False
+        self._stage: Stage | None = None
+        self._cluster: Cluster | None = None
         shared.on_start.append(self._attach)
 
     # -- in the cluster's thread ------------------------------------------------------------------------------
 
     def _attach(self, cluster: Cluster) -> None:
+        self._cluster = cluster
         cluster.layers.set(Place.CHAOS, partial(self._answer, cluster))
         cluster.triggers.around = self._deliver
 
     def _answer(self, cluster: Cluster, handle: Handle, request: ApiRequest) -> Awaitable[bytes | ApiError]:
-        self._saw_request = True
+        config, test, stage = cluster.config, self._test, self._stage
+        if test is not None:
+            test.sends = True
+            test.writes |= (
+                request.large or changes_tables(request.operation) or writes_items(request.accesses)
+            )
+            # An undo would reach triggers and other engines, and a lagging replica could miss it.
+            if cluster.triggers._all or config.mode != "settled" or config.upstream or config.compare:
+                test.can_repeat_calls = False
+        if stage is not None and not request.background:
+            stage.journal.engine = cluster.layers.engine
+            if stage.trial is not None:
+                return stage.answer(cluster, handle, request)
+            sender = self._calls.find(request.operation, request.parameters)
+            handle = partial(stage.journal.record, sender, handle)
         if (trial := self._trial) is None:
             return handle(request)
-        if cluster.config.throttling or cluster.faults.show() or len(cluster.nodes) < len(cluster.slots):
+        if config.throttling or cluster.faults.show() or len(cluster.nodes) < len(cluster.slots):
             trial.has_faults = True
         return trial.answer(cluster, handle, request)
 
     def _deliver(self, handler: Any, deliver: Callable[[], Awaitable[Any]]) -> Awaitable[Any]:
         return deliver() if (trial := self._trial) is None else trial.deliver(handler, deliver)
 
-    # -- a test -----------------------------------------------------------------------------------------------
+    # -- hooks ------------------------------------------------------------------------------------------------
 
     def pytest_collection_modifyitems(self, items: list[pytest.Item]) -> None:
         for item in items:
             _accepted(item)
 
+    @pytest.hookimpl(wrapper=True, trylast=True)
+    def pytest_runtestloop(self, session: pytest.Session) -> Generator[None, object, object]:
+        try:
+            result = yield
+            self._second_pass(session)
+            return result
+        finally:
+            for test in self._waiting:  # the run was stopped
+                self._publish(test, reason="stopped")
+
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtest_protocol(self, item: pytest.Item, nextitem: pytest.Item | None) -> bool | None:
+        if self._calls.repeating:
+            self._run_again(self._waiting[0], nextitem)
+            return True
         if not isinstance(item, pytest.Function) or item.config.getoption("setuponly", False):
             return None
-        if item.get_closest_marker("flaky") or hasattr(item.obj, "hypothesis"):  # they repeat it themselves
+        if _repeats_itself(item):
             return None
         item.ihook.pytest_runtest_logstart(nodeid=item.nodeid, location=item.location)
-        attempts = self._attempts = Attempts(item)
-        self._before, self._saw_request = None, False
+        accepted = _accepted(item)
+        test = self._test = _Test(
+            item, Attempts(item), [each for each in self._kinds if each not in accepted]
+        )
         try:
-            if attempts.set_up():
-                self._begin()
-                note: dict[str, Any] = {}
-                outcome = self._run(item, attempts, note)
-                setattr(outcome.reports[-1], _NOTE, note)
-                attempts.publish(outcome)
-            attempts.tear_down(nextitem)
+            self._run_first(test, nextitem)
         finally:
-            self._attempts, self._calls.repeating = None, False
+            self._test = None
         item.ihook.pytest_runtest_logfinish(nodeid=item.nodeid, location=item.location)
         return True
+
+    @pytest.hookimpl(wrapper=True)
+    def pytest_runtest_makereport(self, item: pytest.Item) -> Generator[None, Any, Any]:
+        report = yield
+        if report.when == "call" and isinstance(item, pytest.Function) and _repeats_itself(item):
+            setattr(report, _NOTE, {"reason": "repeats itself"})
+        return report
 
     @pytest.hookimpl(wrapper=True)
     def pytest_fixture_setup(self, fixturedef: Any) -> Generator[None, object, object]:
@@ -103,70 +175,167 @@ class ChaosHooks:
         if not settings.func_only:
             item.stash[TIMEOUT] = settings
 
+    # -- the first pass ---------------------------------------------------------------------------------------
+
     def _begin(self) -> None:
-        self._before = self._before or (self._shared.in_block, self._shared.fresh_blocks)
+        if self._test is not None and self._test.blocks is None:
+            self._test.blocks = self._shared.in_block, self._shared.fresh_blocks
 
-    @pytest.hookimpl(tryfirst=True)
-    def pytest_runtest_teardown(self, item: Any) -> None:
-        """A fixture may fail to clean up after a disturbed run. Only the first run's teardown counts."""
-        if self._attempts is not None and self._attempts.repeats:
-            with suppress(Exception, pytest.fail.Exception, BaseExceptionGroup):
-                item.session._setupstate.teardown_exact(item.parent)
+    def _run_first(self, test: _Test, nextitem: pytest.Item | None) -> None:
+        attempts = test.attempts
+        test.held.append(attempts.set_up())
+        if test.held[0].reports[-1].passed:
+            self._begin()
+            test.held.append(self._call_first(test))
+            setattr(test.held[-1].reports[-1], _NOTE, test.note)
+        if not test.choice.keys and not test.choice:
+            _release(test)  # while the fixtures are alive, as --pdb needs
+        teardown = attempts.tear_down(nextitem)
+        test.held.append(teardown)
+        if teardown.failed or len(test.held) == 1:
+            test.choice = Choice()
+            _release(test)
+        if test.held or (test.shares_data and test.writes and test.kinds):
+            self._waiting.append(test)
 
-    def _run(self, item: pytest.Item, attempts: Attempts, note: dict[str, Any]) -> Outcome:
-        """Run a test as often as necessary, and return the outcome to report."""
-        behaviours = [each for each in self._behaviours if each not in _accepted(item)]
-        if self._number is not None and behaviours:
-            return self._run_once(item, attempts, self._number, note)
+    def _call_first(self, test: _Test) -> Outcome:
+        if self._number is not None and test.kinds:
+            return self._run_once(test, self._number)
         usual = Trial(self._calls)
-        outcome = attempts.call(self._running(usual))
-        if not outcome.passed or not self._saw_request:
+        outcome = test.attempts.call(self._running(usual))
+        assert test.blocks is not None
+        in_block, fresh_blocks = test.blocks
+        test.shares_data = in_block or fresh_blocks == self._shared.fresh_blocks
+        if not outcome.passed or not test.sends:
             return outcome
-        if reason := self._reason_to_leave(usual, behaviours):
-            note["reason"] = reason
-            return outcome
-        search = Search(usual, partial(self._repeat, attempts, usual), self._proven)
-        finding = None
-        try:
-            finding = search.find(behaviours)
-        except NotRepeatable:
-            note["reason"] = "not repeatable"
+        if not test.kinds:
+            test.note["reason"] = "exempt"
+        elif not usual.sent and not usual.candidates:
+            test.note["reason"] = "no requests"
+        elif usual.has_faults:
+            test.note["reason"] = "faults"
         else:
-            note |= {"shown": list(map(str, search.shown)), "runs": attempts.repeats}
-            note |= {} if search.shown else {"reason": "nothing fits"}
-        return outcome if finding is None else self._blame(item, finding, note)
+            test.choice = self._selection.choose(usual, test.kinds, can_repeat_calls=test.can_repeat_calls)
+            test.note["skipped"] = dict(test.choice.skipped)
+        return outcome
 
-    def _run_once(self, item: pytest.Item, attempts: Attempts, number: int, note: dict[str, Any]) -> Outcome:
-        (behaviour,) = self._behaviours
+    def _run_once(self, test: _Test, number: int) -> Outcome:
+        behaviour = Behaviour(self._kinds[0])
         trial = Trial(self._calls, numbered=(behaviour, number))
-        outcome = attempts.call(self._running(trial))
-        if not trial.disturbances:
-            return outcome
-        note |= {"shown": [str(behaviour)], "runs": 1}
-        finding = Finding(trial.disturbances[0], Run(trial, outcome))
-        return self._blame(item, finding, note) if outcome.failed else outcome
+        outcome = test.attempts.call(self._running(trial))
+        if trial.disturbances:
+            test.note |= {"shown": [str(behaviour)], "runs": 1}
+            if outcome.failed:
+                self._blame(test, Finding(trial.disturbances[0], Run(trial, outcome)))
+        return outcome
 
-    def _blame(self, item: pytest.Item, finding: Finding, note: dict[str, Any]) -> Outcome:
-        path = os.path.relpath(item.path, item.config.invocation_params.dir)
-        explain(finding, f"{path}::{item.nodeid.partition('::')[2]}", self._shared.seed)
-        note["found"] = [str(finding.lines[0]), str(finding.behaviour)]
-        return finding.run.outcome
+    # -- the second pass --------------------------------------------------------------------------------------
 
-    def _reason_to_leave(self, usual: Trial, behaviours: list[Behaviour]) -> str | None:
-        assert self._before is not None
-        in_block, fresh_blocks = self._before
-        if not behaviours:
-            return "exempt"
-        if not usual.sent and not usual.candidates:
-            return "no requests"
-        if usual.has_faults:
-            return "faults"
-        if usual.counts_requests:
-            return "counts"
-        return "shared data" if in_block or fresh_blocks == self._shared.fresh_blocks else None
+    def _second_pass(self, session: pytest.Session) -> None:
+        runs = _to_run_again(self._waiting)
+        following = dict(zip(runs, [*(test.item for test in runs[1:]), None], strict=False))
+        self._calls.repeating = True
+        try:
+            with self._tracer.in_new_threads():
+                while self._waiting and not (session.shouldfail or session.shouldstop):
+                    test = self._waiting[0]
+                    if test in following:
+                        test.item.ihook.pytest_runtest_protocol(item=test.item, nextitem=following[test])
+                    self._publish(
+                        self._waiting.pop(0), reason="covered" if test.choice.functions else "nothing fits"
+                    )
+        finally:
+            self._calls.repeating = False
+
+    def _run_again(self, test: _Test, nextitem: pytest.Item | None) -> None:
+        """Only findings leave this run. A test may well fail in it, for example if it counts the messages in a queue."""
+        try:
+            usual, outcome = self._examine(test)
+            if test.choice and outcome is None:
+                raise NotRepeatable
+            if test.choice and outcome is not None:
+                self._search(test, usual, outcome)
+        except NotRepeatable:
+            if not test.note.get("calls"):
+                test.note["reason"] = "not repeatable"
+        finally:
+            test.attempts.tear_down(nextitem)
+
+    def _examine(self, test: _Test) -> tuple[Trial, Outcome | None]:
+        """Run a test again, and repeat its chosen calls. There is no outcome if its fixtures fail."""
+        usual, choice = Trial(self._calls), test.choice
+        now = partial(self._seconds, usual)
+        stage = Stage(self._calls, Journal(now), self._wait, test.kinds, self._confirmed)
+        examination = Examination(stage, choice, usual, self._partners, now, test.attempts.restart_timer)
+
+        @contextmanager
+        def examining() -> Iterator[None]:
+            with (
+                self._running(usual),
+                usual.waiting.watching(choice.modules.values()),
+                self._tracer.watching(choice.functions, examination.on_entry)
+                if choice.paths
+                else nullcontext(),
+            ):
+                yield
+
+        self._stage = stage if choice.paths else None
+        try:
+            outcome = (
+                test.attempts.call(examining(), is_shown=False) if test.attempts.set_up().passed else None
+            )
+        finally:
+            self._stage = None
+        examination.finish()
+        self._examined |= examination.sites
+        for shape, found in examination.discoveries:
+            self._known.setdefault(shape, []).append(found)
+        test.note |= {
+            "shown": sorted(stage.shown),
+            "runs": stage.repeats,
+            "calls": examination.calls,
+            "sites": sorted({str(site[0]) for site in examination.sites}),
+            "skipped": dict(choice.skipped + examination.skipped),
+        }
+        return usual, outcome
+
+    def _seconds(self, usual: Trial) -> float:
+        assert self._cluster is not None
+        return usual.waiting.seconds(self._cluster.wall_clock.now(), self._cluster.clock.monotonic())
+
+    def _wait(self, work: Callable[..., Awaitable[Any]], *arguments: Any) -> Any:
+        assert isinstance(self._shared.cluster, ThreadCluster)
+        return self._shared.cluster._thread.wait(work, *arguments)
+
+    def _search(self, test: _Test, usual: Trial, outcome: Outcome) -> None:
+        """Run the whole test under the behaviours that no repeat of a call has covered. Raises `NotRepeatable`."""
+        usual.candidates = {
+            plan: function
+            for plan, function in usual.candidates.items()
+            if plan.behaviour in test.kinds and (function is None or plan.place.site not in self._examined)
+        }
+        if not outcome.passed:
+            raise NotRepeatable
+        if not usual.candidates:
+            return
+        if test.shares_data or usual.counts_requests:
+            if not test.note["calls"]:
+                test.note["reason"] = "shared data" if test.shares_data else "counts"
+            return
+        search = Search(usual, partial(self._repeat, test.attempts, usual), self._proven)
+        finding = search.find([each for each in Behaviour if each in test.kinds])
+        test.note["shown"] = sorted({*test.note["shown"], *map(str, search.shown)})
+        test.note["runs"] += test.attempts.repeats - 1
+        if finding is not None:
+            self._blame(test, finding)
+
+    def _blame(self, test: _Test, finding: Finding) -> None:
+        test.note.setdefault("findings", []).append(
+            finding_of_test(finding, test.item, self._shared.seed).tree()
+        )
+        test.note["failure"] = failure_text(finding)
 
     def _repeat(self, attempts: Attempts, usual: Trial, plans: Collection[TrialPlan], is_last: bool) -> Run:
-        self._calls.repeating = True
         attempts.begin_again()
         trial = Trial(self._calls, plans, skips_back_off=not is_last)
         modules = (line.globals for sent in usual.sent for line in sent.place.lines)
@@ -186,30 +355,61 @@ class ChaosHooks:
             self._trial = None
             on_read.remove(note_usage)
 
-    # -- the summary ------------------------------------------------------------------------------------------
+    def _publish(self, test: _Test, *, reason: str) -> None:
+        """Publish the held reports of a test, with all that is known about its calls. `reason` is for one not examined."""
+        item, note = test.item, test.note
+        if not test.held:
+            return
+        known = (each for shape in test.choice.keys for each in self._known.get(shape, ()))
+        found = {
+            (each.kind, each.lines[0], each.confirmed): each for each in known if each.kind in test.kinds
+        }
+        note.setdefault("findings", []).extend(
+            finding_of(each, item.nodeid).tree() for each in found.values()
+        )
+        if not note.get("calls") and not note.get("shown"):
+            note.setdefault("reason", "calls skipped" if test.choice and reason != "stopped" else reason)
+        for plugin in item.config.pluginmanager.get_plugins():
+            if type(plugin).__name__ == "WorkerInteractor":  # xdist expects the reports of its current test
+                vars(plugin)["item_index"] = item.session.items.index(item)
+        item.ihook.pytest_runtest_logstart(nodeid=item.nodeid, location=item.location)
+        _release(test)
+        item.ihook.pytest_runtest_logfinish(nodeid=item.nodeid, location=item.location)
 
-    def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
-        self._summary.add(report.nodeid, getattr(report, _NOTE, {}))
 
-    def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter) -> None:
-        if not terminalreporter.config.getoption("collectonly"):
-            self._summary.write(terminalreporter)
+def _release(test: _Test) -> None:
+    while test.held:
+        test.attempts.publish(test.held.pop(0))
 
 
-def _read_only(given: str | None) -> tuple[list[Behaviour], int | None]:
+def _to_run_again(tests: list[_Test]) -> list[_Test]:
+    """Return the tests with chosen calls, and those whose writes such a test may continue with."""
+    last = max((index for index, test in enumerate(tests) if test.choice and test.shares_data), default=0)
+    return [
+        test
+        for index, test in enumerate(tests)
+        if test.choice or (index < last and test.shares_data and test.writes)
+    ]
+
+
+def _repeats_itself(item: pytest.Function) -> bool:
+    return item.get_closest_marker("flaky") is not None or hasattr(item.obj, "hypothesis")
+
+
+def _read_only(given: str | None) -> tuple[list[str], int | None]:
     """Return the behaviours of `--dynamodb-chaos-only`, and the number of a place."""
     if given is None:
-        return list(Behaviour), None
+        return list(KINDS), None
     names, colon, number = given.partition(":")
     behaviours = _behaviours(names.split(","), "--dynamodb-chaos-only")
-    if colon and not (number.isdecimal() and len(behaviours) == 1):
+    if colon and not (number.isdecimal() and len(behaviours) == 1 and behaviours[0] in list(Behaviour)):
         raise pytest.UsageError(f"--dynamodb-chaos-only takes names, or one NAME:NUMBER, not {given!r}")
     return behaviours, int(number) if colon else None
 
 
-def _accepted(item: pytest.Item) -> set[Behaviour]:
+def _accepted(item: pytest.Item) -> set[str]:
     """Return the behaviours that a test is spared, by its marks and those of its class and module."""
-    found: set[Behaviour] = set()
+    found: set[str] = set()
     for mark in item.iter_markers(_NOTE):
         accept = mark.kwargs.get("accept", ())
         if (
@@ -221,14 +421,14 @@ def _accepted(item: pytest.Item) -> set[Behaviour]:
             raise pytest.UsageError(
                 f'{item.nodeid}: the mark {_NOTE} takes accept=["short_pages"] or exempt=True'
             )
-        names = Behaviour if mark.kwargs.get("exempt") else [accept] if isinstance(accept, str) else accept
+        names = KINDS if mark.kwargs.get("exempt") else [accept] if isinstance(accept, str) else accept
         found.update(_behaviours(names, f"{item.nodeid}: the mark {_NOTE}"))
     return found
 
 
-def _behaviours(names: Iterable[Any], origin: str) -> list[Behaviour]:
+def _behaviours(names: Iterable[Any], origin: str) -> list[str]:
     given = [str(name).strip() for name in names]
     for name in given:
-        if name not in list(Behaviour):
-            raise pytest.UsageError(f"{origin}: {name!r} is no behaviour; these are {', '.join(Behaviour)}")
-    return [each for each in Behaviour if each in given]
+        if name not in KINDS:
+            raise pytest.UsageError(f"{origin}: {name!r} is no behaviour; these are {', '.join(KINDS)}")
+    return [each for each in KINDS if each in given]

@@ -1,4 +1,4 @@
-"""One run of a test, as the cluster sees it. The usual run only finds out which behaviours are worth a run, and where.
+"""One run of a test or one repeat of a call, as the cluster sees it. The usual run only finds out which behaviours are worth a run, and where.
 
 A *place* is an operation with the lines that led to it. A *visit* is one call from a test into the code under test.
 All of this runs in the cluster's thread.
@@ -22,6 +22,7 @@ from trinamo.server.layers.chaos import pages
 from trinamo.server.layers.chaos.behaviours import BATCHES, LAGS, PAGES, Behaviour, fitting
 from trinamo.server.layers.chaos.chaos import Chaos
 from trinamo.server.layers.chaos.engine import can_be_copied
+from trinamo.server.layers.chaos.recent_writes import Write
 from trinamo.server.service.cluster import Cluster
 from trinamo.server.triggers.functions import reports_failures
 from trinamo.testing.chaos.waiting import Waiting
@@ -37,10 +38,18 @@ _SAME_PAGE_MAX: Final = 5
 """So often a page is cut short. A loop that forgets ExclusiveStartKey would otherwise never end."""
 _DELIVERY: Final = "a batch of stream records"
 
+Refusal = Callable[[ApiRequest], ApiError]
+OwnLayer = Callable[[Handle, ApiRequest, "Sent"], Awaitable[bytes | ApiError]]
+
 
 class Place(NamedTuple):
     operation: str
     lines: tuple[Line, ...]
+
+    @property
+    def site(self) -> tuple[Line, ...]:
+        """The lines that are under test. They are the same whichever test makes the call."""
+        return tuple(line for line in self.lines if not line.in_test)
 
 
 class TrialPlan(NamedTuple):
@@ -69,16 +78,44 @@ class Sent:
     place: Place
     visit: Visit
     wrote: bool = False
+    fits: Sequence[Behaviour] = ()
+    answer: bytes | ApiError | None = None
+
+    @property
+    def site(self) -> tuple[Line, ...]:
+        return self.place.site
+
+    @property
+    def caller(self) -> str | None:
+        return None if self.call.caller is None else self.call.caller.name
+
+    @property
+    def response(self) -> dict[str, Any]:
+        """Empty for an error."""
+        return orjson.loads(self.answer) if self.answer and isinstance(self.answer, bytes) else {}
+
+
+def shape_of(requests: Sequence[Sent]) -> tuple[Hashable, ...]:
+    """Return what is equal for calls that take the same path."""
+    return tuple(
+        (sent.call.operation, sent.site, sent.answer.code if isinstance(sent.answer, ApiError) else None)
+        for sent in requests
+    )
 
 
 @attrs.frozen(eq=False)
 class Disturbance:
-    """`sent` is None for a delivery of records. `missed` is the write that a stale read did not see."""
+    """`sent` is None for a delivery of records."""
 
     plan: TrialPlan
     text: str
     sent: Sent | None = None
-    missed: Sent | None = None
+    author: object = None
+    """Who has made the write that a stale read did not see."""
+
+    @property
+    def missed(self) -> Sent | None:
+        return self.author if isinstance(self.author, Sent) else None
 
 
 class Trial:
@@ -91,6 +128,7 @@ class Trial:
         *,
         numbered: tuple[Behaviour, int] | None = None,
         skips_back_off: bool = False,
+        of_call: bool = False,
     ) -> None:
         self.behaviours = {plan.behaviour for plan in plans} if numbered is None else {numbered[0]}
         self.candidates: dict[TrialPlan, CodeType | None] = {}
@@ -105,6 +143,13 @@ class Trial:
         self.counts_requests = False
         """Whether the test has read a `Usage`."""
         self.waiting = Waiting(calls.sources, skips_back_off=skips_back_off)
+        self.earlier_writes: list[Write] = []
+        """Those from before the repeat of a call, which its reads may miss."""
+        self.refusal: tuple[Place, Refusal] | None = None
+        """A place whose requests all fail."""
+        self.layer: OwnLayer | None = None
+        """Answers the requests of the code under test in place of a plan."""
+        self._of_call = of_call
         self._calls = calls
         self._plans = plans
         self._number = None if numbered is None else numbered[1]
@@ -127,6 +172,8 @@ class Trial:
         chaos = self._chaos = self._chaos or Chaos(
             lambda: self.waiting.seconds(wall.now(), clock.monotonic())
         )
+        while self.earlier_writes:
+            chaos._recent.add(self.earlier_writes.pop(0))
         call = self._calls.find(request.operation, request.parameters)
         if call is None or not call.stack.under_test or not can_be_copied(call.parameters):
             for part in request.accesses if self._recent else ():
@@ -137,7 +184,14 @@ class Trial:
         accesses = attrs.evolve(request, parameters=call.parameters).accesses
         sent = Sent(call, accesses, Place(call.operation, call.stack.lines), self._visit(call))
         self.sent.append(sent)
-        fits = [each for each in fitting(request) if _is_worth_showing(each, sent)]
+        if self.refusal is not None and self.refusal[0] == sent.place:
+            sent.answer = self.refusal[1](request)
+            return sent.answer
+        sent.fits = fits = [each for each in fitting(request) if _is_worth_showing(each, sent, self._of_call)]
+        if self.layer is not None:
+            sent.answer = await self.layer(handle, request, sent)
+            self._record(sent, [], sent.answer)
+            return sent.answer
         plan = next(filter(None, (self._plan_for(each, sent) for each in fits)), None)
         result = await chaos.perform(
             handle,
@@ -146,10 +200,9 @@ class Trial:
             author=sent if self.behaviours & LAGS else None,
             reader=sent.visit.name[0],
         )
-        answer = self._unless_repeated(sent, result.answer, result.lost)
+        sent.answer = answer = self._unless_repeated(sent, result.answer, result.lost)
         if plan is not None and result.disturbance is not None:
-            missed = result.author if isinstance(result.author, Sent) else None
-            self.disturbances.append(Disturbance(plan, result.disturbance, sent, missed))
+            self.disturbances.append(Disturbance(plan, result.disturbance, sent, result.author))
             if plan.behaviour in PAGES:
                 self._paged[sent.visit] = plan
                 self._cut[_page_of(sent)] += 1
@@ -181,7 +234,7 @@ class Trial:
 
     def _unless_repeated(self, sent: Sent, answer: bytes | ApiError, lost: bytes | None) -> bytes | ApiError:
         """Return the lost answer if a condition refuses the repeat. The code has then guarded its write, and cannot do better."""
-        if Behaviour.LOST_ANSWER not in self.behaviours:
+        if self._of_call or Behaviour.LOST_ANSWER not in self.behaviours:
             return answer
         write = sent.place, orjson.dumps(sent.call.parameters.get("Key"))
         if lost is not None:
@@ -261,7 +314,7 @@ def _page_of(sent: Sent) -> Hashable:
     return sent.place, orjson.dumps(sent.call.parameters)
 
 
-def _is_worth_showing(behaviour: Behaviour, sent: Sent) -> bool:
+def _is_worth_showing(behaviour: Behaviour, sent: Sent, of_call: bool) -> bool:
     """An SDK's retry hides a throttle, and also a lost answer unless the write has an effect each time."""
     call = sent.call
     if any(behaviour in line.accepted for line in call.stack.lines):
@@ -270,9 +323,12 @@ def _is_worth_showing(behaviour: Behaviour, sent: Sent) -> bool:
         return call.retries_off
     if behaviour is Behaviour.TRANSACTION_CONFLICT:
         return not _claims_keys(sent.accesses)
-    if behaviour is not Behaviour.LOST_ANSWER:
-        return True
-    parameters = call.parameters
+    return behaviour is not Behaviour.LOST_ANSWER or of_call or is_relative(sent)
+
+
+def is_relative(sent: Sent) -> bool:
+    """Whether a request is an update that may change its item again when it is repeated."""
+    parameters = sent.call.parameters
     text = parameters.get("UpdateExpression") or _QUOTED.sub("", str(parameters.get("Statement", "")))
     if sent.accesses[0].action is not Action.UPDATE:
         return False

@@ -1,6 +1,6 @@
 """The time that a test waits: it lets copies catch up, and back-off is skipped.
 
-The first sleep after a disturbed request, in the thread or task that sent it, is taken for back-off.
+The first sleep after a disturbed request, in the thread or task that sent it, is taken for back-off. A repeated call never sleeps.
 """
 
 import sys
@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from typing import Any, Final
 
-from trinamo.testing.senders import latest_call
+from trinamo.testing.senders import current_caller, latest_call
 from trinamo.testing.stacks import Sources
 
 WORK_SHARE: Final = 0.1
@@ -36,6 +36,13 @@ class Waiting:
         moved, real = abs(wall - last_wall), monotonic - last_monotonic
         self._passed_s += moved if moved > real + JUMP_MIN_S else real * WORK_SHARE
         return self._passed_s + self._slept_s
+
+    def add(self, slept_s: float) -> None:
+        self._slept_s += slept_s
+
+    def resume(self) -> None:
+        """Leave out the time since the last reading."""
+        self._clocks = None
 
     @contextmanager
     def watching(self, modules: Iterable[dict[str, Any]]) -> Iterator[None]:
@@ -71,6 +78,9 @@ class Waiting:
             return arguments
         call, frame = latest_call.get(), sys._getframe(2)
         line = self._sources.line(frame.f_code, frame.f_lineno, frame.f_globals)
+        if (caller := current_caller.get()) is not None:
+            caller.sleep(0 if line is None else arguments[0])
+            return (0, *arguments[1:])
         if line is not None:
             self._slept_s += arguments[0]
         if call is None or not call.may_back_off:

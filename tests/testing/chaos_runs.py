@@ -1,0 +1,56 @@
+"""Runs pytest with chaos in a user's project, and reads its findings from the SARIF and JUnit files."""
+
+import json
+from pathlib import Path
+from typing import NamedTuple
+from xml.etree import ElementTree
+
+from testing.fresh_project import pytest_run
+
+
+class Found(NamedTuple):
+    kinds: list[str]
+    confirmed: bool
+    path: str
+    function: str
+    code: str
+    text: str
+    tests: list[str]
+
+
+class ChaosRun(NamedTuple):
+    folder: Path
+    output: str
+    tests: list[str]
+    failed: set[str]
+    findings: list[Found]
+
+    def of(self, test):
+        return [each for each in self.findings if test in each.tests]
+
+
+def run(folder, *arguments):
+    files = "--junitxml=junit.xml", "--dynamodb-sarif=found.sarif"
+    output = pytest_run(folder, "-o", "trio_mode=false", *files, *arguments)
+    cases = list(ElementTree.parse(folder / "junit.xml").iter("testcase"))
+    failed = {case.get("name") for case in cases if any(each.tag in ("failure", "error") for each in case)}
+    results = json.loads((folder / "found.sarif").read_text())["runs"][0]["results"]
+    findings = [_found(folder, each) for each in results]
+    return ChaosRun(folder, output, [case.get("name") for case in cases], failed, findings)
+
+
+def _found(folder, result):
+    location, properties = result["locations"][0], result["properties"]
+    path, region = (
+        location["physicalLocation"]["artifactLocation"]["uri"],
+        location["physicalLocation"]["region"],
+    )
+    return Found(
+        [result["ruleId"], *properties["otherKinds"]],
+        result["level"] == "error",
+        path,
+        location["message"]["text"],
+        (folder / path).read_text().splitlines()[region["startLine"] - 1],
+        result["message"]["text"],
+        [each.rpartition("::")[2] for each in properties["tests"]],
+    )

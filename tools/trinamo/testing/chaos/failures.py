@@ -1,0 +1,165 @@
+"""Lets a request of a call fail: its response is lost, it is throttled or canceled, or it fails for good.
+
+A call that passes the failure on to its caller is correct.
+"""
+
+import functools
+import inspect
+import re
+from collections.abc import Iterator
+from functools import partial
+from types import CodeType
+from typing import Final
+
+from trinamo.access.accesses import Action, writes_items
+from trinamo.gateway.http.protocol import ApiRequest
+from trinamo.model.requests import errors
+from trinamo.model.requests.errors import ApiError
+from trinamo.server.layers.chaos.behaviours import Behaviour
+from trinamo.server.layers.effects import canceled
+from trinamo.testing.chaos.discoveries import SWALLOWED_ERROR, Discovery
+from trinamo.testing.chaos.repeats import Repeat, Repeater, Scenario, written
+from trinamo.testing.chaos.trial import Sent, is_relative
+
+_VERSION: Final = re.compile(r"version|revision|etag|(^|_)(rev|ver)$", re.IGNORECASE)
+_PASSES_ON: Final = re.compile(
+    r"TransactionCanceled|Transact\w*Error|conflict|concurren|conten[dt]i|retry|again|busy|unavailable",
+    re.IGNORECASE,
+)
+_HANDLER: Final = re.compile(r"\b(except|suppress)\b")
+_CONDITIONS: Final = ("ConditionExpression", "Expected", "Statement")
+
+
+def examine(call: Repeater) -> Iterator[Discovery]:
+    for plan, sent in call.plans({Behaviour.LOST_ANSWER, Behaviour.THROTTLE, Behaviour.TRANSACTION_CONFLICT}):
+        scenarios = [Scenario(plan), Scenario()]
+        if plan.behaviour is Behaviour.LOST_ANSWER:
+            judge = partial(_applied_twice, call) if _may_apply_twice(sent) else None
+        elif plan.behaviour is Behaviour.THROTTLE:
+            judge = partial(_hidden_throttle, call) if _may_catch(sent) else None
+        else:
+            judge = partial(_mistaken_conflict, call) if _may_catch(sent) else None
+            scenarios.append(Scenario(refusal=(sent.place, _failed_condition)))
+        if judge is not None and (found := call.verdict(judge, *scenarios)):
+            yield found
+    for sent in call.places(SWALLOWED_ERROR):
+        if _may_catch(sent) and sent.fits and isinstance(sent.answer, bytes) and not sent.call.retries_off:
+            call.stage.shown.add(SWALLOWED_ERROR)
+            failing = Scenario(refusal=(sent.place, _outage))
+            if found := call.verdict(partial(_swallowed, call, sent), failing, Scenario()):
+                yield found
+
+
+def _may_catch(sent: Sent) -> bool:
+    """Whether a function that leads to a request handles exceptions."""
+    return any(_has_handler(line.code) for line in sent.site)
+
+
+@functools.cache
+def _has_handler(code: CodeType) -> bool:
+    try:
+        return bool(code.co_exceptiontable and _HANDLER.search(inspect.getsource(code)))
+    except OSError:
+        return True
+
+
+def _has_condition(sent: Sent) -> bool:
+    return any(part.members.get(name) for part in sent.accesses for name in _CONDITIONS)
+
+
+def _may_apply_twice(sent: Sent) -> bool:
+    if not sent.wrote:
+        return False
+    if "ClientRequestToken" in sent.call.parameters:  # it protects the SDK's retries, but not the code's own
+        return sent.call.retries_off and _may_catch(sent)
+    return is_relative(sent) or (_has_condition(sent) and _may_catch(sent))
+
+
+def _applied_twice(call: Repeater, lost: Repeat, usual: Repeat) -> Discovery | None:
+    if not lost.trial.disturbances or (sent := lost.trial.disturbances[0].sent) is None:
+        return None
+    # The write whose response was lost has taken effect, but `written` does not count it.
+    writes, expected = written(lost.sent), written(usual.sent)
+    falls_back = bool(writes.keys() - expected.keys()) and call.same_result(lost, usual)
+    if writes[sent.site] < expected[sent.site] and not falls_back:
+        return None
+    if all(_VERSION.search(path[-1]) for path in call.changed_paths(lost, usual)):
+        return None  # a version that skips a number does no harm
+    again = [each for each in lost.sent[lost.sent.index(sent) + 1 :] if each.place == sent.place]
+    if again and isinstance(again[0].answer, ApiError):
+        text = "the SDK's retry failed on the write's own effect, and the code applied the change again"
+    else:
+        text = "the retry applied the change again"
+    text = f"{lost.trial.disturbances[0].text}; {text}"
+    return call.discovery(Behaviour.LOST_ANSWER, lost, sent, text, confirmed=not _draws_a_number(sent, lost))
+
+
+def _draws_a_number(sent: Sent, repeat: Repeat) -> bool:
+    """Whether a write is the atomic counter of a sequence, in which a gap is usually harmless."""
+    parameters = sent.call.parameters
+    values = (parameters.get("ExpressionAttributeValues") or {}).values()
+    returned = parameters.get("ReturnValues")
+    if returned in (None, "NONE") or not all(each in ({"N": "0"}, {"N": "1"}) for each in values):
+        return False
+    later = repeat.sent[repeat.sent.index(sent) :]
+    return returned == "UPDATED_NEW" or any(
+        part.action is Action.PUT for each in later for part in each.accesses
+    )
+
+
+def _hidden_throttle(call: Repeater, throttled: Repeat, usual: Repeat) -> Discovery | None:
+    if not throttled.trial.disturbances or (sent := throttled.trial.disturbances[0].sent) is None:
+        return None
+    if not _hides_failure(call, sent, throttled, usual):
+        return None
+    text = f"{throttled.trial.disturbances[0].text}, and the call returned as if the request had succeeded"
+    return call.discovery(Behaviour.THROTTLE, throttled, sent, text)
+
+
+def _swallowed(call: Repeater, sent: Sent, failed: Repeat, usual: Repeat) -> Discovery | None:
+    if not _hides_failure(call, sent, failed, usual):
+        return None
+    text = f"the {sent.call.operation} failed with InternalServerError, and the call returned as if it had succeeded"
+    return call.discovery(SWALLOWED_ERROR, failed, sent, text, confirmed=False)
+
+
+def _hides_failure(call: Repeater, sent: Sent, failed: Repeat, usual: Repeat) -> bool:
+    """Whether a failed write is reported like a successful one, or a failed read like a missing item."""
+    ending = failed.ending
+    if writes_items(sent.accesses):
+        return (
+            not ending.failed and call.same_result(failed, usual) and bool(call.changed_paths(failed, usual))
+        )
+    if ending.status == 404 or (not ending.failed and ending.is_empty):
+        return not call.same(failed, usual)
+    return not ending.failed and bool(written(failed.sent)) and bool(call.changed_paths(failed, usual))
+
+
+def _mistaken_conflict(call: Repeater, met: Repeat, usual: Repeat, refused: Repeat) -> Discovery | None:
+    if not met.trial.disturbances or (sent := met.trial.disturbances[0].sent) is None:
+        return None
+    ending = met.ending
+    if call.same(met, usual) or _PASSES_ON.search(ending.text) or (ending.status or 0) >= 429:
+        return None
+    if _hides_failure(call, sent, met, usual):
+        text = "the call returned as if it had succeeded"
+    elif _has_condition(sent) and call.same(met, refused):
+        text = "the call took that for a failed condition"
+    else:
+        return None
+    text = f"{met.trial.disturbances[0].text}, and {text}"
+    # False or a 409 may well mean "try again" to the caller.
+    is_vague = ending.status == 409 or (ending.is_empty and not call.same_result(met, usual))
+    return call.discovery(Behaviour.TRANSACTION_CONFLICT, met, sent, text, confirmed=not is_vague)
+
+
+def _outage(request: ApiRequest) -> ApiError:
+    """Return the error that is left after all retries. With the status 400, no SDK spends time or its retry quota on it."""
+    error = errors.internal_server_error()
+    return ApiError(error.code, error.message)
+
+
+def _failed_condition(request: ApiRequest) -> ApiError:
+    parts = request.accesses
+    position = next((part.position for part in parts if part.members.get("ConditionExpression")), 0)
+    return canceled(request, {position: errors.conditional_check_failed()})

@@ -1,0 +1,95 @@
+"""Catches a test as it enters the code under test, and keeps what is needed to make that call again.
+
+A trace function sees each new frame. It works for any function, also for closures, decorated functions and the views of a
+web framework, which patching by name would miss.
+"""
+
+import contextvars
+import inspect
+import sys
+import threading
+from collections.abc import Callable, Collection, Iterator
+from contextlib import contextmanager
+from types import CellType, CodeType, FrameType, FunctionType
+from typing import Any, Final
+
+from trinamo.testing.chaos.objects import Snapshot
+from trinamo.testing.senders import current_caller
+from trinamo.testing.stacks import Line, Sources
+
+_RESUMABLE: Final = inspect.CO_GENERATOR | inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR
+
+
+class Invocation:
+    """A function with its arguments, its context variables and the objects that it can reach, as they were at its entry."""
+
+    def __init__(
+        self, frame: FrameType, outer: tuple[Line, ...], modules: list[Any], sources: Sources
+    ) -> None:
+        """`outer` are the lines of the test. `modules` are the globals of other modules that the call uses."""
+        self.code = frame.f_code
+        self.outer = outer
+        self.context = contextvars.copy_context()
+        self._globals = frame.f_globals
+        self._locals = dict(frame.f_locals)
+        self.objects = Snapshot.of([*self._locals.values(), self._globals, *modules], sources.is_own)
+
+    def __call__(self) -> Any:
+        code, values = self.code, self._locals
+        cells = tuple(CellType(values[name]) if name in values else CellType() for name in code.co_freevars)
+        names = inspect.getargs(code)
+        positional = [values[name] for name in names.args[: code.co_argcount]]
+        named = {name: values[name] for name in names.args[code.co_argcount :]}
+        function = FunctionType(code, self._globals, closure=cells)
+        return function(
+            *positional, *values.get(names.varargs or "", ()), **named, **values.get(names.varkw or "", {})
+        )
+
+
+def can_be_invoked(code: CodeType) -> bool:
+    is_function = bool(code.co_flags & inspect.CO_NEWLOCALS) and ".0" not in code.co_varnames
+    return is_function and not code.co_flags & inspect.CO_ASYNC_GENERATOR
+
+
+class Tracer:
+    """Calls `on_entry` before the first line of the functions that it is `watching`."""
+
+    def __init__(self) -> None:
+        self._files: Collection[str] = ()
+        self._codes: Collection[CodeType] = ()
+        self._on_entry: Callable[[FrameType], None] = lambda _: None
+        self._begun: set[FrameType] = set()
+
+    @contextmanager
+    def in_new_threads(self) -> Iterator[None]:
+        """Trace the threads that start in this block. The test client of FastAPI may start its threads in a fixture."""
+        previous = threading.gettrace()
+        threading.settrace(self._begin_thread)
+        try:
+            yield
+        finally:
+            threading.settrace(previous)
+
+    @contextmanager
+    def watching(self, codes: Collection[CodeType], on_entry: Callable[[FrameType], None]) -> Iterator[None]:
+        previous = sys.gettrace()
+        self._files, self._codes, self._on_entry = {code.co_filename for code in codes}, codes, on_entry
+        sys.settrace(self._trace)
+        try:
+            yield
+        finally:
+            sys.settrace(previous)
+            self._files, self._begun = (), set()
+
+    def _begin_thread(self, frame: FrameType, event: str, argument: object) -> None:
+        sys.settrace(None if threading.current_thread().name.startswith("trinamo") else self._trace)
+
+    def _trace(self, frame: FrameType, event: str, argument: object) -> None:
+        code = frame.f_code
+        if code.co_filename not in self._files or code not in self._codes or current_caller.get():
+            return
+        if code.co_flags & _RESUMABLE:
+            if frame in self._begun:
+                return
+            self._begun.add(frame)
+        self._on_entry(frame)

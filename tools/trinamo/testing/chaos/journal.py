@@ -1,0 +1,139 @@
+"""An undo log of the items that requests write. A position in it is a snapshot of the tables, which costs nothing to take.
+
+All coroutines run in the cluster's thread. The journal's own requests bypass the layers, and are not counted as usage.
+"""
+
+from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from typing import Any, Final, NamedTuple
+
+from trinamo.access.accesses import Access, table_of
+from trinamo.access.operations import changes_tables
+from trinamo.access.schemas import TableSchema
+from trinamo.gateway.http.protocol import ApiRequest, Handle
+from trinamo.model.requests.errors import ApiError
+from trinamo.model.tables.specs import TableAddress
+from trinamo.model.values.items import Item
+from trinamo.server.calls import call
+from trinamo.server.layers.chaos.engine import Tree, copied
+from trinamo.server.layers.chaos.schemas import id_of, key_of
+from trinamo.testing.senders import Call
+
+ENTRIES_MAX: Final = 2_000  # outside a repeat, in which the number of requests is bounded
+
+
+class ItemId(NamedTuple):
+    table: TableAddress
+    id: bytes
+
+
+class Row(NamedTuple):
+    """`item` is None if the table has no item with that key."""
+
+    key: Item
+    item: Item | None
+
+
+class Entry(NamedTuple):
+    """The rows that one request has replaced. `sender` is None for an unknown client."""
+
+    before: dict[ItemId, Row]
+    sender: Call | None
+    at: float
+
+
+class Journal:
+    """The log of one test. `now` gives the time of an entry."""
+
+    def __init__(self, now: Callable[[], float]) -> None:
+        self.entries: list[Entry] = []
+        self.epoch = 0
+        """Changes when earlier positions become invalid."""
+        self.is_pinned = False
+        """Whether somebody needs the present positions."""
+        self.engine: Handle
+        self._now = now
+        self._schemas: dict[TableAddress, TableSchema] = {}
+
+    async def record(self, sender: Call | None, handle: Handle, request: ApiRequest) -> bytes | ApiError:
+        """Perform a request, and log what it replaces."""
+        parts = [part for part in request.accesses if part.writes]
+        before: dict[ItemId, Row] = {}
+        with suppress(ApiError):  # the engine will reject the request too
+            before = await self._rows(parts)
+        answer = await handle(request)
+        if isinstance(answer, ApiError):
+            return answer
+        if changes_tables(request.operation) or (len(self.entries) >= ENTRIES_MAX and not self.is_pinned):
+            self.entries, self._schemas, self.epoch = [], {}, self.epoch + 1
+        elif parts:
+            if any(part.statement for part in parts):
+                after = await self._rows(parts)
+                before = {id_: Row(row.key, None) for id_, row in after.items()} | before
+                before = {id_: row for id_, row in before.items() if after.get(id_) != row}
+            self.entries.append(Entry(before, sender, self._now()))
+        return answer
+
+    async def rewind(self, position: int) -> None:
+        """Put the tables back to a position, by a further entry that can be undone."""
+        earlier = self._since(position)
+        present = {id_: await self._read(id_.table, row.key) for id_, row in earlier.items()}
+        self.entries.append(Entry(present, None, self._now()))
+        await self._write(earlier, present)
+
+    async def undo(self, position: int) -> dict[ItemId, tuple[Row, Row]]:
+        """Put the tables back to a position. Return the rows that had changed since then: as they were, and as they became."""
+        earlier = self._since(position)
+        present = {id_: await self._read(id_.table, row.key) for id_, row in earlier.items()}
+        await self._write(earlier, present)
+        del self.entries[position:]
+        return {id_: (row, present[id_]) for id_, row in earlier.items() if row != present[id_]}
+
+    def ids(self, table: TableAddress | None, items: Sequence[Mapping[str, Any] | None]) -> Iterator[ItemId]:
+        """Yield the ids of keys or items, if their table has been written."""
+        for item in items:
+            if table in self._schemas:
+                with suppress(ApiError):  # a projection without the key
+                    yield ItemId(table, id_of(self._schemas[table], item))
+
+    def _since(self, position: int) -> dict[ItemId, Row]:
+        return {id_: row for entry in reversed(self.entries[position:]) for id_, row in entry.before.items()}
+
+    async def _rows(self, parts: Sequence[Access]) -> dict[ItemId, Row]:
+        """Return the rows that writes may replace. For a PartiQL statement, that is the whole table. Raises `ApiError`."""
+        rows: dict[ItemId, Row] = {}
+        for part in parts:
+            table = table_of(part)
+            if table not in self._schemas:
+                self._schemas[table] = TableSchema.of((await self._ask("DescribeTable", table))["Table"])
+            schema = self._schemas[table]
+            if part.statement is None:
+                found = [await self._read(table, key_of(schema, part.attributes))]
+            else:
+                found = [Row(key_of(schema, item), item) for item in await self._scan(table)]
+            rows |= {ItemId(table, id_of(schema, row.key)): row for row in found}
+        return rows
+
+    async def _scan(self, table: TableAddress) -> list[Item]:
+        page = await self._ask("Scan", table, ConsistentRead=True)
+        items: list[Item] = page["Items"]
+        while start := page.get("LastEvaluatedKey"):
+            page = await self._ask("Scan", table, ConsistentRead=True, ExclusiveStartKey=start)
+            items += page["Items"]
+        return items
+
+    async def _read(self, table: TableAddress, key: Item) -> Row:
+        return Row(key, (await self._ask("GetItem", table, Key=key, ConsistentRead=True)).get("Item"))
+
+    async def _write(self, rows: Mapping[ItemId, Row], present: Mapping[ItemId, Row]) -> None:
+        for id_, row in rows.items():
+            if row == present[id_]:
+                continue
+            if row.item is None:
+                await self._ask("DeleteItem", id_.table, Key=row.key)
+            else:
+                await self._ask("PutItem", id_.table, Item=row.item)
+
+    def _ask(self, operation: str, table: TableAddress, **members: Any) -> Awaitable[Tree]:
+        parameters = copied({"TableName": table.name, **members})
+        return call(self.engine, operation, parameters, (table.account, table.region))

@@ -1,0 +1,144 @@
+"""A snapshot of the Python objects that a call can reach, so that each repeat begins with the same arguments, caches and mocks.
+
+Objects are restored in place. The snapshot covers the built-in containers, mocks, and the modules, closures, classes and
+instances of the project. Objects of libraries, such as clients and connections, are left as they are.
+"""
+
+from collections import deque
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import suppress
+from operator import is_
+from types import CellType, FunctionType, MemberDescriptorType, MethodType, ModuleType, SimpleNamespace
+from typing import Any, Final
+
+OBJECTS_MAX: Final = 5_000  # the nearest ones; more would cost as much as the call
+
+_ATOMS: Final = frozenset({str, bytes, int, float, bool, type(None)})
+_ITERATORS: Final[tuple[type, ...]] = type(iter([])), type(iter(())), type(iter(range(0)))
+_MOCKS: Final = ("unittest.mock", "mock.mock")
+_EMPTY: Final = object()
+
+IsOwn = Callable[[str], bool]
+"""Says whether the module with a name belongs to the project."""
+
+
+class Snapshot:
+    """The contents of some containers, cells, iterators and instances with slots."""
+
+    def __init__(self, objects: Iterable[Any]) -> None:
+        self._saved = [(each, _contents(each)) for each in objects]
+
+    @classmethod
+    def of(cls, roots: Iterable[Any], is_own: IsOwn) -> "Snapshot":
+        seen: dict[int, Any] = {}
+        waiting = deque(roots)
+        while waiting and len(seen) < OBJECTS_MAX:
+            each = waiting.popleft()
+            if type(each) not in _ATOMS and id(each) not in seen:
+                seen[id(each)] = each
+                waiting.extend(_children(each, is_own))
+        return cls(each for each in seen.values() if _is_mutable(type(each), is_own))
+
+    def again(self) -> "Snapshot":
+        """Return a snapshot of the same objects as they are now."""
+        return Snapshot(each for each, _ in self._saved)
+
+    def restore(self) -> None:
+        for each, contents in self._saved:
+            present = _contents(each)
+            if len(present) != len(contents) or not all(map(is_, present, contents)):
+                with suppress(TypeError, AttributeError):  # a subclass that refuses changes
+                    _fill(each, contents)
+
+
+# These functions ask `type` instead of `isinstance`, because proxies and mocks pretend to have another class.
+
+
+def _is_mutable(kind: type, is_own: IsOwn) -> bool:
+    is_container = issubclass(kind, (dict, list, set, deque, CellType, *_ITERATORS))
+    return is_container or (is_own(kind.__module__) and any(_slots(kind)))
+
+
+def _slots(kind: type) -> Iterator[MemberDescriptorType]:
+    for base in kind.__mro__:
+        if "__slots__" in vars(base):
+            yield from (each for each in vars(base).values() if type(each) is MemberDescriptorType)
+
+
+def _children(value: Any, is_own: IsOwn) -> list[Any]:
+    kind = type(value)
+    if issubclass(kind, dict):
+        return [each for name, each in list(dict.items(value)) if not _is_special(name)]
+    if kind in (list, tuple, set, deque):
+        return list(value)
+    if kind is CellType:
+        return _contents(value)
+    if kind is MethodType:
+        return [value.__self__]
+    if kind is FunctionType:
+        return [*(value.__closure__ or ()), value.__defaults__] if is_own(value.__module__) else []
+    if kind is ModuleType:
+        return [vars(value)] if is_own(value.__name__) else []
+    if issubclass(kind, type):
+        members = vars(value).items() if is_own(value.__module__) else ()
+        return [each for name, each in members if not _is_special(name)]
+    is_mock = any(base.__module__ in _MOCKS for base in kind.__mro__)
+    if not (is_mock or kind is SimpleNamespace or is_own(kind.__module__)):
+        return []
+    found = [] if is_mock else [kind, *_contents(value)]
+    with suppress(AttributeError):
+        found.append(object.__getattribute__(value, "__dict__"))
+    return found
+
+
+def _is_special(name: object) -> bool:
+    return type(name) is str and name.startswith("__")
+
+
+def _contents(value: Any) -> list[Any]:
+    kind = type(value)
+    if issubclass(kind, dict):
+        return [*dict.keys(value), *dict.values(value)]
+    if issubclass(kind, (list, set, deque)):
+        return list(value)
+    if kind in _ITERATORS:  # such as the `side_effect` of a mock
+        return list(value.__reduce__()[2:])
+    try:
+        if kind is CellType:
+            return [value.cell_contents]
+    except ValueError:
+        return []
+    return [_in_slot(slot, value) for slot in _slots(kind)]
+
+
+def _in_slot(slot: MemberDescriptorType, value: Any) -> Any:
+    try:
+        return slot.__get__(value)
+    except AttributeError:
+        return _EMPTY
+
+
+def _fill(value: Any, contents: list[Any]) -> None:
+    kind = type(value)
+    if issubclass(kind, dict):
+        half = len(contents) // 2
+        saved = dict(zip(contents[:half], contents[half:], strict=True))
+        for name in [name for name in value if name not in saved]:
+            if type(value[name]) is not ModuleType:  # Python would not repeat the import
+                del value[name]
+        for name, each in saved.items():
+            if dict.get(value, name, _EMPTY) is not each:
+                value[name] = each
+    elif issubclass(kind, (list, set, deque)):
+        value.clear()
+        (value.update if issubclass(kind, set) else value.extend)(contents)
+    elif kind in _ITERATORS:
+        for position in contents:
+            value.__setstate__(position)
+    elif kind is CellType:
+        for each in contents:
+            value.cell_contents = each
+    else:
+        for slot, each in zip(_slots(kind), contents, strict=True):
+            if each is not _EMPTY:
+                slot.__set__(value, each)

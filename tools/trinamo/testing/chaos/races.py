@@ -1,0 +1,182 @@
+"""Runs a second caller between two requests of a call, and looks for an outcome that no serial order of the two gives.
+
+Calls with several writes are rarely atomic, and mostly need not be. So an outcome is a race only if it has this cause: the
+second caller changes what the first has read, and the first then writes without noticing. A caller whose condition fails has
+noticed, and may pass the conflict on.
+"""
+
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from functools import partial
+from itertools import groupby
+from typing import Final
+
+import attrs
+
+from trinamo.access.accesses import Action, writes_items
+from trinamo.model.requests.errors import ApiError
+from trinamo.testing.chaos.callers import Abandoned
+from trinamo.testing.chaos.discoveries import RACE, Discovery, Step
+from trinamo.testing.chaos.invocations import Invocation
+from trinamo.testing.chaos.outcomes import differing, ending_of, shortened, untyped
+from trinamo.testing.chaos.repeats import Repeat, Repeater, Scenario, items_of, written
+from trinamo.testing.chaos.trial import Sent
+
+BOUNDARIES_MAX: Final = 4
+STEPS_MAX: Final = 24
+
+_CRASHES: Final = (AttributeError, IndexError, KeyError, TypeError)
+_ACCEPTING: Final = frozenset({RACE, "read-then-write"})
+
+
+def boundaries(requests: Sequence[Sent]) -> list[int]:
+    """Return the indexes of the requests that follow a read, and that are or precede a write. Each place counts once."""
+    last_write = max((index for index, sent in enumerate(requests) if sent.wrote), default=0)
+    found = {
+        (requests[index - 1].place, requests[index].place): index
+        for index in range(last_write, 0, -1)
+        if any(map(_is_read, requests[:index]))
+    }
+    return sorted(found.values(), key=lambda index: (not requests[index].wrote, index))[:BOUNDARIES_MAX]
+
+
+def examine(
+    call: Repeater, first: Invocation, second: Invocation, position: int | None = None
+) -> Iterator[Discovery]:
+    """Interrupt one call by another, or by itself. `position` is an earlier one of the journal, from which both begin."""
+    forward = Scenario(callers=(first, second), position=position)
+    backward = Scenario(callers=(second, first), position=position)
+    with suppress(Abandoned):
+        alone = _of(
+            "A", call.usual if first is call.invocation and position is None else call.repeat(forward)
+        )
+        if any((RACE, sent.site) in call.stage.proven for sent in alone):
+            return
+        for index in boundaries(alone):
+            raced = forward._replace(pause_at=index)
+            call.stage.shown.add(RACE)
+            if not _has_late_write(call.repeat(raced), index):
+                continue
+            judge = partial(_judge, call, index, first.code is second.code)
+            if found := call.verdict(judge, raced, forward, backward):
+                yield found
+                break
+
+
+def _of(caller: str, repeat: Repeat) -> list[Sent]:
+    return [sent for sent in repeat.sent if sent.caller == caller]
+
+
+def _is_read(sent: Sent) -> bool:
+    return any(part.action in (Action.GET, Action.SELECT) for part in sent.accesses)
+
+
+def _has_late_write(raced: Repeat, index: int) -> bool:
+    """Whether both callers have written, the first one after its pause, and without giving way to a conflict."""
+    late, second = _of("A", raced)[index:], _of("B", raced)
+    refused = {sent.site for sent in late if isinstance(sent.answer, ApiError)}
+    sites = written(late).keys()
+    # After a conflict, other writes may be clean-up. Only the retry of the refused write is judged.
+    return bool(sites) and bool(written(second)) and (not refused or sites <= refused)
+
+
+def _judge(
+    call: Repeater, index: int, is_same_function: bool, raced: Repeat, forward: Repeat, backward: Repeat
+) -> Discovery | None:
+    first, second, afterwards = _of("A", raced), _of("B", raced), _of("B", backward)
+    outdated = [
+        sent
+        for sent, later in zip(first[:index], afterwards, strict=False)
+        if _is_read(sent) and sent.place == later.place and _differ(sent, later)
+    ]
+    if not outdated or not _has_late_write(raced, index) or _met_unfinished_work(second, forward, backward):
+        return None
+    endings = (*forward.endings, *backward.endings)
+    if not is_same_function and any(type(each.error) in _CRASHES for each in endings):
+        return None  # the calls of two tests may expect different kinds of items under one key
+    journal, late = call.stage.journal, [sent for sent in first[index:] if sent.wrote]
+    theirs = items_of(journal, [sent for sent in second if sent.wrote])
+    overwrites = [sent for sent in late if items_of(journal, [sent]) & theirs]
+    unguarded = [sent for sent in late if sent.site not in written(afterwards)]
+    read, write = outdated[-1], (overwrites or unguarded or late)[0]
+    if any(_ACCEPTING & line.accepted for sent in (read, write) for line in sent.place.lines):
+        return None
+    confirmed = is_same_function or bool(overwrites)
+    if all(call.changed_paths(raced, serial) for serial in (forward, backward)):
+        text = "the tables end in a state that neither order of the two calls gives"
+    elif not unguarded:
+        return None
+    elif not any(call.same(raced, serial) for serial in (forward, backward)):
+        text = "both callers pass a check that only one of them passes in either order"
+        confirmed &= not _only_deletes(late)  # to delete an item twice is usually harmless
+    elif is_same_function and not _only_deletes(late):
+        text, confirmed = "both callers pass the check and write, so a change in between would be lost", False
+    else:
+        return None
+    found = call.discovery(RACE, raced, write, text, confirmed=confirmed)
+    related = (line for sent in (read, *second) if sent is read or sent.wrote for line in sent.place.lines)
+    return attrs.evolve(
+        found,
+        text=f"B ran after A's {read.call.operation} at {read.place.lines[0]}, and {text}",
+        related=tuple(
+            dict.fromkeys(each for each in related if not each.in_test and each not in found.lines)
+        ),
+        steps=_steps(raced),
+        expected=forward.described(),
+    )
+
+
+def _differ(one: Sent, other: Sent) -> bool:
+    left, right = (ending_of(each.response, raised=False).facts for each in (one, other))
+    return bool(differing(left, right))
+
+
+def _met_unfinished_work(second: Sequence[Sent], *serial: Repeat) -> bool:
+    """Whether a condition has stopped the second caller halfway, which happens in no serial order."""
+    usual = {sent.site for repeat in serial for sent in repeat.sent if isinstance(sent.answer, ApiError)}
+    return any(isinstance(sent.answer, ApiError) and sent.site not in usual for sent in second)
+
+
+def _only_deletes(requests: Sequence[Sent]) -> bool:
+    return all(part.action is Action.DELETE for sent in requests for part in sent.accesses if part.writes)
+
+
+def _steps(raced: Repeat) -> tuple[Step, ...]:
+    steps = []
+    for caller, requests in groupby(raced.sent, lambda sent: sent.caller):
+        shown = list(requests)[: STEPS_MAX // 3]
+        steps += [Step(caller, each.place.lines[0], each.call.operation, _summary(each)) for each in shown]
+        if caller == "B":
+            steps.append(Step("B", None, "", raced.endings[1].text))
+    return (*steps, Step("A", None, "", raced.ending.text))
+
+
+def _summary(sent: Sent) -> str:
+    if isinstance(sent.answer, ApiError):
+        return f"fails with {sent.answer.code}"
+    if writes_items(sent.accesses):
+        parts = (
+            f"{part.action.lower()}s {untyped(part.attributes or {})} {_update_of(part.members)}".strip()
+            for part in sent.accesses
+            if part.writes
+        )
+        return shortened("; ".join(parts))
+    response = sent.response
+    items = [response["Item"]] if "Item" in response else response.get("Items", ())
+    if not items and response.keys() & {"Responses", "Count"}:
+        return f"counts {response['Count']} items" if "Count" in response else "reads several items"
+    return shortened(f"reads {', '.join(str(untyped(item)) for item in items) or 'no item'}")
+
+
+def _update_of(members: object) -> str:
+    """Return an update expression with its names and values filled in."""
+    assert isinstance(members, dict)
+    text = str(members.get("UpdateExpression") or members.get("Statement") or "")
+    values = {
+        name: repr(each) for name, each in untyped(members.get("ExpressionAttributeValues") or {}).items()
+    }
+    for name, value in sorted(
+        (values | (members.get("ExpressionAttributeNames") or {})).items(), reverse=True
+    ):
+        text = text.replace(name, value)
+    return text
