@@ -17,7 +17,7 @@ from trinamo.cluster.records import Counters, TableRecord, Topology
 from trinamo.cluster.transaction_ledger import TransactionRecord
 from trinamo.lsm.layout import FORMAT, AppliedState, Kind, ReplicaRecord
 from trinamo.model.scaling.targets import ScalableTarget
-from trinamo.partition.evaluation.registry import COMMANDS
+from trinamo.partition.evaluation.registry import COMMANDS, IN_MEMORY_ONLY
 from trinamo.partition.messages.shards import ShardRecord
 from trinamo.partition.state.feed import Change
 from trinamo.partition.state.local_indexes import PartitionSchema
@@ -45,7 +45,9 @@ Description = dict[str, list[str]]
 
 def describe() -> Description:
     found: Description = {}
-    named: dict[str, Any] = {f"command {number}": command for number, command in COMMANDS.items()}
+    named: dict[str, Any] = {
+        f"command {number}": command for number, command in COMMANDS.items() if command not in IN_MEMORY_ONLY
+    }
     for name, stored in {**named, **OTHERS, **{record.WIRE: record for record in RECORDS}}.items():
         _add(name, stored, found)
     return found

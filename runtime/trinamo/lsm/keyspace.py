@@ -15,6 +15,7 @@ from trinamo.lsm.layout import (
     AppliedState,
     Kind,
     ReplicaRecord,
+    keyspace_prefix,
     kind_end,
     replica_bounds,
     row_prefixes,
@@ -59,6 +60,14 @@ class KeyspaceReader:
         first = self._prefixes[kind] + start
         last = self._prefixes[kind] + end if end else self._end(kind)
         return self._reader.scan(DATA, first, last, reverse=reverse)
+
+    def keys(self) -> Iterator[tuple[int, bytes]]:
+        """Yield the kind and the key of every row, by a single scan. The keys are without their prefix."""
+        keyspace, prefixes = self.record.keyspace, self._prefixes
+        start = keyspace_prefix(keyspace)
+        for key, _ in self._reader.scan(DATA, start, keyspace_prefix(keyspace + 1)):
+            kind = key[len(start)]
+            yield kind, key[len(prefixes[kind]) :]
 
     def applied(self) -> AppliedState:
         value = self._get(DATA, self._prefixes[APPLIED])

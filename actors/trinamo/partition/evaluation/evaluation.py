@@ -38,6 +38,7 @@ class Evaluation:
         "_propose",
         "commands",
         "decoder",
+        "epoch",
         "is_closed",
         "lagging_index",
         "log_bytes",
@@ -92,6 +93,8 @@ class Evaluation:
         """Read what proposed commands change for all requests: at the start, and after commands were discarded."""
         self.range_end = self.pending.range_end()
         """The end that the partition's key range will have, b"" if no proposed command changes it."""
+        self.epoch = self.pending.epoch() or self.state.epoch
+        """The epoch that the partition will have."""
         proposed = self.pending.settings()
         settings = self.state.settings if proposed is None else decode_settings(proposed)
         self.replication: Replication | None = settings.replication

@@ -5,6 +5,7 @@ from collections.abc import Callable, Iterable
 
 from trinamo.lsm.layout import LOCK, RANGE, SETTINGS, Kind
 from trinamo.partition.state.command import Command
+from trinamo.partition.state.state_machine import EPOCH
 from trinamo.partition.state.stored import Value, item_of, size_of
 
 Key = tuple[int, bytes]
@@ -25,6 +26,11 @@ class PendingView:
     def __len__(self) -> int:
         """Return the number of keys with a proposed value."""
         return len(self._proposed)
+
+    @property
+    def is_empty(self) -> bool:
+        """Whether all proposed entries are applied."""
+        return not self._keys
 
     def get(self, kind: Kind, key: bytes) -> Value | None:
         """Return the value that a key will have."""
@@ -54,6 +60,11 @@ class PendingView:
         """Return the end that the key range will have, b"" if no proposed command changes it."""
         found = self._proposed.get((RANGE, b""))
         return b"" if found is None or found[1] is None else found[1].data
+
+    def epoch(self) -> int:
+        """Return the epoch that the partition will have, 0 if no proposed command changes it."""
+        found = self._proposed.get((RANGE, EPOCH))
+        return 0 if found is None or found[1] is None else int.from_bytes(found[1].data)
 
     def settings(self) -> bytes | None:
         """Return the settings that the partition will have, None if no proposed command changes them."""

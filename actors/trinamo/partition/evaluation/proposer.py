@@ -13,11 +13,20 @@ from typing import Any
 import attrs
 
 from trinamo.actor import Envelope, Reply
-from trinamo.base import LocksRefused, OperatingError, OutcomeUnknown, ProposalDropped, Term, WorkIsOver
+from trinamo.base import (
+    LocksRefused,
+    OperatingError,
+    OutcomeUnknown,
+    ProposalDropped,
+    Term,
+    WorkIsOver,
+    WrongEpoch,
+)
 from trinamo.partition.evaluation.evaluation import ENTRY_BYTES_MAX, WORK_MAX, Evaluation
 from trinamo.partition.evaluation.item_decoder import ItemDecoder, Postponed
 from trinamo.partition.evaluation.pending import PendingView
 from trinamo.partition.evaluation.registry import EVALUATORS, decode_payload, encode_payload
+from trinamo.partition.messages.renewal import Renew
 from trinamo.partition.state.command import Command
 from trinamo.partition.state.state_machine import StateMachine
 from trinamo.partition.state.state_update import CommittedEntry
@@ -91,6 +100,9 @@ class Proposer:
             reply, message = envelope.reply, envelope.message
             assert reply is not None
             evaluation.reply = reply
+            if message.epoch != evaluation.epoch and not isinstance(message, Renew):  # type: ignore[attr-defined]  # it is a request
+                self._refuse(reply, WrongEpoch("the partition is erased for another table"))
+                continue
             if evaluation.range_end and not message.fits_range(b"", evaluation.range_end):  # type: ignore[attr-defined]  # it is a request
                 self._refuse(reply, ProposalDropped("another partition takes over the end of the key range"))
                 continue

@@ -17,12 +17,14 @@ from trinamo.partition.evaluation import (
     history,
     journal,
     key_range,
+    renewal,
     replication,
     transactions,
     writes,
 )
 from trinamo.partition.evaluation.evaluation import Evaluation
 from trinamo.partition.messages.history import Fill, RaiseClock, TrimHistory
+from trinamo.partition.messages.renewal import Renew
 from trinamo.partition.messages.replication import (
     DropStamps,
     JournalWrite,
@@ -83,7 +85,10 @@ COMMANDS: Final[dict[int, type[Command]]] = {
     26: StampItem,
     27: RemoveStamps,
     28: SetReplicationRow,
+    29: renewal.Erase,
 }
+IN_MEMORY_ONLY: Final = (renewal.Erase,)
+"""These commands are no part of the format of data directories, because only clusters in memory keep spares."""
 
 EVALUATORS: Final[dict[type[PartitionRequest[Any]], Callable[[Any, Evaluation], Message]]] = {
     Write: writes.write,
@@ -112,6 +117,7 @@ EVALUATORS: Final[dict[type[PartitionRequest[Any]], Callable[[Any, Evaluation], 
     DropStamps: replication.drop_stamps,
     ReadStamps: replication.read_stamps,
     RecordUndelivered: replication.record_undelivered,
+    Renew: renewal.renew,
 }
 
 

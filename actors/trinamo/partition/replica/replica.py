@@ -38,6 +38,7 @@ from trinamo.partition.evaluation.expiry import ExpiryQueue
 from trinamo.partition.evaluation.proposer import Proposer
 from trinamo.partition.evaluation.registry import EVALUATORS
 from trinamo.partition.messages.peers import Durable, Installed, SnapshotAck, SnapshotChunk
+from trinamo.partition.messages.renewal import Renew
 from trinamo.partition.messages.replication import ReadReplication
 from trinamo.partition.messages.requests import (
     Get,
@@ -170,7 +171,7 @@ class Replica(Actor):
         )
 
     def _open_state(self) -> None:
-        """Open the keyspace in the replica's record. Called at the start, and after a snapshot was installed."""
+        """Open the keyspace in the replica's record. Called at the start, and whenever all rows were replaced or erased."""
         host = self.host
         self.record = host.store.record(self.partition)
         self.state = StateMachine(host.store.keyspace(self.partition), self.record.schema)
@@ -281,8 +282,8 @@ class Replica(Actor):
 
     def _refusal(self, message: PartitionRequest[Any], now: float) -> OperatingError | None:
         core = self.core
-        if message.epoch != self.record.epoch:
-            return WrongEpoch(f"{self!r} has epoch {self.record.epoch}")
+        if message.epoch != self.state.epoch and not isinstance(message, Renew):
+            return WrongEpoch(f"{self!r} has epoch {self.state.epoch}")
         if not message.fits_range(self.record.start, self.state.end):
             return WrongEpoch(_OUTSIDE_RANGE)
         if not message.needs_leader():
@@ -320,7 +321,7 @@ class Replica(Actor):
         if not isinstance(message, _ANSWERED_NOW) or not self.core.lease_valid(now):
             return None
         self._used = True
-        if message.epoch != self.record.epoch or not message.fits_range(self.record.start, self.state.end):
+        if message.epoch != self.state.epoch or not message.fits_range(self.record.start, self.state.end):
             return None
         if self.state.settings.may_lack_writes and message.needs_all_writes():
             return None
@@ -348,8 +349,8 @@ class Replica(Actor):
             self._read_index_queue.add(reply, lambda: self._answer_confirmed_read(message, reply, now))
 
     def _answer_confirmed_read(self, message: PartitionRequest[Any], reply: Reply[Any], now: float) -> None:
-        """Answer a read after a wait, in which the keys may have moved to another partition."""
-        if message.fits_range(self.record.start, self.state.end):
+        """Answer a read after a wait, in which the keys may have moved to another partition, or the epoch may have ended."""
+        if message.epoch == self.state.epoch and message.fits_range(self.record.start, self.state.end):
             self._answer_read(message, reply, now)
         else:
             reply.fail(WrongEpoch(_OUTSIDE_RANGE))
@@ -541,10 +542,21 @@ class Replica(Actor):
         host.failpoints.crash_point("apply: written")
         for notify in state.subscribers:
             notify(update.events)
-        self.core.applied_to(entries[-1].index)
-        self.proposer.pending.applied(entries[-1].index)
+        self.core.applied_to(update.index)
+        self.proposer.pending.applied(update.index)
+        if update.events.erased:
+            self._on_erased()
+            if rest := [entry for entry in entries if entry.index > update.index]:
+                self._apply(rest)
         if self.log.exceeds_bounds() and host.store.durability is Durability.MEMORY:
             self.truncate_log(len(entries) + TRUNCATION_STEP)
+
+    def _on_erased(self) -> None:
+        """Forget all that was derived from the erased rows. No request waits in the proposer: it has rejected them since."""
+        self.feed_progress.fail_waiting(WrongEpoch("the partition was erased for another table"))
+        self.reads.forget_vectors()
+        self.load = None
+        self._open_state()
 
     # -- the log on disk --------------------------------------------------------------------------------------
 

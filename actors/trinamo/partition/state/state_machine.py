@@ -16,6 +16,7 @@ To add a command: write its class and the evaluation of its request in a new mod
 from collections.abc import Callable, Iterable, Iterator
 from heapq import merge
 from itertools import groupby
+from typing import Final
 
 import attrs
 
@@ -31,6 +32,9 @@ from trinamo.partition.state.settings import decode_settings, first_needed_entry
 from trinamo.partition.state.shards import Shards
 from trinamo.partition.state.state_update import CommittedEntry, Events, StateUpdate
 from trinamo.partition.state.stored import item_of
+
+EPOCH: Final = b"epoch"
+"""The key of the row with the epoch, among those of the kind RANGE (`trinamo.partition.evaluation.renewal`)."""
 
 
 class StateMachine:
@@ -57,6 +61,9 @@ class StateMachine:
         moved = keyspace.get(RANGE, b"")
         self.end = keyspace.record.end if moved is None else item_of(moved)
         """The key after the last one that this partition serves; b"" for no end."""
+        renewed = keyspace.get(RANGE, EPOCH)
+        self.epoch = keyspace.record.epoch if renewed is None else int.from_bytes(item_of(renewed))
+        """Requests with another epoch are rejected."""
         self.reports_replaced = False
         """Whether updates collect the stored values that they replace (`Events.replaced`)."""
         self.subscribers: tuple[Callable[[Events], None], ...] = ()
@@ -66,10 +73,15 @@ class StateMachine:
         return f"<StateMachine {self.keyspace!r} applied={self.applied.index}>"
 
     def apply(self, entries: Iterable[CommittedEntry]) -> StateUpdate:
-        """Apply the next entries of the log to a new `StateUpdate`. Its `commit` writes the changes to the store."""
+        """Apply the next entries of the log to a new `StateUpdate`. Its `commit` writes the changes to the store.
+
+        The update ends early with an entry that erases the partition. Open the state machine again after its commit.
+        """
         update = StateUpdate(self)
         for entry in entries:
             update.apply_entry(entry)
+            if update.events.erased:
+                break
         return update
 
     def subscribe(self, notify: Callable[[Events], None]) -> None:

@@ -1,6 +1,6 @@
 """The effects of committed entries, collected in one batch of the store. They can be read before the batch is written."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Protocol
 
 import attrs
@@ -78,6 +78,8 @@ class Events:
     trimmed: int = 0
     """The first entry whose changes are still in the feed, if it was trimmed."""
     settings_changed: bool = False
+    erased: bool = False
+    """Whether the last entry has erased all rows. The other events do not tell which."""
 
 
 class StateUpdate:
@@ -167,6 +169,22 @@ class StateUpdate:
             self.events.replaced.append((Kind(kind), key, self.get(kind, key), self.index))
         self._written[kind, key] = None
         self._batch.delete(kind, key)
+
+    def erase(self, rows: Iterable[tuple[int, bytes]]) -> None:
+        """Delete all rows, given as (kind, key), and make the applied state that of a new partition.
+
+        Only a change of the settings may follow in this update, since the state in memory is still the old one.
+        """
+        for kind, key in rows:
+            self._written[kind, key] = None
+            self._batch.delete(kind, key)
+        state = self.state
+        state.settings, state.shards = Settings(), Shards(state.keyspace.record.partition)
+        self._counts = [0] * len(self._counts)
+        # The next table may live at an earlier time, under a clock that a test has frozen.
+        self.timestamp = self._deleted = 0
+        self._feed_size_version = self._history = None
+        self.events.erased = self.events.settings_changed = True
 
     # -- items ------------------------------------------------------------------------------------------------
 

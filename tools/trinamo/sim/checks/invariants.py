@@ -32,6 +32,7 @@ from trinamo.lsm.store import Store
 from trinamo.partition import Replica
 from trinamo.partition.evaluation.key_range import PurgeItem
 from trinamo.partition.evaluation.registry import decode_payload
+from trinamo.partition.evaluation.renewal import Erase
 from trinamo.partition.host.host import Host
 from trinamo.partition.state.command import Command
 from trinamo.partition.state.item_commands import (
@@ -492,6 +493,8 @@ def replay(entries: Iterable[Entry]) -> dict[Row, bytes]:
         timestamp, commands = decode_payload(entry.payload)
         for command in commands:
             match command:
+                case Erase():
+                    held.clear()  # whatever rows the leader has listed
                 case PutItem():
                     row = Kind.ITEM, command.key
                     held[row] = encode_value(timestamp, entry.index, command.size, command.item)
