@@ -24,7 +24,7 @@ async def make(cluster: Cluster, *addresses: TableAddress) -> None:
 
 
 def names(cluster: Cluster, where: str) -> set[TableAddress]:
-    return set(node(cluster, where).view.tables)
+    return {address for address, each in node(cluster, where).view.tables.items() if not each.is_spare}
 
 
 async def test_exactly_one_of_concurrent_creations_of_a_name_wins(autojump_clock: MockClock) -> None:
@@ -143,7 +143,7 @@ async def test_a_deleted_table_leaves_neither_its_name_nor_replicas(
 
 
 async def test_a_reset_removes_every_table_and_its_replicas(autojump_clock: MockClock) -> None:
-    async with running() as cluster:
+    async with running(throttling=True) as cluster:  # such a cluster keeps no spares
         await make(cluster, *ELSEWHERE)
         await cluster.reset()
         assert names(cluster, "n1") == set()

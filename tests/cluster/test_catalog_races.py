@@ -72,7 +72,9 @@ async def test_an_update_does_not_bring_back_a_table_that_is_removed_first(autoj
             steps.before(swaps, node(cluster, "n2").catalog.reset)
             await catalog.update(record(cluster).table_id, protected)
         await catalog.refresh()
-        assert catalog.view.tables == {}
+        assert all(
+            each.is_spare and not each.spec.deletion_protection for each in catalog.view.tables.values()
+        )
 
 
 async def test_a_replacement_of_a_record_does_not_undo_a_change_that_commits_first(
@@ -128,7 +130,7 @@ async def test_a_split_of_a_missing_table_or_index_is_rejected(autojump_clock, m
             with pytest.raises(ApiError, match="not found"):
                 await catalog.begin_split(table_id, key_of("k"))
         assert not await catalog.end_split(table_id, "any", again=True)
-        assert catalog.view.tables == {}
+        assert all(each.is_spare and not each.splits for each in catalog.view.tables.values())
 
 
 async def test_a_partition_that_has_changed_since_it_was_read_is_not_replaced(autojump_clock):

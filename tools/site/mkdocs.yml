@@ -98,6 +98,7 @@ nav:
       - Regions: design/regions.md
       - Strong consistency: design/strong.md
       - Time: design/time.md
+      - Spares: design/spares.md
       - Simulation: design/simulation.md
       - Finding bugs: design/finding-bugs.md
   - Contributing: contributing.md

@@ -31,8 +31,9 @@ from trinamo.cluster.records import (
 )
 from trinamo.cluster.replica_scaling import targets_of_new_indexes
 from trinamo.cluster.router import Router
+from trinamo.cluster.spares import Spares, with_partitions_of
 from trinamo.cluster.table_placement import TablePlacement
-from trinamo.cluster.transitions import replace_partitions, replace_split, update_streams
+from trinamo.cluster.transitions import complete, replace_partitions, replace_split, update_streams
 from trinamo.cluster.view import CatalogView
 from trinamo.model.requests.errors import resource_not_found, split_in_progress
 from trinamo.model.scaling.targets import ScalableTarget
@@ -75,7 +76,10 @@ class Catalog:
         router: Router,
         view: CatalogView,
         placement: TablePlacement,
+        spares: Spares | None = None,
     ) -> None:
+        """Without `spares`, a reset keeps no partitions."""
+        self.spares = spares
         self.view = view
         self.placement = placement
         self._system = system
@@ -216,36 +220,50 @@ class Catalog:
     async def create_table(
         self, address: TableAddress, spec: TableSpec, now: float, admit: Callable[[Tables], None]
     ) -> TableRecord:
-        """Add a table in CREATING. `admit` raises an error if the existing tables do not allow it."""
+        """Add a table, and return it in CREATING. `admit` raises an error if the existing tables do not allow it.
+
+        A table that takes a spare is committed as ACTIVE, unless its partitions must first open a stream.
+        """
         account, region, _ = address
         table_id, declared = self.placement.draw_id(), with_creation_time(spec, now)
         bare = TableRecord(account, region, table_id, declared, TableStatus.CREATING, now, ())
 
+        created = bare
+
         def decide(counters: Counters, tables: Tables) -> CatalogChange:
+            nonlocal created
             admit(tables)
-            placed, used = self.placement.place_table(update_streams(bare, now), counters.partition)
-            return CatalogChange([placed], [], used)
+            change = self._place([update_streams(bare, now)], counters, tables)
+            (created,) = change.tables
+            is_ready = change.removed and not created.streams
+            return change._replace(tables=[complete(created)]) if is_ready else change
 
         change = await self.change(decide)
         assert change is not None, "a table was added"
-        return change.tables[0]
+        return attrs.evolve(created, version=change.tables[0].version)
 
     async def add(self, records: Sequence[TableRecord]) -> Sequence[TableRecord]:
         """Add copies of these tables with new ids and partitions, in one log entry."""
         new = [attrs.evolve(record, table_id=self.placement.draw_id()) for record in records]
+        change = await self.change(lambda counters, tables: self._place(new, counters, tables))
+        assert change is not None, "tables were added"
+        return change.tables
 
-        def decide(counters: Counters, _: Tables) -> CatalogChange:
-            added: list[TableRecord] = []
-            partitions = 0
-            for record in new:
+    def _place(self, new: Sequence[TableRecord], counters: Counters, tables: Tables) -> CatalogChange:
+        """Return the change that adds tables. Each gets the partitions of a spare, or new ones."""
+        free = [each for each in tables.values() if each.is_spare] if self.spares else []
+        added, taken, partitions = list[TableRecord](), list[bytes](), 0
+        for record in new:
+            spare = None if self.spares is None else self.spares.find(record, free)
+            if spare is None:
                 placed, used = self.placement.place_table(record, counters.partition + partitions)
                 added.append(placed)
                 partitions += used
-            return CatalogChange(added, [], partitions)
-
-        change = await self.change(decide)
-        assert change is not None, "tables were added"
-        return change.tables
+            else:
+                free = [each for each in free if each is not spare]
+                added.append(with_partitions_of(spare, record))
+                taken.append(spare.catalog_key)
+        return CatalogChange(added, taken, partitions)
 
     async def begin_split(self, table_id: str, start: bytes, index: str | None = None) -> PartitionId:
         """Begin to split a partition of a table, or of its global index `index`, before the key `start`.
@@ -356,15 +374,28 @@ class Catalog:
 
         await self.change(decide)
 
-    async def reset(self) -> None:
-        """Remove all tables and scalable targets, and set the clock offset to 0, in one log entry."""
+    async def reset(self, chosen: Callable[[TableRecord], bool] | None = None) -> Sequence[TableRecord]:
+        """Remove the `chosen` tables in one log entry. Returns the spares that it has made of them, which are not empty yet.
+
+        Without `chosen`, remove all tables and scalable targets, and set the clock offset to 0.
+        """
 
         def decide(counters: Counters, tables: Tables) -> CatalogChange | None:
-            removed = [record.catalog_key for record in tables.values()]
-            removed += map(target_key, self.view.targets)
-            return CatalogChange([], removed, 0, 0) if removed or counters.clock_offset_us else None
+            gone = [
+                each for each in tables.values() if not each.is_spare and (chosen is None or chosen(each))
+            ]
+            rewinds = chosen is None and counters.clock_offset_us != 0
+            kept: list[TableRecord] = []
+            # Partitions with timestamps of the advanced clock would pass these on to the timeline, which begins anew.
+            if self.spares is not None and not rewinds:
+                kept, surplus = self.spares.keep(gone, tables.values())
+                gone += surplus
+            removed = [record.catalog_key for record in gone]
+            removed += map(target_key, self.view.targets if chosen is None else ())
+            return CatalogChange(kept, removed, 0, 0 if rewinds else None) if removed or rewinds else None
 
-        await self.change(decide)
+        change = await self.change(decide)
+        return () if change is None else change.tables
 
     async def change_topology(self, alter: Callable[[Topology], Topology]) -> Topology:
         """Commit the topology that `alter` returns, and return it. `alter` may raise an error."""

@@ -43,6 +43,10 @@ RETIRED: Final = "="
 """The same for a deleted table whose streams or items are still read: `=account=table id`."""
 BACKUP: Final = "+"
 """The same for a backup: `+account+table id`."""
+SPARE: Final = "%"
+"""The same for emptied partitions that wait for a new table, and have no owner: `%%table id` (`trinamo.cluster.spares`)."""
+FIRST_EPOCH: Final = 1
+"""The epoch of a new partition. It begins the next one whenever it becomes part of a spare."""
 
 
 @frozen
@@ -356,9 +360,14 @@ class TableRecord(Message):
         return self.account.startswith(RETIRED)
 
     @property
+    def is_spare(self) -> bool:
+        """Whether the record only holds partitions for a future table."""
+        return self.account.startswith(SPARE)
+
+    @property
     def is_visible(self) -> bool:
         """Whether users see the table."""
-        return not self.account.startswith((RESTORING, RETIRED, BACKUP))
+        return not self.account.startswith((RESTORING, RETIRED, BACKUP, SPARE))
 
     @property
     def owner(self) -> str:

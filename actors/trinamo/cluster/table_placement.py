@@ -7,6 +7,7 @@ import attrs
 
 from trinamo.base import NodeId, PartitionId
 from trinamo.cluster.records import (
+    FIRST_EPOCH,
     IndexRecord,
     NodeState,
     PartitionRecord,
@@ -108,13 +109,15 @@ class TablePlacement:
         )
         led = Counter(route.target_replicas[0] for route in existing)
         replicas = tuple(sorted(nodes, key=lambda node: (node == source.target_replicas[0], led[node])))
-        return SplitRecord(source.partition, PartitionRecord(partition, start, source.end, 1, replicas))
+        return SplitRecord(
+            source.partition, PartitionRecord(partition, start, source.end, FIRST_EPOCH, replicas)
+        )
 
     def _place(self, id_: str, first: int) -> tuple[PartitionRecord, ...]:
         bounds = split_evenly(self._partitions)
         tokens = [token_of(f"{id_}/{number}".encode()) for number in range(len(bounds))]
         placed = place(tokens, self._nodes, self._view.topology.replication_factor)
         return tuple(
-            PartitionRecord(PartitionId(first + number), start, end, 1, replicas)
+            PartitionRecord(PartitionId(first + number), start, end, FIRST_EPOCH, replicas)
             for number, ((start, end), replicas) in enumerate(zip(bounds, placed, strict=True))
         )

@@ -11,14 +11,13 @@ client's token.
 4. A transaction that has locks waits for nothing. If a split refuses it further locks, it is aborted and begins again.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 from functools import partial
 from typing import Final, NamedTuple, TypeVar
 
 import attrs
 
-from trinamo.actor import Request
 from trinamo.base import LocksRefused, OperatingError, OutcomeUnknown, PartitionId, StorageFull, WrongEpoch
 from trinamo.cluster.catalog import Catalog
 from trinamo.cluster.records import PartitionRecord
@@ -30,6 +29,7 @@ from trinamo.cluster.transaction_ledger import (
     Ledger,
     LedgerEntry,
     TransactionRecord,
+    begin_transaction,
 )
 from trinamo.model.requests.errors import (
     token_reused,
@@ -38,7 +38,7 @@ from trinamo.model.requests.errors import (
 )
 from trinamo.model.requests.limits import TRANSACTION_SIZE_MAX
 from trinamo.partition.evaluation.transactions import total_size
-from trinamo.partition.messages.requests import ItemWrite, WriteResult
+from trinamo.partition.messages.requests import ItemWrite, PartitionRequest, WriteResult
 from trinamo.partition.messages.transactions import (
     ExecuteTransaction,
     FinishTransaction,
@@ -148,10 +148,11 @@ class TransactionCoordinator:
         self, parts: Sequence[_Part], key: bytes, content: bytes, count: int
     ) -> Outcome:
         """Perform a transaction that has a record in the ledger, at `key`, because it has a token or several partitions."""
-        partitions = tuple(part.route.partition for part in parts)
+        routes = [part.route for part in parts]
+        partitions = tuple(route.partition for route in routes)
         previous, began = LedgerEntry(key, None, None), self._clock.monotonic()
         while True:
-            record = TransactionRecord(self._draw_id(), content, partitions, int(self._clock.wall() * 1e6))
+            record = begin_transaction(self._draw_id(), content, routes, int(self._clock.wall() * 1e6))
             try:
                 entry = await self.ledger.replace(previous, record)
             except OutcomeUnknown as error:
@@ -205,7 +206,10 @@ class TransactionCoordinator:
         if len(earlier.partitions) > 1:
             raise transaction_in_progress()
         if earlier.partitions != partitions:  # its partition was split since
-            answer = await self._refuse(earlier.partitions[0], earlier.transaction)
+            (partition,) = earlier.partitions
+            answer = await self._ask(
+                partition, RefuseTransaction(earlier.epoch_of(partition), earlier.transaction)
+            )
             if answer is not None and answer.accepted:
                 return Outcome(True, answer.results, True)
         return None
@@ -233,8 +237,18 @@ class TransactionCoordinator:
         return record.has_expired(now) or record.is_abandoned(now) or self._lacks_table(record)
 
     def _lacks_table(self, record: TransactionRecord) -> bool:
-        tables = [self._catalog.view.tables_of.get(partition) for partition in record.partitions]
-        return any(table is None or table.is_retired for table in tables)
+        tables_of = self._catalog.view.tables_of
+        return not self._knows_partitions(record) or any(
+            tables_of[each].is_retired for each in record.partitions
+        )
+
+    def _knows_partitions(self, record: TransactionRecord) -> bool:
+        return all(self._route(each, record.epoch_of(each)) for each in record.partitions)
+
+    def _route(self, partition: PartitionId, epoch: int) -> PartitionRecord | None:
+        """Return a partition, unless it was deleted or belongs to another table than in this epoch."""
+        route = self._catalog.view.partitions.get(partition)
+        return route if route is not None and route.epoch == epoch else None
 
     async def remove_if_over(self, entry: LedgerEntry) -> None:
         """Remove the record of a transaction from the ledger if it is over. Raises operating errors."""
@@ -243,7 +257,7 @@ class TransactionCoordinator:
 
     async def _refresh(self, record: TransactionRecord) -> None:
         """Read the catalog again if this node does not know all partitions of a transaction: they may be new."""
-        if not all(partition in self._catalog.view.partitions for partition in record.partitions):
+        if not self._knows_partitions(record):
             await self._catalog.refresh()
 
     async def _execute(self, part: _Part, transaction: bytes) -> TransactionResults:
@@ -253,7 +267,8 @@ class TransactionCoordinator:
             return await self._router.call(part.route, request)
         except WrongEpoch:  # the partition was split, perhaps after an attempt whose answer was lost
             try:
-                earlier = await self._refuse(part.route.partition, transaction)
+                # If the partition has not executed the transaction, this makes sure that it never will.
+                earlier = await self._ask(part.route.partition, RefuseTransaction(request.epoch, transaction))
             except OperatingError as error:
                 raise OutcomeUnknown(f"the partition may have performed the transaction: {error}") from error
             if earlier is None:  # the table's stream or its replicas may have the writes
@@ -264,20 +279,12 @@ class TransactionCoordinator:
                 return earlier
             raise
 
-    async def _refuse(self, partition: PartitionId, transaction: bytes) -> TransactionResults | None:
-        """Return the results of a transaction that a partition has executed. If it has not, make sure that it never will.
-
-        Returns None if the partition was deleted.
-        """
-        refusal = partial(RefuseTransaction, transaction=transaction)
-        return await self._ask(partition, refusal)
-
-    async def _ask(self, partition: PartitionId, request: Callable[[int], Request[R]]) -> R | None:
+    async def _ask(self, partition: PartitionId, request: PartitionRequest[R]) -> R | None:
         """Send a request that has no keys to a partition, again if a split has changed the partition. Returns None if
         it was deleted."""
-        while (route := self._catalog.view.partitions.get(partition)) is not None:
+        while (route := self._route(partition, request.epoch)) is not None:
             with suppress(WrongEpoch):  # the catalog has changed meanwhile
-                return await self._router.call(route, request(route.epoch))
+                return await self._router.call(route, request)
         return None
 
     async def _commit(
@@ -369,9 +376,9 @@ class TransactionCoordinator:
         """
 
         async def finish(partition: PartitionId) -> None:
+            epoch = record.epoch_of(partition)
             await self._ask(
-                partition,
-                lambda epoch: FinishTransaction(epoch, record.transaction, commit, record.committed_us),
+                partition, FinishTransaction(epoch, record.transaction, commit, record.committed_us)
             )
             self._failpoints.crash_point("transaction: finished in one partition")
 

@@ -19,7 +19,7 @@ from typing import Final, NamedTuple
 import attrs
 
 from trinamo.base import OperatingError, OutcomeUnknown, PartitionId
-from trinamo.cluster.records import SYSTEM_EPOCH, decode_record, encode_record
+from trinamo.cluster.records import FIRST_EPOCH, SYSTEM_EPOCH, PartitionRecord, decode_record, encode_record
 from trinamo.cluster.router import Router
 from trinamo.partition.messages.requests import CompareAndSwap, Get, Read
 from trinamo.partition.reads.reads import ROWS_PER_SLICE
@@ -52,6 +52,10 @@ class TransactionRecord(Message):
     committed_us: int = 0
     """The time of all its changes in the histories of partitions, once it is committed."""
 
+    def epoch_of(self, partition: PartitionId) -> int:
+        """Return the epoch that a partition had in this transaction. In any later one, it belongs to another table."""
+        return FIRST_EPOCH
+
     def has_expired(self, now: float) -> bool:
         """Whether the client's token is no longer valid. `now` is the wall clock."""
         return now * 1e6 >= self.began_us + TOKEN_VALID_S * 1e6
@@ -60,6 +64,28 @@ class TransactionRecord(Message):
         """Whether the transaction should have been decided long ago. `now` is the wall clock."""
         undecided = not self.committed and len(self.partitions) > 1
         return undecided and now * 1e6 >= self.began_us + ABANDONED_AFTER_S * 1e6
+
+
+@attrs.frozen
+class TransactionOnSpares(TransactionRecord):
+    """A transaction in partitions that an earlier table has used. Data directories never contain one, since they have no spares."""
+
+    WIRE = "catalog.transaction_on_spares"
+    epochs: tuple[tuple[PartitionId, int], ...] = ()
+
+    def epoch_of(self, partition: PartitionId) -> int:
+        return dict(self.epochs)[partition]
+
+
+def begin_transaction(
+    transaction: bytes, content: bytes, routes: Sequence[PartitionRecord], began_us: int
+) -> TransactionRecord:
+    """Return the record of a new transaction in these partitions."""
+    partitions = tuple(route.partition for route in routes)
+    if all(route.epoch == FIRST_EPOCH for route in routes):
+        return TransactionRecord(transaction, content, partitions, began_us)
+    epochs = tuple((route.partition, route.epoch) for route in routes)
+    return TransactionOnSpares(transaction, content, partitions, began_us, epochs=epochs)
 
 
 class LedgerEntry(NamedTuple):

@@ -25,6 +25,7 @@ from trinamo.cluster import (
     TransactionCoordinator,
 )
 from trinamo.cluster.records import Topology
+from trinamo.cluster.spares import Spares
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.clustered import ClusterDatabase
 from trinamo.gateway.database import Database
@@ -86,6 +87,8 @@ class NodeConfig:
     split_heat: int = 0  # no partition is split by heat
     replace_after_s: float = 300.0
     """The replicas of a node that is silent for so long are rebuilt on other nodes."""
+    keeps_spares: bool = False
+    """Whether a reset keeps partitions for new tables (docs/design/spares.md). Never with a data directory."""
     bounds: Bounds = Bounds()
     sink: Callable[[Clock], Sink] = lambda _: NoSink()
     """Creates the client for Kinesis data streams of a node with this clock."""
@@ -128,7 +131,12 @@ class Node:
         self.host = Host(world, self.system, self.store, self.commit, config.bounds)
         self.router = Router(world.clock, world.random, self.system, self.host, self.view)
         placement = TablePlacement(world.random, self.view, config.partitions, self.system.is_silent)
-        self.catalog = Catalog(self.system, self.router, self.view, placement)
+        spares = (
+            Spares(self.view, self.host.replicas, placement.draw_id, config.partitions)
+            if config.keeps_spares
+            else None
+        )
+        self.catalog = Catalog(self.system, self.router, self.view, placement, spares)
         self.view.subscribe(lambda _: self.system.set_peers(self.view.topology.node_ids))
         self.view.subscribe(self._follow_clock_offset)
         self.follower = CatalogFollower(world.clock, self.catalog)

@@ -187,9 +187,14 @@ class Config:
         `alone` is for `trinamo node`, whose one node has the limit for history to itself. `more` are further fields.
         """
         same = attrs.fields_dict(NodeConfig).keys() & attrs.fields_dict(Config).keys()
+        is_one_process = not (self.processes or alone)
         return NodeConfig(
             **{name: getattr(self, name) for name in same},
             settled=self.mode == "settled",
+            keeps_spares=self.data is None
+            and is_one_process
+            and self.mode == "settled"
+            and not self.throttling,
             isolated=self.auth is not None and not self.shared,
             shard_s=self.shard_hours * 3600,
             feed_bytes_max=self.stream_bytes // self.nodes,

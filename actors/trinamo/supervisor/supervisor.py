@@ -98,4 +98,7 @@ class Supervisor(Actor):
         partition, leads = replica.partition, replica.core.leads
         if leads or partition in self._led:
             (self._led.add if leads else self._led.discard)(partition)
-            self._post(LeadershipChanged(partition, replica.record.owner.decode() or None, leads))
+            # The replica only knows the table for which it was created.
+            table = self._context.view.tables_of.get(partition)
+            table_id = replica.record.owner.decode() if table is None else table.table_id
+            self._post(LeadershipChanged(partition, table_id or None, leads))

@@ -364,7 +364,7 @@ async def test_a_reset_removes_the_backups_of_its_account_and_region(autojump_cl
         await db.cluster.reset("0" * 12, "us-east-1")
         assert (await db.listed(BackupType="ALL"), len(await elsewhere.listed())) == ([], 1)
         await db.cluster.reset()
-        assert not db.cluster.nodes[0].view.tables
+        assert all(each.is_spare for each in db.cluster.nodes[0].view.tables.values())
 
 
 async def test_a_snapshot_has_the_backups_of_its_time_but_no_history(autojump_clock):

@@ -8,7 +8,7 @@ process may be crashed.
 """
 
 from collections.abc import AsyncIterator, Awaitable, Callable
-from contextlib import ExitStack, asynccontextmanager
+from contextlib import ExitStack, asynccontextmanager, suppress
 from pathlib import Path
 from typing import Any, Final
 
@@ -22,6 +22,7 @@ from trinamo.cluster.scalable_targets import copy_targets, replace_targets
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.model.scaling.targets import ScalableTarget
 from trinamo.server.control.live_cluster import LiveCluster, elsewhere, everywhere, live_node
+from trinamo.supervisor.tables.spare_renewal import renew_spares
 from trinamo.supervisor.tables.table_snapshots import (
     SavedTable,
     restore_snapshot,
@@ -237,13 +238,15 @@ async def reset_catalog(cluster: LiveCluster, account: str | None = None, region
     try:
         await JobLedger(node.router).clear(account, region)
         if account is None and region is None:
-            await catalog.reset()
+            spares = await catalog.reset()
         else:
             await _before_removal(cluster, account, region)
-            await catalog.remove(tables_of(account, region))
+            spares = await catalog.reset(tables_of(account, region))
             await replace_targets(catalog, account, region)
     except OperatingError as error:
         raise BadControlRequest(f"the reset failed: {error}") from error
+    with suppress(OperatingError):  # the tables are gone in any case, and `CatalogCleanup` tries again
+        await renew_spares(catalog, node.router, node.world.clock, spares)
     await everywhere(cluster, "follow catalog", version=catalog.view.version)
 
 
@@ -256,4 +259,6 @@ async def _before_removal(cluster: LiveCluster, account: str | None, region: str
 
 def tables_of(account: str | None, region: str | None) -> Chosen:
     """Return a filter for the tables of an account and a Region; None means any."""
-    return lambda record: account in (None, record.owner) and region in (None, record.region)
+    return lambda record: (
+        not record.is_spare and account in (None, record.owner) and region in (None, record.region)
+    )

@@ -7,6 +7,7 @@ from trinamo.base import NodeId
 from trinamo.cluster import SYSTEM_EPOCH, SYSTEM_PARTITION, CatalogView, PartitionRecord, TableRecord
 from trinamo.cluster.records import IndexRecord
 from trinamo.server.control.live_cluster import live_node
+from trinamo.server.control.snapshots import tables_of
 from trinamo.server.nodes.node_report import NodeReport, find_leader, report_of
 
 if TYPE_CHECKING:
@@ -19,7 +20,7 @@ def cluster_status(
     """Return the present status as a tree for JSON. `others` are the reports of other processes. `account` selects tables."""
     view = live_node(cluster).view if cluster.nodes else None
     reports = {report.node: report for report in (*map(report_of, cluster.slots), *others)}
-    known = [] if view is None else [each for each in view.tables.values() if account in (None, each.owner)]
+    known = [] if view is None else list(filter(tables_of(account, None), view.tables.values()))
     tables = sorted((record for record in known if _is_listed(record)), key=lambda record: record.catalog_key)
     system = PartitionRecord(SYSTEM_PARTITION, b"", b"", SYSTEM_EPOCH, ())
     found = [reports[node] for node in cluster.node_ids if node in reports]

@@ -113,7 +113,7 @@ class ControlContext:
     def find_led(self, partition: PartitionId) -> LedPartition | None:
         """Return a partition if it belongs to a table and this node leads it."""
         table, route = self.view.tables_of.get(partition), self.view.partitions.get(partition)
-        if table is None or route is None or not self.leads(partition):
+        if table is None or route is None or table.is_spare or not self.leads(partition):
             return None
         return LedPartition(self.host.replicas[partition], route, table)
 
@@ -126,6 +126,6 @@ class ControlContext:
         return self._led(table, chain(table.partitions, *(index.partitions for index in table.indexes)))
 
     def _led(self, table: TableRecord, routes: Iterable[PartitionRecord]) -> Iterable[LedPartition]:
-        for route in routes:
+        for route in () if table.is_spare else routes:  # a spare needs no work
             if self.leads(route.partition):
                 yield LedPartition(self.host.replicas[route.partition], route, table)

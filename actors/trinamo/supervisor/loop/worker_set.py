@@ -46,6 +46,7 @@ class WorkerSet(TableLoop, Generic[K]):
         super().__init__(context)
         self._workers: dict[K, Worker] = {}
         self._keys: dict[str, dict[K, None]] = {}  # what each table wanted last
+        self._wanted_by: dict[K, str] = {}  # the table that has last wanted each worker
         self._nursery: trio.Nursery | None = None
 
     def __repr__(self) -> str:
@@ -60,6 +61,7 @@ class WorkerSet(TableLoop, Generic[K]):
     async def run(self) -> None:
         self._workers.clear()  # of a run that failed
         self._keys.clear()
+        self._wanted_by.clear()
         async with trio.open_nursery() as nursery:
             self._nursery = nursery
             await super().run()
@@ -77,12 +79,13 @@ class WorkerSet(TableLoop, Generic[K]):
         if wanted:
             self._keys[table_id] = wanted
         for key in wanted:
+            self._wanted_by[key] = table_id
             if key not in self._workers:
                 worker = self._workers[key] = self.make_worker(key)
-                self._nursery.start_soon(self._run_worker, table_id, key, worker)
+                self._nursery.start_soon(self._run_worker, key, worker)
         return True
 
-    async def _run_worker(self, table_id: str, key: K, worker: Worker) -> None:
+    async def _run_worker(self, key: K, worker: Worker) -> None:
         clock = self.context.clock
         backoff = Backoff(clock)
         try:
@@ -108,11 +111,12 @@ class WorkerSet(TableLoop, Generic[K]):
         finally:
             worker.ended()
             del self._workers[key]
-        super().notify(table_id)  # the key may be wanted again
+        # The key may be wanted again, perhaps by the next table that uses the same partition.
+        super().notify(self._wanted_by.pop(key))
 
     @abstractmethod
     def wanted(self, table: TableRecord) -> Iterable[K]:
-        """Return the keys of all workers that this node must run now for a table, in order. No other table has the same."""
+        """Return the keys of all workers that this node must run now for a table, in order. No other present table has the same."""
 
     @abstractmethod
     def make_worker(self, key: K) -> Worker:

@@ -5,6 +5,7 @@ from typing import Final
 
 from trinamo.base import PartitionId
 from trinamo.cluster.records import (
+    FIRST_EPOCH,
     SYSTEM_PARTITION,
     PartitionRecord,
     TableRecord,
@@ -43,7 +44,7 @@ def assignment_of(
         route.partition,
         route.start,
         route.end,
-        route.epoch,
+        FIRST_EPOCH,  # a new replica learns of later epochs from the log, together with the erasure of the rows
         route.replicas,
         owner,
         campaign,
@@ -105,6 +106,14 @@ class ReplicaAssignment(TableLoop):
         host, held = self.context.host, self._held.setdefault(table_id, set())
         assigned = {} if table is None else {each.partition: each for each in self._assignments(table)}
         for partition in held - assigned.keys():
+            successor = self.context.view.tables_of.get(partition)
+            if successor is not None and successor.table_id != table_id:  # it has become part of a spare
+                self._held.setdefault(successor.table_id, set()).add(partition)
+                self._known[successor.table_id] = None
+                held.remove(partition)
+                if self.context.node not in self.context.view.partitions[partition].replicas:
+                    self.notify(successor.table_id)
+                continue
             has_moved = (
                 self.context.view.has(partition)
                 and table is not None

@@ -1,5 +1,5 @@
 """Removes old records from the catalog: streams a day after they were disabled, backups that have expired, holds of
-tables that were removed, and tables of abandoned restores of snapshots.
+tables that were removed, tables of abandoned restores of snapshots, and spares that cannot be taken.
 
 Partitions get their new settings afterwards (`trinamo.supervisor.feed.partition_settings`).
 """
@@ -11,10 +11,12 @@ import attrs
 
 from trinamo.cluster.catalog import CatalogChange, Tables
 from trinamo.cluster.records import SYSTEM_PARTITION, TableRecord
+from trinamo.cluster.spares import Spares
 from trinamo.cluster.transitions import remove_ended_streams
 from trinamo.model.tables.specs import TableStatus
 from trinamo.supervisor.loop.control_context import ControlContext
 from trinamo.supervisor.loop.control_loop import ControlLoop
+from trinamo.supervisor.tables.spare_renewal import renew_spares
 from trinamo.supervisor.tables.table_snapshots import RENEW_S
 
 ABANDONED_AFTER_S: Final = 3 * RENEW_S
@@ -28,6 +30,7 @@ class CatalogCleanup(ControlLoop):
     def __init__(self, context: ControlContext) -> None:
         super().__init__(context)
         self._restores = AbandonedRestores()
+        self._unready: set[str] = set()  # the ids of the spares that could not be taken at the last check
 
     async def reconcile(self) -> None:
         if not self.context.leads(SYSTEM_PARTITION):
@@ -38,6 +41,20 @@ class CatalogCleanup(ControlLoop):
             await catalog.remove(lambda table: (table.table_id, table.version) in abandoned)
         if self._find_outdated(self.context.view.tables) is not None:
             await catalog.change(lambda _, tables: self._find_outdated(tables))
+        if catalog.spares is not None:
+            await self._check_spares(catalog.spares)
+
+    async def _check_spares(self, spares: Spares) -> None:
+        """Empty the spares that cannot be taken, and remove those for which that has not helped."""
+        context, before = self.context, self._unready
+        unready = [
+            each for each in context.view.tables.values() if each.is_spare and not spares.is_ready(each)
+        ]
+        self._unready = {each.table_id for each in unready}
+        if useless := self._unready & before:
+            await context.catalog.remove(lambda table: table.is_spare and table.table_id in useless)
+        new = [each for each in unready if each.table_id not in before]
+        await renew_spares(context.catalog, context.router, context.clock, new)
 
     def _find_outdated(self, tables: Tables) -> CatalogChange | None:
         now, routes = self.context.clock.wall(), self.context.view.routes
