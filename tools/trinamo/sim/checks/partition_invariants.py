@@ -108,7 +108,8 @@ class PartitionInvariants:
 
     def on_leader(self, replica: Replica) -> Iterator[str]:
         locks = replica.state.locks
-        if not locks or replica.partition not in self._catalog.partitions:
+        route = self._catalog.partitions.get(replica.partition)
+        if not locks or route is None or route.epoch != replica.state.epoch:  # its table was removed
             return
         if replica.core.hibernating:
             yield f"{replica!r} hibernates with {locks!r}"

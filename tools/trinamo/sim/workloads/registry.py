@@ -25,6 +25,7 @@ from trinamo.sim.workloads.streams.stream import Stream
 from trinamo.sim.workloads.streams.trigger import Trigger
 from trinamo.sim.workloads.tables.backup import Backup
 from trinamo.sim.workloads.tables.clock import Clock
+from trinamo.sim.workloads.tables.resets import Resets
 from trinamo.sim.workloads.tables.scaling import Scaling
 from trinamo.sim.workloads.tables.tables import Tables
 from trinamo.sim.workloads.tables.throttling import Throttling
@@ -62,4 +63,5 @@ WORKLOADS: Final[Mapping[str, type[Workload]]] = {
     "tenants": Tenants,
     "strong": Strong,
     "clock": Clock,
+    "resets": Resets,
 }
