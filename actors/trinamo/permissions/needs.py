@@ -37,19 +37,16 @@ ON_POLICIES: Final = ("PutResourcePolicy", "GetResourcePolicy", "DeleteResourceP
 _LISTED: Final = {"ListTables": "", "ListStreams": "/stream/*", "ListBackups": "/backup/*"}
 """Observed: these lists are authorized on an ARN with literal stars. This is what follows the table in it."""
 _IN_PARTIQL: Final = {Action.PUT: "Insert", Action.UPDATE: "Update", Action.DELETE: "Delete"}
-_ON_ITEMS: Final = ("Scan", "Query", "GetItem", "PutItem", "UpdateItem", "DeleteItem", "BatchWriteItem")
-_ON_DATA: Final = (
-    *_ON_ITEMS,
-    "BatchGetItem",
-    "ConditionCheckItem",
-    "SearchVectors",
-    "DescribeStream",
-    "GetShardIterator",
-    "GetRecords",
+_TO_FILL: Final = ("Scan", "Query", "GetItem", "PutItem", "UpdateItem", "DeleteItem", "BatchWriteItem")
+"""A restore and a new replica need these on the table that they fill."""
+ON_ITEMS: Final = (
+    *(*_TO_FILL, "BatchGetItem", "ConditionCheckItem", "SearchVectors"),
+    *("PartiQLSelect", "PartiQLInsert", "PartiQLUpdate", "PartiQLDelete"),
 )
+ON_STREAMS: Final = operations_with(Trait.STREAM)
 _IN_OTHER_REGION: Final[Mapping[str, Mapping[str, Sequence[str]]]] = {
     "ReplicaUpdates": {
-        "Create": ("CreateTable", "CreateTableReplica", *_ON_ITEMS),
+        "Create": ("CreateTable", "CreateTableReplica", *_TO_FILL),
         "Update": ("UpdateTable",),
         "Delete": ("DeleteTable", "DeleteTableReplica"),
         "Disassociate": ("DisassociateTableReplica",),
@@ -98,7 +95,7 @@ class Need:
     def is_on_data(self) -> bool:
         """Whether it is an action on items or on the records of a stream, and not one of the control plane."""
         name = self.action.partition(":")[2]
-        return self.statement is not None or name in _ON_DATA
+        return name in ON_ITEMS or name in ON_STREAMS
 
     def named(self, kind: str) -> str | None:
         """Return the name of the resource if it is an `index`, a `stream` or the like."""
@@ -260,7 +257,7 @@ def _of_restore(call: Call, parts: Sequence[Access]) -> Iterator[Need]:
     yield from sources
     if call.operation == "RestoreTableFromBackup":
         yield target
-    yield from (Need(f"dynamodb:{action}", target.table, part=None) for action in _ON_ITEMS)
+    yield from (Need(f"dynamodb:{action}", target.table, part=None) for action in _TO_FILL)
 
 
 _FINDERS: Final[Mapping[str, Callable[[Call, Sequence[Access]], Iterator[Need]]]] = {

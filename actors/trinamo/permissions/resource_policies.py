@@ -11,23 +11,10 @@ import orjson
 from trinamo.model.requests.errors import invalid_parameters
 from trinamo.model.settings.policy_documents import listed
 from trinamo.permissions.errors import BadPolicy
+from trinamo.permissions.needs import ON_ITEMS, ON_STREAMS
 from trinamo.permissions.patterns import is_like, pattern_of
 from trinamo.permissions.policies import read_policy
 
-_ON_STREAMS: Final = ("DescribeStream", "GetShardIterator", "GetRecords")
-_ON_ITEMS: Final = (
-    *(
-        "GetItem",
-        "PutItem",
-        "UpdateItem",
-        "DeleteItem",
-        "ConditionCheckItem",
-        "Query",
-        "Scan",
-        "SearchVectors",
-    ),
-    *("BatchGetItem", "BatchWriteItem", "PartiQLSelect", "PartiQLInsert", "PartiQLUpdate", "PartiQLDelete"),
-)
 _SERVICE_PRINCIPALS: Final = (
     "glue.amazonaws.com",
     "redshift.amazonaws.com",
@@ -62,7 +49,7 @@ def _check_actions(statements: Statements, *, of_stream: bool) -> None:
         if colon and not is_like("dynamodb", pattern_of(service)):
             raise BadPolicy("Action field includes AWS services that are inconsistent with specified vendor")
     unsuited = {
-        f"dynamodb:{name.lower()}" for name in ("ListStreams", *(_ON_ITEMS if of_stream else _ON_STREAMS))
+        f"dynamodb:{name.lower()}" for name in ("ListStreams", *(ON_ITEMS if of_stream else ON_STREAMS))
     }
     if invalid := [f'"{each}"' for each in actions if each.lower() in unsuited]:
         raise BadPolicy(f"The following action names are invalid: {', '.join(invalid)}")
