@@ -3,7 +3,7 @@
 Faults of a whole request (a delay, an error, a lost reply) happen before and after the operation. Faults that change
 the content of an answer (unprocessed parts of a batch, short pages, stale items) are applied by `FaultyItems`, which
 wraps the items of the node's database. `FaultyTransactions` cancels transactions, with a reason for each item that a fault
-selects. Single statements of a BatchExecuteStatement fail in `perform_statements`.
+selects. Single statements of a BatchExecuteStatement fail in `perform_with_effects`.
 """
 
 from collections.abc import Awaitable, Callable, Mapping, Sequence
@@ -115,12 +115,7 @@ async def perform_with_faults(
         database.scaling,
         database.regions,
     )
-    answer = await perform_statements(request, effects, lambda rest: perform(rest, faulty))
-    if effects.error is not None:
-        raise effects.error
-    if effects.drops_reply:
-        raise ReplyDropped
-    return answer
+    return await perform_with_effects(request, effects, lambda rest: perform(rest, faulty))
 
 
 async def choose_effects(faults: Faults, clock: Clock, billing_of: BillingOf, request: ApiRequest) -> Effects:
@@ -131,13 +126,22 @@ async def choose_effects(faults: Faults, clock: Clock, billing_of: BillingOf, re
     return effects
 
 
-async def perform_statements(
+async def perform_with_effects(
     request: ApiRequest, effects: Effects, perform: Callable[[ApiRequest], Awaitable[bytes]]
 ) -> bytes:
-    """Perform a request without the statements that faults have failed, and add their errors to the answer."""
+    """Perform a request without the statements that faults have failed, and then fail it or drop its answer."""
     failed = effects.failed_statements
-    if not failed:
-        return await perform(request)
+    answer = await (_perform_without(failed, request, perform) if failed else perform(request))
+    if effects.error is not None:
+        raise effects.error
+    if effects.drops_reply:
+        raise ReplyDropped
+    return answer
+
+
+async def _perform_without(
+    failed: Mapping[int, ApiError], request: ApiRequest, perform: Callable[[ApiRequest], Awaitable[bytes]]
+) -> bytes:
     rest = attrs.evolve(request, parameters=without_statements(request.parameters, failed))
     answer = orjson.loads(await perform(rest)) if rest.parameters["Statements"] else {"Responses": []}
     responses = {

@@ -78,7 +78,7 @@ class ClusterFaults(VerbMethods[Fault]):
     @property
     def active(self) -> list[Fault]:
         """The active faults, in the order in which they were added."""
-        return self._injector.active
+        return list(self._injector.faults)
 
     def show(self) -> list[dict[str, Any]]:
         """Return every active fault, with how often it has fired."""
@@ -105,7 +105,7 @@ class ClusterFaults(VerbMethods[Fault]):
 
     def export(self) -> list[Any]:
         """Return all faults for `adopt` in another process."""
-        return self._injector.export()
+        return self._injector.faults.export()
 
     def adopt(self, exported: list[Any]) -> None:
         """Have the same faults as another process."""

@@ -28,64 +28,51 @@ class FaultInjector:
         """`nodes` returns those that are alive."""
         self._clock = clock
         self._nodes = nodes
-        self._faults = Faults(clock.monotonic, seeded_random, lambda: random.getrandbits(32))
-        self.network_faults = InjectedNetworkFaults(self._faults)
-        self.lag_faults = LagFaults(self._faults)
+        self.faults = Faults(clock.monotonic, seeded_random, lambda: random.getrandbits(32))
+        self.network_faults = InjectedNetworkFaults(self.faults)
+        self.lag_faults = LagFaults(self.faults)
         self.affects_requests = False
         """Whether requests must use `perform`; read for every request."""
         self._changed = trio.Event()
 
     def __repr__(self) -> str:
-        return f"<FaultInjector {self._faults!r}>"
-
-    @property
-    def faults(self) -> Faults:
-        return self._faults
-
-    @property
-    def active(self) -> list[Fault]:
-        """The active faults, in the order in which they were added."""
-        return list(self._faults)
+        return f"<FaultInjector {self.faults!r}>"
 
     def add(self, verb: Verb, fields: dict[str, Any]) -> Fault:
         """Add a fault. Raises `InvalidFault`."""
-        fault = self._faults.add(verb, fields)
+        fault = self.faults.add(verb, fields)
         self._update()
         return fault
 
     def remove(self, id_: str) -> Fault:
         """Remove a fault. Raises `InvalidFault` if there is none with this id."""
-        fault = self._faults.remove(id_)
+        fault = self.faults.remove(id_)
         self._update()
         return fault
 
     def clear(self, kind: Kind | None = None) -> list[Fault]:
         """Remove all faults, or those of one kind, and return them."""
-        removed = self._faults.clear(kind)
+        removed = self.faults.clear(kind)
         self._update()
         return removed
 
-    def export(self) -> list[Any]:
-        """Return all faults for `adopt` in another process."""
-        return self._faults.export()
-
     def adopt(self, exported: list[Any]) -> None:
         """Have the same faults as another process."""
-        self._faults.adopt(exported)
+        self.faults.adopt(exported)
         self._update()
 
     @property
     def affects_operations(self) -> bool:
         """Whether there are faults of requests, which count what they affect."""
-        return self._faults.affect_requests
+        return self.faults.affect_requests
 
     async def run(self) -> None:
         """Remove faults when their duration has ended, until cancelled."""
         clock = self._clock
         while True:
-            if any(fault.ends is not None for fault in self._faults):
+            if any(fault.ends is not None for fault in self.faults):
                 await clock.sleep_until(clock.monotonic() + EXPIRY_INTERVAL_S)
-                if self._faults.remove_ended():
+                if self.faults.remove_ended():
                     self._update()
             else:
                 await self._changed.wait()
@@ -96,7 +83,7 @@ class FaultInjector:
         regions = self.lag_faults.regions
         regions.update()
         self.affects_requests = (
-            self._faults.affect_requests or self.network_faults.active or bool(regions.down)
+            self.faults.affect_requests or self.network_faults.active or bool(regions.down)
         )
         for node in self._nodes():
             node.lags_changed(self.lag_faults)
@@ -110,6 +97,6 @@ class FaultInjector:
         outage = self.lag_faults.regions.outage(request.region)
         if outage is not None and outage.fires():
             raise service_unavailable()
-        if not self._faults.affect_requests:
+        if not self.faults.affect_requests:
             return await node.handle(request)
-        return await perform_with_faults(self._faults, node.world.clock, node.database, request, node.handle)
+        return await perform_with_faults(self.faults, node.world.clock, node.database, request, node.handle)

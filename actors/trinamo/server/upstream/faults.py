@@ -1,11 +1,8 @@
 """Injected faults of requests, applied to the JSON on its way to another engine (`trinamo.gateway.request_faults`)."""
 
-from collections.abc import Callable
-
 from trinamo.faults import Faults
-from trinamo.gateway.http.protocol import ApiRequest, ReplyDropped
-from trinamo.gateway.request_faults import Billing, Effects, choose_effects, perform_statements
-from trinamo.model.tables.specs import TableAddress
+from trinamo.gateway.http.protocol import ApiRequest
+from trinamo.gateway.request_faults import BillingOf, Effects, choose_effects, perform_with_effects
 from trinamo.model.values.sizes import item_size
 from trinamo.server.layers.effects import canceled, limited, perform_in_part
 from trinamo.server.upstream.forwarder import tree_of
@@ -15,20 +12,11 @@ from trinamo.world import Clock
 
 
 async def send_with_faults(
-    faults: Faults,
-    clock: Clock,
-    billing_of: Callable[[TableAddress], Billing],
-    request: ApiRequest,
-    send: Send,
+    faults: Faults, clock: Clock, billing_of: BillingOf, request: ApiRequest, send: Send
 ) -> bytes:
     """Perform an operation with the faults that select it. Raises `ApiError`, `ReplyDropped`."""
     effects = await choose_effects(faults, clock, billing_of, request)
-    answer = await perform_statements(request, effects, lambda rest: _send(rest, effects, send))
-    if effects.error is not None:
-        raise effects.error
-    if effects.drops_reply:
-        raise ReplyDropped
-    return answer
+    return await perform_with_effects(request, effects, lambda rest: _send(rest, effects, send))
 
 
 async def _send(request: ApiRequest, effects: Effects, send: Send) -> bytes:
