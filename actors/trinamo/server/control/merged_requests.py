@@ -38,14 +38,9 @@ class MergedRequests:
         self._turn = trio.Lock()
         processes.functions |= {"new requests": self._new_here, "bodies": self._bodies_here}
 
-    async def show(self, query: Tree) -> Tree:
-        """Return the bodies of the request with the `id`, {} if they were not kept. Otherwise those `after` a number."""
-        account = query.get("account")
-        if "id" in query:
-            return await self._bodies(query["id"], account)
+    async def show(self, after: int, account: str | None) -> Tree:
         async with self._turn:
             now = await self._fetch()
-        after = query["after"]
         new = [each for each in self._fetched if each.number > after]
         return {
             "now": now,
@@ -69,7 +64,7 @@ class MergedRequests:
             self._fetched.append(_Fetched(self._last, log["node"], log["log"], account, tree))
         return float(logs[0]["now"])
 
-    async def _bodies(self, number: int, account: str | None) -> Tree:
+    async def show_one(self, number: int, account: str | None) -> Tree:
         found = next((each for each in self._fetched if each.number == number), None)
         if found is None:
             return {}

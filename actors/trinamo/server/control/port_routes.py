@@ -68,13 +68,13 @@ def request_log_routes(log: RequestLog | None, processes: Processes | None = Non
     async def show(request: ControlRequest) -> Tree:
         after = _number(request.parameters.get("after", ""))
         if merged is not None:
-            return await merged.show({"after": after, "account": request.account})
+            return await merged.show(after, request.account)
         return {} if log is None else log.show(after, request.account)
 
     async def show_one(request: ControlRequest) -> Tree:
         number = _number(request.path["id"])
         if merged is not None:
-            return await merged.show({"id": number, "account": request.account})
+            return await merged.show_one(number, request.account)
         return {} if log is None else log.show_one(number, request.account) or {}
 
     no_log = not_found_if_empty("this cluster keeps no log of requests")

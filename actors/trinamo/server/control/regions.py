@@ -1,6 +1,7 @@
 """Global tables as `GET /_trinamo/regions` shows them: their members, the lag between these, and the writes that were lost."""
 
 from collections.abc import Sequence
+from functools import partial
 from itertools import permutations
 from typing import Any, Final
 
@@ -28,17 +29,15 @@ States = dict[str, list[ReplicationState]]
 
 
 def region_routes(cluster: LiveCluster) -> list[Route]:
-    async def show(request: ControlRequest) -> Tree:
-        return await show_regions(cluster, request.parameters)
-
-    return [Route("GET", "regions", show, Scope.OWN_ACCOUNT, "the list of global tables")]
+    return [Route("GET", "regions", partial(_show, cluster), Scope.OWN_ACCOUNT, "the list of global tables")]
 
 
-async def show_regions(cluster: LiveCluster, query: dict[str, Any]) -> dict[str, Any]:
+async def _show(cluster: LiveCluster, request: ControlRequest) -> Tree:
     """Return a tree for JSON. The query may have `table`, `account`, and `lost`: how many lost writes of a table to list.
 
     Raises `BadControlRequest`.
     """
+    query = request.parameters
     node, lost_max = live_node(cluster), str(query.get("lost", LOST_SHOWN))
     if not (lost_max.isascii() and lost_max.isdigit() and len(lost_max) < 9 and int(lost_max) <= LOST_KEPT):
         raise BadControlRequest(f"lost is a whole number from 0 to {LOST_KEPT}, not {lost_max!r}")

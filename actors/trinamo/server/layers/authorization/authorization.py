@@ -11,6 +11,7 @@ from typing import Any, Final, Protocol, TypeVar
 import attrs
 import orjson
 
+from trinamo.access.batches import add_responses, without_statements
 from trinamo.access.namespaces import Namespace
 from trinamo.gateway.http.protocol import ApiRequest, Handle, JudgedRequest
 from trinamo.gateway.large_requests import run_in_turn
@@ -123,19 +124,14 @@ class Authorization:
         decisions: Sequence[Decision],
     ) -> bytes | ApiError:
         """Perform the statements that are allowed. Each of the others has its own error."""
-        parameters = self.request.parameters
-        pairs = zip(parameters["Statements"], decisions, strict=True)
-        allowed = [statement for statement, decision in pairs if decision.error is None]
-        rest = parameters | {"Statements": allowed}
-        answer = await self._pass_on(following, granted, rest) if allowed else b'{"Responses":[]}'
+        assert len(decisions) == len(self.request.parameters["Statements"]), "each statement was judged"
+        denied = {at: _response(needs[at], each.error) for at, each in enumerate(decisions) if each.error}
+        rest = without_statements(self.request.parameters, denied)
+        answer = await self._pass_on(following, granted, rest) if rest["Statements"] else b'{"Responses":[]}'
         if isinstance(answer, ApiError):
             return answer
         tree = orjson.loads(answer)
-        performed = iter(tree["Responses"])
-        tree["Responses"] = [
-            next(performed) if decision.error is None else _response(need, decision.error)
-            for need, decision in zip(needs, decisions, strict=True)
-        ]
+        add_responses(tree, denied)
         return orjson.dumps(tree)
 
 

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, Final, Protocol, cast
 
 from trinamo.base import OperatingError
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Tree
 from trinamo.gateway.http.keyring import ISSUED_PREFIX, PrincipalSecret, unknown_key
 from trinamo.gateway.http.protocol import ApiRequest, Entrance, Handle, JudgedRequest
 from trinamo.gateway.http.sigv4 import Credentials, Secret
@@ -36,8 +36,6 @@ REFUSALS_MAX: Final = 100
 _EVERY_ACCOUNT: Final = ""
 _CHANGE: Final = "change permissions"
 _SHOW: Final = "show permissions"
-
-Tree = dict[str, Any]
 
 
 class GuardedCluster(LiveCluster, Protocol):
@@ -81,19 +79,19 @@ class Permissions:
 
     # -- the control API ----------------------------------------------------------------------------------------
 
-    async def issue(self, body: Tree, signer: str | None) -> Tree:
+    async def issue(self, request: ControlRequest) -> Tree:
         """`{"policy": {...}}`, and perhaps `context`, `boundary`, `principal` and `account`."""
-        described = self._described("credentials", body, signer)
+        described = self._described("credentials", request)
         key = ISSUED_PREFIX + base64.b32encode(self._random.randbytes(10)).decode()[:10]
         secret = base64.b64encode(self._random.randbytes(30)).decode()
         await self._change(issued={key: {"secret": secret, "described": described}})
         return {"AccessKeyId": key, "SecretAccessKey": secret}
 
-    async def act_as(self, body: Tree, signer: str | None) -> Tree:
+    async def act_as(self, request: ControlRequest) -> Tree:
         """The same body. From now on that principal stands in for all keys without one, or for those of the signer's account."""
-        scope = signer or _EVERY_ACCOUNT
+        scope = request.account or _EVERY_ACCOUNT
         before = self._acting[scope][0] if scope in self._acting else None
-        if not await self._change(acting={scope: self._described("acting", body, signer)}):
+        if not await self._change(acting={scope: self._described("acting", request)}):
             await self._change(acting={scope: before})
             raise BadControlRequest("a process does not answer, and would not judge its requests: try again")
         return {}
@@ -102,7 +100,7 @@ class Permissions:
         await self._change(acting=dict.fromkeys([signer] if signer else [_EVERY_ACCOUNT, *self._acting]))
         return {}
 
-    async def least_policy(self, query: Tree) -> Tree:
+    async def least_policy(self, request: ControlRequest) -> Tree:
         """Return the smallest policy that allows what clients have asked for, or those of an `account`."""
         from trinamo.permissions.least import least_policy
 
@@ -111,18 +109,17 @@ class Permissions:
             raise BadControlRequest(
                 "there were too many actions and resources to keep: clear them, and run less at once"
             )
-        seen = [
-            each for process in shown for each in process["seen"] if query.get("account") in (None, each[0])
-        ]
+        account = request.parameters.get("account")
+        seen = [each for process in shown for each in process["seen"] if account in (None, each[0])]
         return least_policy((action, resource) for _, action, resource in seen)
 
-    async def forget_seen(self, signer: str | None) -> Tree:
-        await self._change(forget=signer or _EVERY_ACCOUNT)
+    async def forget_seen(self, request: ControlRequest) -> Tree:
+        await self._change(forget=request.account or _EVERY_ACCOUNT)
         return {}
 
-    async def show(self, query: Tree) -> Tree:
+    async def show(self, request: ControlRequest) -> Tree:
         """Return the keys with principals, without secrets; who stands in for the others; and the last refusals."""
-        account = query.get("account")
+        account = request.parameters.get("account")
         refusals = [each for process in await self._show_everywhere() for each in process["refusals"]]
         return {
             "keys": [
@@ -145,10 +142,11 @@ class Permissions:
         keys = [key for key, each in self._issued.items() if account in (None, each["described"]["account"])]
         await self._change(forget=account or _EVERY_ACCOUNT, issued={} if keep_keys else dict.fromkeys(keys))
 
-    def _described(self, route: str, described: Tree, signer: str | None) -> Tree:
+    def _described(self, route: str, request: ControlRequest) -> Tree:
         """Return the checked description of a principal, with its account. Raises `BadControlRequest`."""
         from trinamo.permissions.condition_keys import Origin, origin_of
 
+        described, signer = request.parameters, request.account
         if described.get("policy") is None:
             raise BadControlRequest(
                 f'{route} takes {{"policy": {{"Version": "2012-10-17", "Statement": [...]}}}}'
