@@ -61,7 +61,7 @@ class Keyring:
             if isinstance(secret, PrincipalSecret):
                 self.secrets[key], self.accounts[key] = secret, secret.principal.account
             else:
-                self.accounts[key] = secret.account if isinstance(secret, AccountSecret) else _account_in(key)
+                self.accounts[key] = secret.account if isinstance(secret, AccountSecret) else account_in(key)
 
     def identify(self, key: str, region: str) -> Caller | None:
         """Return the caller, who is a `KeyHolder` if the key has or had a principal. None if the Region is invalid."""
@@ -80,7 +80,7 @@ def caller_of(key: str, region: str) -> Caller | None:
     """
     if not _REGION.fullmatch(region):
         return None
-    return Caller(_account_in(key), region)
+    return Caller(account_in(key), region)
 
 
 def initial_account(keys: Credentials) -> str:
@@ -92,7 +92,7 @@ def initial_account(keys: Credentials) -> str:
     return next((each.account for each in keys.values() if isinstance(each, AccountSecret)), DEFAULT_ACCOUNT)
 
 
-def _account_in(key: str) -> str:
+def account_in(key: str) -> str:
     return key if _ACCOUNT.fullmatch(key) else DEFAULT_ACCOUNT
 
 

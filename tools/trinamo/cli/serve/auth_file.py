@@ -23,8 +23,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from trinamo.base.text import NotText, decode_text
-from trinamo.gateway.http.keyring import AccountSecret, PrincipalSecret, caller_of
-from trinamo.gateway.http.protocol import DEFAULT_REGION
+from trinamo.gateway.http.keyring import AccountSecret, PrincipalSecret, account_in
 from trinamo.gateway.http.sigv4 import Credentials, Secret
 
 _ID: Final = "aws_access_key_id"
@@ -115,17 +114,14 @@ def _with_principal(secret: Secret, key: str, settings: Mapping[str, str], direc
             raise ValueError(f"its {name} must be a JSON object") from None
     if "boundary" in more:
         more["boundary"] = located(more["boundary"])
-    caller = caller_of(key, DEFAULT_REGION)
-    assert caller is not None
-    if caller.account == key:
+    account = account_in(key)
+    if account == key:
         more.setdefault("account", key)
     policy = located(settings["policy"]) if settings.get("policy") else _EVERYTHING
     described = describe_principal(policy, **more)
     if policy is _EVERYTHING:
         del described["policy"]
-    return PrincipalSecret(
-        secret.key, secret.session_token, principal=read_principal(described, caller.account)
-    )
+    return PrincipalSecret(secret.key, secret.session_token, principal=read_principal(described, account))
 
 
 def _profiles(path: Path) -> list[tuple[str, Mapping[str, str]]]:
