@@ -5,8 +5,10 @@ import trio
 from trio.testing import MockClock, wait_all_tasks_blocked
 
 from cluster.clusters import HERE, running, spec, until
+from supervisor.splits import add_index, create, fill
 from trinamo.cluster.records import TableRecord
 from trinamo.model.tables.specs import TableStatus
+from trinamo.supervisor.feed.retention import Retention
 from trinamo.supervisor.loop.control_loop import TableLoop
 from trinamo.supervisor.loop.worker_set import WorkerSet
 from trinamo.supervisor.placement.replica_assignment import ReplicaAssignment
@@ -61,6 +63,55 @@ async def test_a_new_table_wakes_only_the_workers_that_it_needs(
         await cluster.nodes[0].database.tables.get(HERE)
         await wait_all_tasks_blocked()
         assert woken == {(cluster.nodes[0].id, "TableLifecycle")}
+
+
+async def test_a_notification_does_not_repeat_the_unfinished_work_of_other_tables(autojump_clock):
+    reconciled = []
+
+    class NeverDone(TableLoop):
+        interval_s = 20.0
+
+        async def reconcile_table(self, table_id, table):
+            reconciled.append(table.spec.name)
+            return False
+
+    async with running(nodes=1) as cluster, trio.open_nursery() as nursery:
+        for name in "first", "second":
+            await create(cluster, name)
+        loop = NeverDone(cluster.nodes[0].supervisor.child(ReplicaAssignment).context)
+        await trio.sleep(21 - cluster.clock.monotonic() % 20)
+        nursery.start_soon(loop.run)
+        await trio.sleep(1)
+        reconciled.clear()
+        loop.notify(cluster.nodes[0].view.tables[HERE._replace(name="second")].table_id)
+        await trio.sleep(1)
+        assert reconciled == ["second"]
+        await trio.sleep(20)
+        assert reconciled == ["second", "first", "second"]
+        nursery.cancel_scope.cancel()
+
+
+async def test_a_table_with_an_index_rests_until_it_is_written(autojump_clock, monkeypatch):
+    visits = []
+    reconcile_table = Retention.reconcile_table
+
+    async def record(loop, table_id, table):
+        visits.append(table_id)
+        return await reconcile_table(loop, table_id, table)
+
+    monkeypatch.setattr(Retention, "reconcile_table", record)
+    async with running(nodes=1) as cluster:
+        await create(cluster)
+        await add_index(cluster)
+        await trio.sleep(10)
+        visits.clear()
+        await trio.sleep(5)
+        assert not visits
+        await fill(cluster, ["a", "b"])
+        await cluster.nodes[0].supervisor.child(Retention).attempt()
+        assert visits
+        await trio.sleep(5)
+        assert not any(each.state.feed.size for each in cluster.nodes[0].host.replicas.values())
 
 
 class _SlowLoop(TableLoop):

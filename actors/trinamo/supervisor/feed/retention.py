@@ -6,6 +6,7 @@ removes changes that no consumer needs any more.
 
 1. Ages are measured by the wall clock, so they grow when users advance it.
 2. Every request may be sent twice, by any node, in any order.
+3. A table rests while its feeds are empty and have only required consumers, such as indexes. A write makes it due again.
 """
 
 from typing import Final
@@ -35,6 +36,13 @@ class Retention(TableLoop):
         self._warned = False
         self._sizes_due_at = 0.0
 
+    async def attempt(self) -> None:
+        context = self.context
+        for replica in context.host.awake:
+            if replica.state.feed.size and (led := context.find_led(replica.partition)) is not None:
+                self._due[led.table.table_id] = None
+        await super().attempt()
+
     async def reconcile(self) -> None:
         await super().reconcile()
         now = self.context.clock.monotonic()
@@ -55,7 +63,7 @@ class Retention(TableLoop):
                 _log.info("feed not trimmed", partition=led.route.partition, reason=str(error))
                 done = False
             state = led.replica.state
-            done = done and not state.settings.consumers and not state.feed.size
+            done = done and not _optional_consumers(led) and not state.feed.size
         return done
 
     async def _reconcile_partition(self, led: LedPartition) -> None:

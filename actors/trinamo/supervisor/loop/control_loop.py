@@ -7,7 +7,7 @@ loops are `TableLoop`s. They also do so for one table when its record or one of 
 2. A notification only makes a loop run earlier. If one is lost, work is delayed, but not lost.
 3. A notification names the table that has changed. A `TableLoop` checks only this table, and other loops ignore the
    notification. So the cost of a change does not depend on the number of tables. A loop that has no work for the table is not
-   woken at all, since that takes longer than most work.
+   woken at all, since that takes longer than most work. Tables with unfinished work wait for the next `interval_s`.
 4. After an unexpected exception, the loop continues with the other tables. It tries this one again after a pause, which grows
    with each failure.
 """
@@ -58,15 +58,23 @@ class ControlLoop:
     async def run(self) -> None:
         """Reconcile after notifications and every `interval_s`, until cancelled."""
         clock = self.context.clock
+        next_look = clock.monotonic()
         while True:
             self._notified = trio.Event()
-            await self.attempt()
-            # All loops of all nodes wake at the same moments, so that an idle process wakes only once.
-            next_look = (clock.monotonic() // self.interval_s + 1) * self.interval_s
+            if clock.monotonic() < next_look:
+                await self._attempt()
+            else:
+                await self.attempt()
+                # All loops of all nodes wake at the same moments, so that an idle process wakes only once.
+                next_look = (clock.monotonic() // self.interval_s + 1) * self.interval_s
             await move_on_at(clock, next_look, self._notified.wait)
 
     async def attempt(self) -> None:
-        """Reconcile once. After an operating error, the next attempt repeats the work."""
+        """Reconcile once, including the work that waits for the next `interval_s`."""
+        await self._attempt()
+
+    async def _attempt(self) -> None:
+        """After an operating error, the next attempt repeats the work."""
         try:
             await self.reconcile()
         except OperatingError as error:
@@ -83,6 +91,8 @@ class TableLoop(ControlLoop):
     def __init__(self, context: ControlContext) -> None:
         super().__init__(context)
         self._due: dict[str, None] = {}  # the ids of tables that must be reconciled
+        self._unfinished: dict[str, None] = {}  # the ids of those that are due after the next `interval_s`
+        self._unfinished_due = False
         self._all_due = True
         self._all_due_at = 0.0
         # The ids of tables that were reconciled and not removed since. The order of a set would differ between runs.
@@ -116,6 +126,10 @@ class TableLoop(ControlLoop):
         self._all_due = True  # the last run may have failed
         await super().run()
 
+    async def attempt(self) -> None:
+        self._unfinished_due = True
+        await super().attempt()
+
     async def reconcile(self) -> None:
         """Do all work that is due now. If another task does so already, wait for it: it has taken the tables that are due."""
         async with self._reconciling:
@@ -126,6 +140,9 @@ class TableLoop(ControlLoop):
         if self._all_due or now >= self._all_due_at:
             self._all_due, self._all_due_at = False, now + ALL_TABLES_S
             self._due = dict.fromkeys((*self._known, *view.routes))
+        if self._unfinished_due:
+            self._unfinished_due = False
+            self._due |= self._unfinished
         due, self._due = self._due, {}
         for number, table_id in enumerate(due, 1):
             if number % TABLES_AT_ONCE == 0:
@@ -133,7 +150,9 @@ class TableLoop(ControlLoop):
             failure = self._failed.get(table_id)
             is_paused = failure is not None and now < failure.again_at
             if is_paused or not await self._try_table(table_id):
-                self._due[table_id] = None
+                self._unfinished[table_id] = None
+            else:
+                self._unfinished.pop(table_id, None)
 
     async def _try_table(self, table_id: str) -> bool:
         """Reconcile one table. Returns False if it must be reconciled again."""

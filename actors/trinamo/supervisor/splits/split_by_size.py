@@ -37,6 +37,12 @@ class SplitBySize(ControlLoop):
     async def reconcile(self) -> None:
         context = self.context
         before, self._searches = self._searches, {}
+        if all(
+            size_of_items(each) <= context.split_bytes
+            for each in context.host.replicas.values()
+            if each.core.leads
+        ):
+            return  # this is several times faster than the visit of each table
         for table in list(context.view.tables.values()):
             if table.status is not TableStatus.ACTIVE or not table.is_visible:
                 continue

@@ -24,9 +24,25 @@ class HistoryRetention(TableLoop):
         super().__init__(context)
         self._warned = False
         self._with_history: dict[str, TableRecord] = {}  # by id
+        self._bound_due = True
+
+    async def attempt(self) -> None:
+        self._bound_due = True
+        await super().attempt()
 
     async def reconcile(self) -> None:
         await super().reconcile()
+        if self._bound_due:  # it visits all histories, so a change of one table does not cause it
+            self._bound_due = False
+            await self._bound_size()
+
+    def has_work(self, table: TableRecord) -> bool:
+        if table.keeps_history or table.table_id in self._with_history:
+            return True
+        states = (led.replica.state for led in self.context.led(table))
+        return any(state.history.totals.size or state.settings.history for state in states)
+
+    async def _bound_size(self) -> None:
         context = self.context
         bound = HistoryBound(
             context, [route for each in self._with_history.values() for route in each.partitions]
