@@ -101,7 +101,9 @@ class Router:
         """Forget which node has last answered for a partition, because a request to it has failed."""
         self._leaders.pop(partition, None)
 
-    def _forget_deleted(self, _table_id: str | None) -> None:
+    def _forget_deleted(self, table_id: str | None) -> None:
+        if table_id in self._view.routes and len(self._leaders) <= len(self._view.partitions) + 1:
+            return  # the change of one table must not visit all others; one more leader is that of the system partition
         if self._pruned_version != self._view.version:  # one change may name a thousand tables
             self._pruned_version = self._view.version
             self._leaders = {each: node for each, node in self._leaders.items() if self._view.has(each)}

@@ -6,7 +6,7 @@
 3. Garbage from earlier runs of the node is found when the store is opened.
 """
 
-from bisect import bisect_right
+from bisect import bisect_right, insort
 from collections.abc import Callable, Iterable
 
 from trinamo.base import KeyspaceId, StorageDamaged
@@ -76,9 +76,8 @@ class KeyspaceGarbage:
     def discard(self, keyspace: KeyspaceId) -> None:
         """Make `keyspace` garbage, unless a record still names it."""
         self._protected.discard(keyspace)
-        if keyspace not in self._used() and keyspace not in self._garbage:
-            self._garbage.append(keyspace)
-            self._garbage.sort()
+        if keyspace not in self._named() and keyspace not in self._garbage:
+            insort(self._garbage, keyspace)
 
     def sweep(self) -> bool:
         """Delete one run of neighbouring garbage. Returns whether more is left. For idle moments of a node."""
