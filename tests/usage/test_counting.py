@@ -113,6 +113,25 @@ async def test_usage_is_the_sum_of_consumed_capacity_also_if_nobody_asks_for_tha
         assert sum(part.values()) == pytest.approx(sum(expected.values()))
 
 
+async def test_the_fast_path_counts_indexes_as_the_general_path_does_without_building_charges(
+    autojump_clock, monkeypatch
+):
+    general, _ = await perform_script(False)
+    monkeypatch.delattr("trinamo.gateway.fast_path.write_charges")
+    fast, _ = await perform_script(True)
+    assert fast.snapshot().counts == general.snapshot().counts
+    assert fast.snapshot().keys == general.snapshot().keys
+
+
+async def test_a_recording_lists_a_write_once_with_the_units_of_its_indexes(autojump_clock):
+    async with running() as cluster:
+        await cluster.ask("CreateTable", ORDERS)
+        await send(cluster, "GetItem", {"TableName": "orders", "Key": KEY})
+        cluster.meter.begin_recording("test")
+        await send(cluster, "PutItem", {"TableName": "orders", "Item": ORDER}, fast=True)
+        assert [each.write_units for each in cluster.meter.snapshot(recording="test").log] == [3 + 3 + 1]
+
+
 @BOTH_PATHS
 async def test_failed_conditions_and_cancelled_transactions_cost_units(autojump_clock, fast):
     async with running() as cluster:

@@ -9,8 +9,8 @@ from contextvars import ContextVar
 from trinamo.expressions import compile_update
 from trinamo.gateway.database import Check, Delete, Put, Table, Update, Written
 from trinamo.model.indexes.global_index_keys import item_prefix
-from trinamo.model.indexes.indexes import Indexes
-from trinamo.model.requests.capacity import ConsumedCapacity, write_units
+from trinamo.model.indexes.indexes import Index, Indexes
+from trinamo.model.requests.capacity import ConsumedCapacity, index_write_units, write_units
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.values.items import Item, decode_item
 from trinamo.usage.charges import (
@@ -24,6 +24,7 @@ from trinamo.usage.charges import (
     Resource,
     throttles_of,
 )
+from trinamo.usage.meter import Meter
 
 bill: ContextVar[list[Charge] | None] = ContextVar("bill", default=None)
 """The charges of the request that this task performs."""
@@ -102,6 +103,24 @@ def write_charges(
     return consumed, [item_charge(table, WRITE_UNITS, (write.key,), (consumed.table,)), *others]
 
 
+def count_index_writes(
+    meter: Meter,
+    operation: str,
+    table: Table,
+    indexes: Indexes,
+    write: Put | Delete | Update,
+    written: Written,
+    item: Item | None,
+) -> None:
+    """Count what `write_charges` charges to local and global indexes, without building charges."""
+    old = None if written.old is None else decode_item(written.old)
+    new = item or item_after(write, old)
+    for index in indexes.all:
+        units = index_write_units(index, old, new, written.old_size, written.new_size)
+        if units:
+            meter.count_index_write(table, index, operation, units, _charged_key(index, write.key, old, new))
+
+
 def item_after(write: Put | Update | Delete, old: Item | None) -> Item | None:
     """Return the item that a write leaves."""
     if isinstance(write, Update):
@@ -114,19 +133,21 @@ def item_after(write: Put | Update | Delete, old: Item | None) -> Item | None:
 def _index_charges(
     table: Table, indexes: Indexes, key: bytes, consumed: ConsumedCapacity, old: Item | None, new: Item | None
 ) -> Iterable[Charge]:
-    """Yield the charges of indexes. If the key of an entry changes, the new one gets all units."""
+    """Yield the charges of indexes."""
     for index in indexes.all:
-        name, attributes = index.key.name, index.key.partition
-        if name in consumed.local:
-            yield Charge(
-                Resource(table.address, name, True), WRITE_UNITS, consumed.local[name], (key,), attributes
-            )
-        elif name in consumed.global_:
-            entry = new if old is None else index.entry(new) or old
-            assert entry is not None, "units are consumed for an entry"
-            prefix = item_prefix(attributes, entry)
-            yield Charge(
-                Resource(table.address, name), WRITE_UNITS, consumed.global_[name], (prefix,), attributes
-            )
+        units = (consumed.local if index.is_local else consumed.global_).get(index.name)
+        if units:
+            resource = Resource(table.address, index.name, index.is_local)
+            keys = (_charged_key(index, key, old, new),)
+            yield Charge(resource, WRITE_UNITS, units, keys, index.key.partition)
     for name, size in consumed.vector_bytes.items():
         yield Charge(Resource(table.address, name), VECTOR_WRITE_BYTES, size)
+
+
+def _charged_key(index: Index, key: bytes, old: Item | None, new: Item | None) -> bytes:
+    """Return the key that gets the units of a write in an index. If the key of an entry changes, that is the new one."""
+    if index.is_local:
+        return key
+    entry = new if old is None else index.entry(new) or old
+    assert entry is not None, "units are consumed for an entry"
+    return item_prefix(index.key.partition, entry)

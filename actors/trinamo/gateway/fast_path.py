@@ -27,7 +27,7 @@ from trinamo.base.log import Logger
 from trinamo.cluster import CatalogView, PartitionRecord, Router
 from trinamo.cluster.view import Routes
 from trinamo.expressions import Expressions
-from trinamo.gateway.charging import write_charges
+from trinamo.gateway.charging import count_index_writes, write_charges
 from trinamo.gateway.clustered import ClusterTables
 from trinamo.gateway.clustered.items import WRITE_SIZE_MAX
 from trinamo.gateway.clustered.write_messages import to_message, to_written
@@ -275,20 +275,28 @@ class FastPath:
         if answer.error is not None:
             return None  # nothing was written
         written = to_written(table, self._view, answer)
-        if table.indexes is None and written.condition_met:
-            old_size, new_size = written.old_size, written.new_size
-            self._meter.count_write(
-                table, operation, old_size if old_size > new_size else new_size, write.key
-            )
-            return write_answer(request, table, written, None)
-        if written.old is not None and has_many_values(written.old):
-            raise _MustWait(written.old, partial(self._charge, operation, request, table, write, written))
-        return self._charge(operation, request, table, write, written)
+        indexes, meter = table.indexes, self._meter
+        if indexes is not None or not written.condition_met:
+            if written.old is not None and has_many_values(written.old):
+                raise _MustWait(written.old, partial(self._charge, operation, request, table, write, written))
+            if (
+                indexes is None
+                or not written.condition_met
+                or indexes.vector
+                or "ReturnConsumedCapacity" in request
+                or meter.has_recordings
+            ):
+                return self._charge(operation, request, table, write, written)
+            item = request["Item"].tree if "Item" in request else None
+            count_index_writes(meter, operation, table, indexes, write, written, item)
+        old_size, new_size = written.old_size, written.new_size
+        meter.count_write(table, operation, old_size if old_size > new_size else new_size, write.key)
+        return write_answer(request, table, written, None)
 
     def _charge(
         self, operation: str, request: Request, table: Table, write: Put | Delete | Update, written: Written
     ) -> bytes:
-        """Count a write with indexes or with a false condition, and return its answer. Raises `ApiError`."""
+        """Count a write by its charges, as the general path does, and return its answer. Raises `ApiError`."""
         item = request["Item"].tree if "Item" in request else None
         consumed, charges = write_charges(table, write, written, item)
         error = None if written.condition_met else failed_condition(request, written)

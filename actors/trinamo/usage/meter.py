@@ -12,6 +12,7 @@ from operator import attrgetter
 from typing import Final, Protocol
 
 from trinamo.access.operations import Effect, Trait, operations_with, row_of
+from trinamo.model.indexes.indexes import Index
 from trinamo.model.requests.capacity import read_units, write_units
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.requests.limits import READ_UNIT_SIZE, WRITE_UNIT_SIZE
@@ -113,12 +114,26 @@ class Meter:
             self._begin_list(name, "GetItem", _item_charge(table, READ_UNITS, units, key))
 
     def count_write(self, table: KnownTable, operation: str, size: int, key: bytes) -> None:
-        """Count a write of one item that succeeded, in a table without indexes. `size` is as for `write_units`."""
+        """Count a write of one item that succeeded, without its indexes. `size` is as for `write_units`."""
         name = table.table_id, operation, (size - 1) // WRITE_UNIT_SIZE
         try:
             self._keys[name].append(key)
         except KeyError:
             self._begin_list(name, operation, _item_charge(table, WRITE_UNITS, write_units(size), key))
+
+    def count_index_write(
+        self, table: KnownTable, index: Index, operation: str, units: float, key: bytes
+    ) -> None:
+        """Count the units of a `count_write` in one index. Not during a recording, which lists a request with all its units."""
+        # A new index of that name may have other keys. The list keeps `attributes` alive, and `id` is faster than their hash.
+        attributes = index.key.partition
+        name = table.table_id, index.key.name, operation, units, id(attributes)
+        self.unfolded += 1
+        try:
+            self._keys[name].append(key)
+        except KeyError:
+            resource = Resource(table.address, index.key.name, index.is_local)
+            self._begin_list(name, operation, Charge(resource, WRITE_UNITS, units, (key,), attributes))
 
     def _begin_list(self, name: Hashable, operation: str, charge: Charge) -> None:
         keys = self._keys[name] = list(charge.keys)
@@ -279,6 +294,10 @@ class Meter:
             self._tally = Tally()
         else:
             self._tally.remove(selector(account, region))
+
+    @property
+    def has_recordings(self) -> bool:
+        return bool(self._recordings)
 
     def is_recording(self, name: str) -> bool:
         return name in self._recordings

@@ -50,7 +50,7 @@ def write_answer(
 ) -> bytes:
     """Return the answer of a write. Raises `ApiError` if the condition was false.
 
-    `consumed` is None if the table has no indexes. `attributes` are those for ReturnValues, except for ALL_OLD.
+    `consumed` may be None if the table has no indexes, or the request does not ask for it. `attributes` are those for ReturnValues, except for ALL_OLD.
     """
     if not written.condition_met:
         raise failed_condition(request, written)
