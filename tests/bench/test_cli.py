@@ -1,6 +1,7 @@
 """The commands of `trinamo bench`."""
 
 import json
+import platform
 from pathlib import Path
 from typing import Any
 
@@ -104,13 +105,21 @@ def test_a_workload_is_measured_and_checked() -> None:
 def test_the_time_of_a_test_suite_is_measured(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(suites, "TESTS", 3)
     monkeypatch.setattr(suites, "STARTS", 4)
+    monkeypatch.setattr(suites, "TABLES", 4)
     monkeypatch.setattr(suites, "REPETITIONS", 1)
     monkeypatch.setattr(suites, "RUNS_PER_ROUND", 1)
     result = CliRunner().invoke(bench, ["testing", "--rounds", "1", "--json"])
     assert result.exit_code == 0, result.output
     found = json.loads(result.stdout)
     assert [row["system"] for row in found["rows"]] == ["trinamo", "moto"]
-    assert found["calls"]["trinamo"].keys() == found["calls"]["moto"].keys() >= {"GetItem", "first PutItem"}
+    assert (
+        found["calls"]["trinamo"].keys()
+        == found["calls"]["moto"].keys()
+        >= {"GetItem", "4th table of a process"}
+    )
+    calls = found["calls"]["trinamo"]
+    assert calls["CreateTable with an index plus the first PutItem"] > calls["CreateTable with an index"]
+    assert f"Measured with CPython {platform.python_version()}" in result.stderr
     assert 0 < found["dev"]["trinamo"]["ready_ms"] < found["dev"]["trinamo"]["first_put_ms"]
     assert all(milliseconds > 0 for milliseconds in found["fixtures"].values())
 

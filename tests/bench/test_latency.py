@@ -36,6 +36,14 @@ def test_the_report_names_the_highest_rate(capsys: pytest.CaptureFixture[str]) -
     assert "p99 is under 5 ms at no measured rate" in shown
 
 
+def test_given_rates_replace_the_search_and_each_is_stated_with_its_p99(capsys):
+    curve = Curve(CLOSED, limit_ms=5, given_rates=(700, 2300))
+    curve.points = {rate: attrs.evolve(CLOSED, p99_ms=rate / 100) for rate in curve.rates()}
+    report.show_curves([curve], [], Console(color_system=None))
+    stated = [line for line in capsys.readouterr().out.splitlines() if line.startswith("p99 is")]
+    assert stated == ["p99 is 7.00 ms at 700 requests/s", "p99 is 23.00 ms at 2,300 requests/s"]
+
+
 def test_the_points_of_a_plot_are_in_the_order_of_their_rates() -> None:
     _, p99 = plots.of_curves([search(300)])
     assert p99.lines["trinamo"][:3] == [(100, 2.0), (300, 2.0), (325, 9.0)]

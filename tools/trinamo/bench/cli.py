@@ -49,12 +49,13 @@ def bench() -> None:
 
 @contextmanager
 def measuring() -> Iterator[Progress]:
-    """Show the progress of a benchmark on stderr. If it fails, the command ends with the reason."""
+    """Show the progress of a benchmark on stderr, and then the build of Python. If it fails, the command ends with the reason."""
     try:
         with Console(stderr=True).status("starting") as status:
             yield status.update
     except BenchmarkFailed as error:
         raise click.ClickException(str(error)) from error
+    click.echo(f"Measured with {systems.python_build()}", err=True)
 
 
 @bench.command(
@@ -119,14 +120,20 @@ def http(
 
 @bench.command(
     epilog=examples(
+        "trinamo bench latency --operations trade --rates 2300",
         "trinamo bench latency --operations get --peers dynalite",
         "trinamo bench latency --operations trade --variant '--processes --partitions 3'",
     )
 )
 @options.operations
 @options.number("--limit-ms", 1, 100, 5, "The limit for the 99th percentile.")
+@click.option(
+    "--rates",
+    callback=options.integers(1, RATE_MAX),
+    help="The requests per second to offer. [default: search for the highest rate]",
+)
 @options.connections(64)
-@options.seconds(2.0)
+@options.seconds(latency_benchmark.ROUND_SECONDS)
 @options.rounds
 @options.selected_systems
 @options.as_json
@@ -134,6 +141,7 @@ def http(
 def latency(
     operations: tuple[str, ...],
     limit_ms: int,
+    rates: tuple[int, ...],
     connections: int,
     seconds: float,
     rounds_: int,
@@ -148,7 +156,11 @@ def latency(
     """
     plan = Plan(tuple(map(Workload, operations)), (connections,), seconds, rounds_)
     with measuring() as progress, prepared(plan, selection, progress) as (running, remarks):
-        curves = latency_benchmark.measure(running, plan, limit_ms, progress)
+        curves = latency_benchmark.measure(running, plan, limit_ms, progress, rates)
+    if seconds < latency_benchmark.ROUND_SECONDS:
+        remarks.append(
+            f"p99 is not reliable in rounds of less than {latency_benchmark.ROUND_SECONDS:g} seconds"
+        )
     if as_json:
         click.echo(report.curves_as_json(curves, remarks))
     else:

@@ -136,6 +136,10 @@ def show_curves(curves: Sequence[Curve], skipped: Sequence[str], console: Consol
             table.add_row(f"{rate:,}", *figures(row))
         table.add_row("closed loop", *figures(curve.closed))
         console.print(table)
+        if curve.given_rates:
+            for rate, row in sorted(curve.points.items()):
+                console.print(f"p99 is {row.p99_ms:.2f} ms at {rate:,} requests/s")
+            continue
         highest = f"up to {curve.highest_rate:,} requests/s" if curve.highest_rate else "at no measured rate"
         console.print(f"p99 is under {curve.limit_ms:g} ms {highest}\n")
     show_remarks(

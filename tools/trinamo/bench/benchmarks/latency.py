@@ -2,6 +2,8 @@
 
 A closed loop first finds out how many requests a system can answer. Then fixed shares of that rate are offered, and a
 bisection narrows down where the limit is crossed. Each point is a median over rounds in which the systems take turns.
+
+If rates are given, only these are offered. The closed loop is then one short round, which finds out who supports the operation.
 """
 
 import math
@@ -16,6 +18,8 @@ from trinamo.bench.harness.systems import System
 
 SHARES: Final = (0.1, 0.3, 0.5, 0.7, 0.9)
 BISECTIONS: Final = 3  # leaves less than 4 % of the closed loop's rate
+ROUND_SECONDS: Final = 10.0
+"""The 99th percentile of a shorter round depends on a few pauses, such as those of the garbage collector."""
 
 
 @attrs.define
@@ -27,6 +31,7 @@ class Curve:
     limit_ms: float
     points: dict[int, Row] = attrs.Factory(dict)
     """The results of open loops, by their offered rates."""
+    given_rates: Sequence[int] = ()
 
     @property
     def highest_rate(self) -> int:
@@ -36,6 +41,9 @@ class Curve:
 
     def rates(self) -> Iterator[int]:
         """Yield the rates to offer. The result of each must be in `points` before the next one is taken."""
+        if self.given_rates:
+            yield from self.given_rates
+            return
         for share in SHARES:
             yield math.ceil(self.closed.rate * share)
         for _ in range(BISECTIONS):
@@ -44,12 +52,22 @@ class Curve:
             yield math.ceil((low + high) / 2)
 
 
-def measure(systems: Sequence[System], plan: Plan, limit_ms: float, progress: Progress) -> list[Curve]:
+def measure(
+    systems: Sequence[System],
+    plan: Plan,
+    limit_ms: float,
+    progress: Progress,
+    given_rates: Sequence[int] = (),
+) -> list[Curve]:
     """Return a curve for each workload and system. That of a system that refuses the workload has no points."""
     found: list[Curve] = []
     for workload in plan.workloads:
         part = attrs.evolve(plan, workloads=(workload,))
-        curves = {row.system: Curve(row, limit_ms) for row in rounds.measure(systems, part, progress)}
+        closed = attrs.evolve(part, rounds=1, seconds=min(plan.seconds, 1.0)) if given_rates else part
+        curves = {
+            row.system: Curve(row, limit_ms, given_rates=given_rates)
+            for row in rounds.measure(systems, closed, progress)
+        }
         able = [system for system in systems if curves[system.name].closed.rate]
         for rates in zip(*(curves[system.name].rates() for system in able), strict=True):
             rows = _offer(dict(zip(able, rates, strict=True)), part, progress)

@@ -31,6 +31,7 @@ from trinamo.bench.harness.rounds import Progress
 from trinamo.bench.harness.systems import TRINAMO, BenchmarkFailed, System
 
 TESTS: Final = 150
+TABLES: Final = 1_000
 STARTS: Final = 20
 REPETITIONS: Final = 15  # of the calls, in each process
 RUNS_PER_ROUND: Final = 3  # of what takes about a second
@@ -174,7 +175,11 @@ def measure(
                 servers[name] = stack.enter_context(systems.peer(name, program))
         rows = _rows([*mocks, *servers], servers, rounds, progress)
     progress("single calls")
-    calls = {name: _medians(runs) for name, runs in _in_turn(mocks, rounds, _time_calls).items()}
+    timed = _in_turn(mocks, rounds, lambda name: _time_calls(name, str(REPETITIONS)))
+    progress(f"{TABLES:,} tables")
+    calls = {
+        name: _medians(runs) | _time_calls(name, "--tables", str(TABLES)) for name, runs in timed.items()
+    }
     progress("starts and resets")
     starts = _in_turn([None, *checkouts], rounds * RUNS_PER_ROUND, _time_dev)
     dev = {systems.source_of(checkout)[0]: _medians(runs) for checkout, runs in starts.items()}
@@ -218,8 +223,8 @@ def _time_suite(name: str, server: System | None, tests: int) -> float:
         return (time.perf_counter() - begin) * 1000
 
 
-def _time_calls(name: str) -> dict[str, float]:
-    printed = _run_module(["trinamo.bench.harness.timed_calls", name, str(REPETITIONS)], name, {})
+def _time_calls(name: str, *arguments: str) -> dict[str, float]:
+    printed = _run_module(["trinamo.bench.harness.timed_calls", name, *arguments], name, {})
     times: dict[str, float] = json.loads(printed.splitlines()[-1])
     return times
 

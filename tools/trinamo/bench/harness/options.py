@@ -34,7 +34,9 @@ def choices(allowed: tuple[str, ...]) -> Callback:
 def integers(least: int, most: int) -> Callback:
     """Return a callback that parses comma-separated whole numbers from `least` to `most`."""
 
-    def parse(context: click.Context, parameter: click.Parameter, value: str) -> tuple[int, ...]:
+    def parse(context: click.Context, parameter: click.Parameter, value: str | None) -> tuple[int, ...]:
+        if value is None:
+            return ()
         found = [word.strip() for word in value.split(",")]
         if not all(word.isdecimal() and least <= int(word) <= most for word in found):
             raise click.BadParameter(f"give numbers from {least} to {most}, separated by commas")

@@ -12,6 +12,7 @@ import shutil
 import socket
 import subprocess
 import sys
+import sysconfig
 import time
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
@@ -43,6 +44,16 @@ class System:
     pid: int | None
     calls: str | None = None
     """Its address for `trinamo.client`, `tcp://HOST:PORT`, if it has one."""
+
+
+def python_build() -> str:
+    """Describe this Python. A build with profile-guided optimization (PGO) runs Trinamo considerably faster."""
+    flags = " ".join(str(sysconfig.get_config_var(name)) for name in ("CONFIG_ARGS", "PY_CFLAGS_NODIST"))
+    has_pgo = "--enable-optimizations" in flags or "-fprofile-use" in flags
+    return (
+        f"{platform.python_implementation()} {platform.python_version()} ({platform.python_compiler()}), "
+        f"built {'with' if has_pgo else 'without'} PGO"
+    )
 
 
 def cache_directory() -> Path:
