@@ -47,9 +47,10 @@ class Message:
     __slots__ = ()
     WIRE: ClassVar[str] = ""
 
-    @classmethod
-    def __attrs_init_subclass__(cls) -> None:
-        # attrs calls this once, when the slotted class is made. __init_subclass__ would be called twice.
+    def __init_subclass__(cls) -> None:
+        # This is called twice, and the slotted class that attrs makes replaces the declared one.
+        # `__attrs_init_subclass__` would need attrs 24.1.
+        super().__init_subclass__()
         name = cls.__dict__.get("WIRE")
         if not name:
             return  # a base of other messages, such as Request

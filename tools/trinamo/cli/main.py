@@ -120,10 +120,11 @@ def run(arguments: list[str]) -> int:
     """Run `arguments` and return the exit status."""
     try:
         status = trinamo.main(arguments, prog_name="trinamo", standalone_mode=False)
-    except click.exceptions.NoArgsIsHelpError as error:
-        error.show()
-        return error.exit_code
     except click.ClickException as error:
+        # click 8.1 lacks this class, and prints the help itself.
+        if type(error).__name__ == "NoArgsIsHelpError":
+            error.show()
+            return error.exit_code
         from trinamo.base.text import printable
 
         # A message may quote a file, an item or a server.

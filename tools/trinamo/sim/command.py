@@ -21,7 +21,7 @@ JOBS_MAX = 64
 TRACES_MAX = 5  # of many seeds that fail
 
 
-class _Range(click.ParamType[range]):
+class _Range(click.ParamType):  # type: ignore[type-arg]  # generic only since click 8.4
     """`A..B`, without B."""
 
     name = "A..B"
@@ -35,7 +35,7 @@ class _Range(click.ParamType[range]):
         return range(int(first), int(end))
 
 
-class _Numbers(click.ParamType[frozenset[int]]):
+class _Numbers(click.ParamType):  # type: ignore[type-arg]  # generic only since click 8.4
     """`1,2,5`."""
 
     name = "N,N"

@@ -1,5 +1,6 @@
 """Options whose values become the fields of `Config` with the same names. Only `Config` has their defaults."""
 
+import copy
 from collections.abc import Callable
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeVar
@@ -7,8 +8,6 @@ from typing import TYPE_CHECKING, Any, TypeVar
 import click
 
 if TYPE_CHECKING:
-    from click.types import OptionHelpExtra
-
     from trinamo.server.config import Config
 
 F = TypeVar("F", bound=Callable[..., Any])
@@ -21,11 +20,11 @@ class Setting(click.Option):
         super().__init__(*names, **more)
         self.needs_nodes = needs_nodes
 
-    def get_help_extra(self, ctx: click.Context) -> "OptionHelpExtra":
-        extra = super().get_help_extra(ctx)
+    def get_help_record(self, ctx: click.Context) -> tuple[str, str] | None:
+        shown = copy.copy(self)
         if self.show_default:
-            extra["default"] = str(getattr(read_config(), self.name or ""))
-        return extra
+            shown.default = str(getattr(read_config(), self.name or ""))
+        return click.Option.get_help_record(shown, ctx)
 
 
 def setting(*names: str, **more: Any) -> Callable[[F], F]:
