@@ -230,6 +230,7 @@ def pytest_collection_finish(session: pytest.Session) -> None:
 
 def _run_of(config: pytest.Config, project: Project | None = None, *, only_moto: bool = False) -> "Run":
     if _RUN not in config.stash:
+        from trinamo.testing.pytest_hooks.freezing import Freezing
         from trinamo.testing.pytest_hooks.run import Run
         from trinamo.testing.routing.patches import CannotRoute
 
@@ -240,6 +241,7 @@ def _run_of(config: pytest.Config, project: Project | None = None, *, only_moto:
             raise pytest.UsageError(str(error)) from None
         config.add_cleanup(run.close)
         config.pluginmanager.register(run, "trinamo-run")
+        config.pluginmanager.register(Freezing(run.shared), "trinamo-freezing")
         if remote is not None:
             remote.attach(run.shared)
             config.pluginmanager.register(remote, "trinamo-remote")
