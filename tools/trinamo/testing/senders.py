@@ -6,8 +6,8 @@ call that has the parameters of its request, so nothing is added to requests. Th
 
 import functools
 import os
-from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import AsyncIterator, Callable, Iterator, Mapping
+from contextlib import asynccontextmanager, contextmanager
 from contextvars import ContextVar
 from typing import Any, Final, Protocol
 
@@ -140,7 +140,23 @@ def _patch_aiobotocore(module: Any) -> None:
     async def make_request(client: Any, model: Any, request: Any, *more: Any, **named: Any) -> Any:
         __tracebackhide__ = True
         with _noted_in_botocore(client, model, request):
-            return await send(client, model, request, *more, **named)
+            async with _in_this_loop(client, model) as usable:
+                return await send(usable, model, request, *more, **named)
+
+
+@asynccontextmanager
+async def _in_this_loop(client: Any, model: Any) -> AsyncIterator[Any]:
+    """A repeat has its own event loop, in which the connections of the test's client do not work. So it gets new ones."""
+    from trinamo.testing.routing import transports
+
+    is_repeat = current_caller.get() is not None and model.service_model.service_name in _SERVICES
+    is_plain = client.meta.endpoint_url.startswith("http://")
+    if not is_repeat or transports.is_replaced(client):
+        yield client
+        return
+    # Loading certificates takes longer than the request, and plain HTTP needs none.
+    async with type(client._endpoint.http_session)(verify=not is_plain) as session:
+        yield transports._with_endpoint(client, http_session=session)
 
 
 def _patch_own_client(module: Any) -> None:
