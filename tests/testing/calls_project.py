@@ -63,6 +63,12 @@ def book_a_bed(room):
     table.put_item(Item=key(room, str(uuid.uuid4())))  # race
 
 
+def add_a_key_card(room):
+    if len(table.query(KeyConditionExpression=Key("pk").eq(room), ConsistentRead=True, Limit=9)["Items"]) >= 2:
+        raise Refused(room)
+    table.put_item(Item=key(room, secrets.token_urlsafe(6)))  # race
+
+
 def redeem(event, context):
     if get(event["voucher"])["used"]:
         return {"statusCode": 409, "body": json.dumps({"error": "used"})}
@@ -113,11 +119,10 @@ def start_cleaning(room):
         table.update_item(**change(room, "SET phase = :new", new="cleaning"))  # race?
 
 
-async def count_a_visit():
+async def count_a_visit(aio):
     where = {"TableName": "hotel", "Key": {"pk": {"S": "ann"}, "sk": {"S": "-"}}}
-    async with session.create_client("dynamodb") as aio:
-        item = (await aio.get_item(**where, ConsistentRead=True))["Item"]
-        await aio.put_item(TableName="hotel", Item=item | {"points": {"N": str(int(item["points"]["N"]) + 1)}})  # race
+    item = (await aio.get_item(**where, ConsistentRead=True))["Item"]
+    await aio.put_item(TableName="hotel", Item=item | {"points": {"N": str(int(item["points"]["N"]) + 1)}})  # race
 
 
 def flask_app():
@@ -185,6 +190,10 @@ def rename(guest, name):
         with suppress(Failed):
             new = item | {"name": name, "version": item["version"] + 1}
             return table.put_item(Item=new, ConditionExpression=Attr("version").eq(item["version"]))
+
+
+def create(guest, name):
+    table.put_item(Item=key(guest) | {"name": name, "city": "Oslo", "version": 1})
 
 
 def invoice(guest):
@@ -291,6 +300,13 @@ def test_a_limit(put):
     store.book_a_bed("room")
 
 
+def test_a_limit_that_is_reached(put):
+    put("suite", "first")
+    put("suite", "second")
+    with pytest.raises(store.Refused):
+        store.add_a_key_card("suite")
+
+
 def test_a_handler(put):
     put("voucher", used=False)
     assert store.redeem({"voucher": "voucher"}, None)["statusCode"] == 200
@@ -326,8 +342,13 @@ def test_an_error(put):
     assert store.check_out("dee") == "done"
 
 
-def test_a_coroutine(put):
-    asyncio.run(store.count_a_visit())
+def test_a_coroutine_with_a_client_of_the_test(put):
+    async def test():
+        async with store.session.create_client("dynamodb") as aio:
+            await aio.list_tables()
+            await store.count_a_visit(aio)
+
+    asyncio.run(test())
 
 
 def test_flask(put):
@@ -367,6 +388,10 @@ def test_correct(put, function, arguments):
     guest = "fay" if function in (store.pay_once, store.rename) else function.__name__
     put(guest, points=3, paid=0, version=1)
     function(guest, *arguments)
+
+
+def test_correct_although_another_test_creates_the_item(put):
+    store.create("fay", "F.")
 
 
 def test_correct_with_an_entity(put):

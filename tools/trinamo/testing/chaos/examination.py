@@ -17,6 +17,7 @@ from typing import Final, NamedTuple
 import trio
 
 from trinamo.access.accesses import Action
+from trinamo.server.layers.chaos.behaviours import Behaviour
 from trinamo.testing.chaos import failures, pages, races, stale_data
 from trinamo.testing.chaos.callers import Abandoned
 from trinamo.testing.chaos.discoveries import RACE, Discovery
@@ -114,6 +115,17 @@ class Examination:
             self.skipped["error"] += 1
             warnings.warn(f"chaos could not examine a call: {self._error!r}", RuntimeWarning, stacklevel=1)
         self._record_calls()
+        # A GSI that is used as a guard also allows a race. That is one bug with one fix.
+        lagging = {
+            each.lines[0]
+            for _, each in self.discoveries
+            if each.kind == Behaviour.INDEX_LAG and each.confirmed
+        }
+        self.discoveries = [
+            (shape, each)
+            for shape, each in self.discoveries
+            if each.kind != RACE or lagging.isdisjoint(each.related)
+        ]
         for name, shapes in self._choice.paths.items():
             if missing := sum((name, shape) not in self._done for shape in shapes):
                 self.skipped[self._failed.get(name, "different")] += missing
@@ -158,8 +170,22 @@ class Examination:
             return
         own = self._record_of(call.invocation, (0, 0), call.usual.sent)
         yield from races.examine(call, own.invocation, own.invocation)
+        if not own.written and (position := self._before_refusal(call)) is not None:
+            yield from races.examine(call, own.invocation, own.invocation, position)
         for first, second, position in islice(self._new_pairs(own, call.usual.sent), PAIRS_MAX):
             yield from races.examine(call, first.invocation, second.invocation, position)
+
+    def _before_refusal(self, call: Repeater) -> int | None:
+        """Return the position before the write that may be why a call refuses, such as the one that reaches a limit."""
+        ending, entries = call.usual.ending, self._stage.journal.entries
+        if not (ending.failed or ending.is_empty):
+            return None
+        responses = [(sent, sent.response) for sent in call.usual.sent]
+        tables = {
+            sent.accesses[0].table for sent, found in responses if found.get("Item") or found.get("Count")
+        }
+        found = (at for at, entry in enumerate(entries) if any(id_.table in tables for id_ in entry.before))
+        return max(found, default=None)
 
     def _new_pairs(self, own: Record, requests: list[Sent]) -> Iterator[tuple[Record, Record, int | None]]:
         """Yield the first and second callers that have not raced yet, each with the position from which they begin."""

@@ -94,6 +94,8 @@ def _judge(
     endings = (*forward.endings, *backward.endings)
     if not is_same_function and any(type(each.error) in _CRASHES for each in endings):
         return None  # the calls of two tests may expect different kinds of items under one key
+    if not is_same_function and all(map(_is_blind_put, second)):
+        return None  # it stands for the creation of the item, which would not happen while the item is in use
     journal, late = call.stage.journal, [sent for sent in first[index:] if sent.wrote]
     theirs = items_of(journal, [sent for sent in second if sent.wrote])
     overwrites = [sent for sent in late if items_of(journal, [sent]) & theirs]
@@ -101,7 +103,8 @@ def _judge(
     read, write = outdated[-1], (overwrites or unguarded or late)[0]
     if any(_ACCEPTING & line.accepted for sent in (read, write) for line in sent.place.lines):
         return None
-    confirmed = is_same_function or bool(overwrites)
+    # If a condition compares values, the other function may be the one that breaks the protocol.
+    confirmed = is_same_function or (bool(overwrites) and not _compares_values(write))
     if all(call.changed_paths(raced, serial) for serial in (forward, backward)):
         text = "the tables end in a state that neither order of the two calls gives"
     elif not unguarded:
@@ -135,6 +138,16 @@ def _met_unfinished_work(second: Sequence[Sent], *serial: Repeat) -> bool:
     """Whether a condition has stopped the second caller halfway, which happens in no serial order."""
     usual = {sent.site for repeat in serial for sent in repeat.sent if isinstance(sent.answer, ApiError)}
     return any(isinstance(sent.answer, ApiError) and sent.site not in usual for sent in second)
+
+
+def _is_blind_put(sent: Sent) -> bool:
+    return all(
+        part.action is Action.PUT and not part.members.get("ConditionExpression") for part in sent.accesses
+    )
+
+
+def _compares_values(sent: Sent) -> bool:
+    return any(":" in str(part.members.get("ConditionExpression")) for part in sent.accesses)
 
 
 def _only_deletes(requests: Sequence[Sent]) -> bool:
