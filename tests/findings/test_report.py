@@ -44,6 +44,12 @@ def test_only_the_first_confirmed_finding_of_a_line_fails_a_test():
     assert [each.kind for each in confirmed.other_kinds] == ["lost_answer", "unread-page"]
 
 
+def test_advice_on_the_other_line_of_a_confirmed_bug_is_listed_under_it():
+    same = attrs.evolve(ADVICE, related=(WRITE, PAY))
+    assert [group.findings for group in report_of(same, RACE).new()] == [(RACE, same)]
+    assert len(report_of(same, ADVICE, RACE).new()) == 2
+
+
 def test_test_code_has_no_findings():
     assert report_of(attrs.evolve(RACE, lines=(TEST,))).new() == []
 

@@ -65,7 +65,14 @@ class Report:
 
     def new(self) -> list[Group]:
         """Return the lines with findings that the baseline does not have, confirmed ones first."""
-        return _groups(self._new.values())
+        groups: list[Group] = []
+        for group in _groups(self._new.values()):
+            cause = next((index for index, each in enumerate(groups) if _explains(each, group)), None)
+            if cause is None:
+                groups.append(group)
+            else:
+                groups[cause] = Group(groups[cause].findings + group.findings)
+        return groups
 
     def known(self) -> list[Group]:
         """Return the lines whose findings are all in the baseline."""
@@ -74,6 +81,16 @@ class Report:
     def as_baseline(self) -> Baseline:
         lines = *self._new.values(), *self._known.values()
         return Baseline(Identity.of(finding) for line in lines for finding in line)
+
+
+def _explains(bug: Group, advice: Group) -> bool:
+    """Whether advice is about the same read and write as a confirmed finding, and only blames the other one of them."""
+    return (
+        bug.first.confirmed
+        and not advice.first.confirmed
+        and all(bug.first.lines[0] in each.related for each in advice.findings)
+        and advice.first.lines[0] in bug.locations
+    )
 
 
 def _groups(lines: Iterable[list[Finding]]) -> list[Group]:
