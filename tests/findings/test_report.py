@@ -58,8 +58,9 @@ def test_a_race_shows_its_callers_side_by_side():
     [group] = report_of(attrs.evolve(RACE, actual=("name='\x1b[2J'",))).new()
     lines = list(lines_of(group))
     assert [[cell.strip() for cell in line.split("|")] for line in lines if "|" in line][2:] == [
-        ["1  bank/db.py:4 GetItem", ""],
-        ["2", "bank/db.py:8 PutItem {n}"],
+        ["1  GetItem at bank/db.py:4", ""],
+        ["2", "PutItem at bank/db.py:8"],
+        ["", "{n}"],
         ["3  returns None", ""],
     ]
     assert "  actual:   name='\\x1b[2J'" in lines

@@ -27,7 +27,7 @@ class Location:
 
 @attrs.frozen
 class Step:
-    """What one of the two callers in a race did. `caller` is "A" or "B"."""
+    """What one of the two callers in a race did. `caller` is "A" or "B". The text of a request begins with its operation."""
 
     caller: str
     text: str

@@ -93,11 +93,17 @@ def _side_by_side(steps: Sequence[Step]) -> Iterator[str]:
     yield _columns("", "caller A", "caller B")
     yield _columns("", "-" * _COLUMN, "-" * _COLUMN)
     for number, step in enumerate(steps, 1):
-        text = step.text if step.location is None else f"{step.location} {step.text}"
-        for index, part in enumerate(textwrap.wrap(printable(text), _COLUMN, subsequent_indent="  ")):
+        for index, part in enumerate(_cell(step)):
             cells = (part, "") if step.caller == "A" else ("", part)
             yield _columns("" if index else str(number), *cells)
     yield ""
+
+
+def _cell(step: Step) -> Iterator[str]:
+    operation, _, details = step.text.partition(" ")
+    texts = [step.text] if step.location is None else [f"{operation} at {step.location}", f"  {details}"]
+    for text in texts:
+        yield from textwrap.wrap(printable(text), _COLUMN, subsequent_indent="  ")
 
 
 def _columns(number: str, left: str, right: str) -> str:
