@@ -29,7 +29,7 @@ class Rule(Enum):
 
     UNREAD_PAGE = Wording(
         "The rest of a result was never read",
-        "Repeat the request with ExclusiveStartKey until an answer has no LastEvaluatedKey, or use a paginator.",
+        "Repeat the request with ExclusiveStartKey until the response has no LastEvaluatedKey, or use a paginator.",
     )
     WRONG_NEXT_PAGE = Wording(
         "The request for the next page does not continue the first",
@@ -37,26 +37,27 @@ class Rule(Enum):
     )
     DROPPED_UNPROCESSED = Wording(
         "The unprocessed part of a batch was never sent again",
-        "Send UnprocessedItems or UnprocessedKeys again, with pauses that grow, until they are empty.",
+        "Resend UnprocessedItems or UnprocessedKeys with backoff until none are left.",
     )
     INDEX_AS_GUARD = Wording(
         "A GSI is checked before a write that it should prevent",
-        "A GSI lags behind its table, so two callers can both pass the check. For a unique value, put an item with that"
-        " key under attribute_not_exists, in the same transaction. For a limit, count in an item under a condition.",
+        "A GSI lags behind its table, so two callers can both pass the check. For uniqueness, write an item keyed by"
+        " the value in the same transaction, with the condition attribute_not_exists. For a limit, update a counter"
+        " with a condition.",
     )
     READ_THEN_WRITE = Wording(
         "A write depends on a read, and no condition protects it",
-        "A write of another client in between is lost. Add a condition on a version or on what was read, or use"
-        " attribute_not_exists for a new item.",
+        "Another client can write between the two requests. Add a condition on a version or on the value that was"
+        " read. For a new item, use attribute_not_exists.",
     )
     APPLIED_TWICE = Wording(
         "A retry would apply this update twice",
-        "SDKs repeat a request whose answer was lost. If the result must be exact, add a condition that fails the second"
-        " time, or use TransactWriteItems, whose token makes it happen once, and retry its conflicts.",
+        "The SDKs retry a request whose response was lost. If the result must be exact, add a condition that fails"
+        " the second time, or use TransactWriteItems, which has an idempotency token.",
     )
     NEVER_EXPIRES = Wording(
         "An item will not expire",
-        "The attribute of the time to live must be a number of seconds since 1970.",
+        "Store the TTL attribute as a number of seconds since the Unix epoch.",
     )
     EXPIRED_ITEM = Wording(
         "An expired item is trusted",
@@ -65,21 +66,21 @@ class Rule(Enum):
     )
     GROWING_ITEM = Wording(
         "An item keeps growing",
-        "Every write is paid by the whole item, and at 400 KB writes fail. Keep each element as an item of its own,"
-        " under the same partition key.",
+        "Each write is billed for the whole item, and writes fail at 400 KB. Store each element as a separate item"
+        " with the same partition key.",
     )
     HOT_KEY = Wording(
         "One partition key gets most requests",
-        "An item takes at most 1,000 write or 3,000 read units a second, whatever the table's capacity. Spread writes"
-        " over several keys with a suffix, or cache reads.",
+        "One item supports at most 1,000 write units or 3,000 read units per second, regardless of the table's"
+        " capacity. Spread writes over several keys with a suffix, or cache reads.",
     )
     SCAN_FOR_QUERY = Wording(
         "A Scan is used where a Query would do",
-        "Send a Query with this comparison as its key condition. A Scan reads, and is paid by, the whole table.",
+        "Use a Query with this comparison as its key condition. A Scan is billed for reading the whole table.",
     )
     WASTEFUL_FILTER = Wording(
         "A filter drops most of what is paid for",
-        "A filter applies after the read. Move its attribute into the sort key, or into the key of an index.",
+        "DynamoDB applies a filter after the read. Move the attribute into the sort key, or into the key of an index.",
     )
     GETS_FOR_BATCH = Wording(
         "Many GetItems could be one batch",

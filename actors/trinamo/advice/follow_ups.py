@@ -51,7 +51,7 @@ class FollowUps:
             for access in accesses:
                 evidence = (
                     f"{exchange.operation} left {len(accesses)} of {len(exchange.items)} items unprocessed,"
-                    f" and {access.shown_key} was not asked for again"
+                    f" and {access.shown_key} was not sent again"
                 )
                 finding = Finding(
                     Rule.DROPPED_UNPROCESSED,

@@ -58,7 +58,7 @@ class Reads:
             gets.items.add(item)
             if len(gets.items) == GETS_MIN:
                 evidence = (
-                    f"{GETS_MIN} or more GetItems of different items, each sent when the last was answered"
+                    f"{GETS_MIN} or more GetItems of different items, each sent after the previous response"
                 )
                 cost = "a round trip for each item"
                 self._report(Finding(Rule.GETS_FOR_BATCH, table.address, "", exchange.sender, evidence, cost))

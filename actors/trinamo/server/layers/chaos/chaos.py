@@ -110,7 +110,7 @@ class Chaos:
         error = throttling_error(
             table_of(part), part.index, billing, writes=part.writes, reason=_HOT_PARTITION
         )
-        return Result(error, f"the answer was a {error.code}")
+        return Result(error, f"the response was a {error.code}")
 
     # -- writes -----------------------------------------------------------------------------------------------
 
@@ -133,7 +133,9 @@ class Chaos:
                     self._recent.settle(None if table is None else table.name)
         if behaviour is Behaviour.LOST_ANSWER and isinstance(result.answer, bytes):
             return Result(
-                errors.internal_server_error(), "it took effect, but the answer was a 500", result.answer
+                errors.internal_server_error(),
+                "the write took effect, but the response was a 500 error",
+                result.answer,
             )
         return result
 
@@ -199,9 +201,7 @@ class Chaos:
             else:
                 answer = {name: answer[name] for name in answer.keys() & {"ConsumedCapacity"}} | members
             where = f" in {write.table.region}" if behaviour is Behaviour.REPLICA_LAG else ""
-            return Result(
-                orjson.dumps(answer), f"the answer was from before a write{where}", author=write.author
-            )
+            return Result(orjson.dumps(answer), f"the read missed a write{where}", author=write.author)
         return None
 
 
