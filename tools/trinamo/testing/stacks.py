@@ -24,6 +24,8 @@ from typing import Any, Final
 import attrs
 import pytest
 
+from trinamo.faults.verbs import event_names
+
 _SDKS: Final = frozenset({"aioboto3", "aiobotocore", "boto3", "botocore", "pynamodb", "trinamo"})
 _INSTALLED: Final = frozenset({"site-packages", "dist-packages"})
 _TEST_FOLDERS: Final = frozenset({"test", "tests"})
@@ -81,7 +83,7 @@ def _accepted_in(filename: str) -> dict[int, frozenset[str]]:
             tokenize.generate_tokens(iter(lines).__next__) if any(map(_ACCEPT.search, lines)) else ()
         ):
             if token.type == tokenize.COMMENT and (comment := _ACCEPT.search(token.string)):
-                names = names.union(re.findall(r"[\w-]+", comment[1]))
+                names = names.union(*map(event_names, re.findall(r"[\w-]+", comment[1])))
             elif token.type == tokenize.NEWLINE:
                 found |= dict.fromkeys(range(first, token.end[0] + 1), names)
                 names, first = frozenset(), token.end[0] + 1

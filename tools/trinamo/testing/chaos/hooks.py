@@ -16,6 +16,7 @@ import pytest
 
 from trinamo.access.accesses import writes_items
 from trinamo.access.operations import changes_tables
+from trinamo.faults.verbs import event_names
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.chain import Place
@@ -427,7 +428,7 @@ def _accepted(item: pytest.Item) -> set[str]:
 
 
 def _behaviours(names: Iterable[Any], origin: str) -> list[str]:
-    given = [str(name).strip() for name in names]
+    given = [each for name in names for each in event_names(str(name).strip())]
     for name in given:
         if name not in KINDS:
             raise pytest.UsageError(f"{origin}: {name!r} is no behaviour; these are {', '.join(KINDS)}")

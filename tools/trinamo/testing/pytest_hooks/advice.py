@@ -29,9 +29,12 @@ _RULES: Final = {
     "index_lag": "index-as-guard",
     "race": "read-then-write",
     "short_pages": "unread-page",
+    "empty_pages": "unread-page",
+    "unprocessed_items": "dropped-unprocessed",
+    "unprocessed_keys": "dropped-unprocessed",
     "expired_item": "expired-item",
 }
-"""Who accepts a behaviour of chaos needs no advice on it."""
+"""A comment that accepts a behavior of chaos also accepts the matching rule."""
 
 
 class AdviceHooks:

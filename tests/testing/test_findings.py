@@ -1,0 +1,108 @@
+"""Under pytest, a line of code has one finding and one failed test, which SARIF and a baseline know too."""
+
+import json
+import re
+
+import pytest
+
+from testing.fresh_project import python_run, write
+
+pytestmark = pytest.mark.slow
+
+BANK = """\
+import boto3
+
+def _add(account, cents):
+    boto3.client("dynamodb").update_item(
+        TableName="accounts", Key={"id": {"S": account}},
+        UpdateExpression="ADD cents :n", ExpressionAttributeValues={":n": {"N": str(cents)}},
+    )
+
+def deposit(account):
+    _add(account, 5)
+
+def reward(account):
+    _add(account, 5)
+"""
+FEE = """
+def fee(account):
+    boto3.client("dynamodb").update_item(
+        TableName="accounts", Key={"id": {"S": account}},
+        UpdateExpression="ADD cents :n", ExpressionAttributeValues={":n": {"N": "5"}},
+    )
+"""
+TESTS = """
+import boto3, pytest, bank, tables
+
+pytestmark = pytest.mark.dynamodb(tables=[tables.table("accounts")])
+
+@pytest.mark.parametrize("name", [name for name in ("deposit", "reward", "fee") if hasattr(bank, name)])
+def test_add(name):
+    getattr(bank, name)("ada")
+    assert boto3.client("dynamodb").scan(TableName="accounts")["Items"][0]["cents"] == {"N": "5"}
+
+def test_without_the_code():
+    boto3.client("dynamodb").put_item(TableName="accounts", Item={"id": {"S": "ada"}})
+"""
+BOTH = "--dynamodb-chaos", "--dynamodb-advice"
+
+
+def run(folder, *arguments):
+    """Return the exit status and the output."""
+    start = "import pytest; print('status', int(pytest.main()))"
+    options = "-q", "-p", "no:cacheprovider", "-p", "no:hypothesispytest", "--rootdir", str(folder)
+    output = python_run(folder, "-B", "-c", start, *options, *arguments)
+    return int(re.search(r"^status (\d)$", output, re.MULTILINE)[1]), output
+
+
+@pytest.fixture
+def project(tmp_path):
+    write(tmp_path, {"bank.py": BANK, "test_bank.py": TESTS})
+    return tmp_path
+
+
+def test_workers_that_find_the_same_line_fail_one_test(project):
+    # With --dist=each, both workers run every test.
+    status, output = run(project, *BOTH, "--dist=each", "--tx=2*popen", "--dynamodb-sarif=out/found.sarif")
+    assert status == 1
+    assert "1 failed, 5 passed" in output, output
+    assert "1 finding: 1 confirmed, 0 advice\n" in output
+    assert re.search(r"^FAILED .* - lost_answer at bank.py:4$", output, re.MULTILINE)
+    assert "chaos examined 2 tests, " in output
+    assert "  skipped 1 test: only test code or fixtures send requests\n" in output
+    [result] = json.loads((project / "out/found.sarif").read_text())["runs"][0]["results"]
+    assert (result["level"], result["properties"]["otherKinds"]) == ("error", ["applied-twice"])
+    assert len(result["properties"]["tests"]) == 2
+    assert {each["physicalLocation"]["region"]["startLine"] for each in result["locations"]} == {4, 10, 13}
+
+
+def test_after_lines_have_moved_a_baseline_lets_only_the_new_bug_fail(project):
+    status, output = run(project, *BOTH, "--dynamodb-baseline=known.json", "--dynamodb-update-baseline")
+    assert status == 0, output
+    (project / "bank.py").write_text(f'"""The bank."""\n\n{BANK}{FEE}')
+    status, output = run(project, *BOTH, "--dynamodb-baseline=known.json")
+    assert (status, re.findall(r"^FAILED (\S+)", output, re.MULTILINE)) == (
+        1,
+        ["test_bank.py::test_add[fee]"],
+    )
+    assert "1 finding: 1 confirmed, 0 advice; the baseline hides 1 finding\n" in output
+
+
+def test_the_verb_of_a_fault_names_the_same_behavior(project):
+    (project / "bank.py").write_text(
+        BANK + FEE.replace("update_item(", "update_item(  # chaos: accept fail_after")
+    )
+    _, output = run(project, "--dynamodb-advice", "--dynamodb-chaos-only=fail_after")
+    assert (
+        re.findall(r"^(\S+): (?:confirmed|advice): .*\[(.*)\]$", output, re.MULTILINE)
+        == [("bank.py:4", "lost_answer")] * 2
+    ), output
+
+
+def test_a_run_that_examined_nothing_fails_and_keeps_the_baseline(project):
+    update = "--dynamodb-baseline=known.json", "--dynamodb-update-baseline"
+    status, output = run(project, *BOTH, *update, "-k", "without_the_code")
+    assert (status, (project / "known.json").exists()) == (1, False)
+    assert "1 passed" in output
+    assert "error: --dynamodb-chaos examined no test" in output
+    assert "error: --dynamodb-advice examined no test" in output
