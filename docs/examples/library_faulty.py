@@ -21,6 +21,17 @@ nearby = boto3.resource("dynamodb", region_name="eu-west-1")
 quick = boto3.resource("dynamodb", region_name="us-east-1", config=Config(retries={"max_attempts": 0}))
 
 
+def reserve(book: str) -> None:
+    copies = books.get_item(Key={"id": book}, ConsistentRead=True)["Item"]["copies"]
+    if copies == 0:
+        raise Refused(f"all copies of {book} are taken")
+    books.update_item(
+        Key={"id": book},
+        UpdateExpression="SET copies = :left",
+        ExpressionAttributeValues={":left": copies - 1},
+    )
+
+
 def loans_of(member: str) -> list[Any]:
     page = loans.query(KeyConditionExpression=Key("member").eq(member))
     return list(page["Items"])

@@ -14,6 +14,18 @@ members, books, loans = db.Table("members"), db.Table("books"), db.Table("loans"
 errors = db.meta.client.exceptions
 
 
+def reserve(book: str) -> None:
+    copies = books.get_item(Key={"id": book}, ConsistentRead=True)["Item"]["copies"]
+    if copies == 0:
+        raise Refused(f"all copies of {book} are taken")
+    books.update_item(
+        Key={"id": book},
+        UpdateExpression="SET copies = :left",
+        ConditionExpression="copies = :seen",
+        ExpressionAttributeValues={":left": copies - 1, ":seen": copies},
+    )
+
+
 def loans_of(member: str) -> list[Any]:
     pages = db.meta.client.get_paginator("query").paginate(
         TableName="loans", KeyConditionExpression=Key("member").eq(member)

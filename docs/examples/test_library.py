@@ -43,6 +43,12 @@ def library(request: pytest.FixtureRequest) -> Any:
     return request.param
 
 
+def test_a_copy_is_reserved(library: Any) -> None:
+    books.put_item(Item={"id": "emma", "copies": 2})
+    library.reserve("emma")
+    assert books.get_item(Key={"id": "emma"})["Item"]["copies"] == 1
+
+
 def test_a_member_sees_all_loans(library: Any) -> None:
     for book in ("emma", "ivanhoe", "ulysses"):
         loans.put_item(Item={"member": "ann", "book": book})

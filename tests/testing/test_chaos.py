@@ -11,11 +11,13 @@ from testing.chaos_project import FILES
 from testing.chaos_runs import run
 from testing.fresh_project import pytest_run, write
 from trinamo.server.layers.chaos.behaviours import EXPLANATIONS, Behaviour
+from trinamo.testing.chaos import discoveries
 
 pytestmark = pytest.mark.slow
 
 DOCS = Path(__file__).resolve().parents[2] / "docs"
 PLANTED = {
+    "test_a_copy_is_reserved": ("race", "reserve", "update_item("),
     "test_a_member_sees_all_loans": ("short_pages", "loans_of", "loans.query("),
     "test_overdue_loans_are_found": ("empty_pages", "overdue", "loans.scan("),
     "test_new_books_are_stored": ("unprocessed_items", "add_books", "batch_write_item("),
@@ -62,19 +64,18 @@ def test_a_planted_bug_is_reported_with_its_cause_and_line(examples, test):
     (found,) = (each for each in examples.of(f"{test}[faulty]") if each.kinds[0] == behaviour)
     assert found.function == function
     assert code in found.code
-    explanation, text = EXPLANATIONS[Behaviour(behaviour)], " ".join(found.text.split())
+    explanation, text = (EXPLANATIONS | discoveries.EXPLANATIONS)[behaviour], " ".join(found.text.split())
     assert explanation.why in text
     assert explanation.fix in text
 
 
 def test_every_behaviour_has_a_planted_bug():
-    assert {behaviour for behaviour, *_ in PLANTED.values()} == set(Behaviour)
+    assert {behaviour for behaviour, *_ in PLANTED.values()} == {*Behaviour, discoveries.RACE}
 
 
-def test_the_readme_shows_a_real_report(examples):
-    shown = re.search(
-        r"shortened -->\n```text\n(.*?)```", (DOCS.parent / "README.md").read_text(), re.DOTALL
-    )[1]
+@pytest.mark.parametrize("page", ["../README.md", "findings.md"])
+def test_a_page_shows_a_real_report(examples, page):
+    shown = re.search(r"shortened -->\n```text\n(.*?)```", (DOCS / page).read_text(), re.DOTALL)[1]
     assert set(shown.splitlines()) <= set(examples.output.splitlines())
 
 
@@ -87,7 +88,7 @@ def test_the_page_shows_the_code_that_is_tested():
     assert blocks.keys() == {function for _, function, _ in PLANTED.values()}
     for block in blocks.values():
         for kind, code in zip(("faulty", "mended"), block.split("\n\n\n"), strict=True):
-            assert code.removeprefix(f"# {kind}\n") in (DOCS / f"examples/library_{kind}.py").read_text()
+            assert code.partition("\n")[2] in (DOCS / f"examples/library_{kind}.py").read_text()
 
 
 def test_the_command_of_a_report_repeats_its_finding(examples):

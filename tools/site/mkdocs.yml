@@ -49,6 +49,7 @@ nav:
       - Chaos: chaos.md
       - Permissions: permissions.md
       - Advice: advice.md
+      - Findings, SARIF and baselines: findings.md
       - Usage and cost: usage.md
       - Faults: faults.md
       - Capacity and throttling: capacity.md

@@ -1,4 +1,4 @@
-"""What chaos and the adviser have found, in one form for terminals, JSON and SARIF (docs/chaos.md).
+"""What chaos and the adviser have found, in one form for terminals, JSON and SARIF (docs/findings.md).
 
     model      a finding, and its JSON
     report     groups findings by line of code, and sets aside those of a baseline
