@@ -537,10 +537,10 @@ def testing(also: tuple[Path, ...], peers: tuple[str, ...], cache: Path, rounds_
 @click.argument("arguments", nargs=-1)
 @options.rounds
 def chaos(folder: Path, arguments: tuple[str, ...], rounds_: int) -> None:
-    """Time pytest in FOLDER, with and without --dynamodb-chaos. ARGUMENTS are for pytest."""
+    """Time pytest in FOLDER, with and without chaos and advice. ARGUMENTS are for pytest."""
     with measuring() as progress:
         usual, disturbed = chaos_benchmark.measure(folder, arguments, rounds_, progress)
-    click.echo(f"{usual.tests} tests; {usual.failed} fail without the flag, and {disturbed.failed} with it")
+    click.echo(f"{usual.tests} tests; {usual.failed} fail in a plain run, and {disturbed.failed} with chaos")
     for name, before, after in zip(("whole run", "tests alone"), usual, disturbed, strict=False):
         click.echo(f"{name:12} {before:7.2f} s without, {after:7.2f} s with: {after / before:.1f} times")
 
