@@ -93,7 +93,7 @@ def register(email):
 def open_a_tab(guest):
     if "Item" in table.get_item(Key=key(guest, "tab")):  # stale_reads
         return False
-    table.put_item(Item=key(guest, "tab") | {"cents": 0})
+    table.put_item(Item=key(guest, "tab") | {"cents": 0})  # race
     return True
 
 
@@ -112,6 +112,13 @@ def check_out(guest):
     except ClientError as error:
         print(error)
     return "done"
+
+
+def take_a_locker(number):
+    try:
+        table.put_item(Item=key(number), ConditionExpression=Attr("pk").not_exists())  # swallowed_error?
+    except ClientError:
+        raise Refused("it is taken") from None
 
 
 def start_cleaning(room):
@@ -283,6 +290,7 @@ import asyncio
 from unittest.mock import Mock
 
 import pytest
+from freezegun import freeze_time
 
 import store
 
@@ -322,6 +330,7 @@ def test_the_other_side(put):
     store.set_phone("bob", "555")
 
 
+@freeze_time("2020-02-02")
 def test_an_index_and_a_fixture(put):
     with pytest.raises(store.Refused):
         store.register("ann@example.com")
@@ -340,6 +349,7 @@ def test_a_loop(put):
 def test_an_error(put):
     put("dee")
     assert store.check_out("dee") == "done"
+    store.take_a_locker("seven")
 
 
 def test_a_coroutine_with_a_client_of_the_test(put):

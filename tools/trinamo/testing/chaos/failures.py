@@ -12,6 +12,7 @@ from types import CodeType
 from typing import Final
 
 from trinamo.access.accesses import Action, writes_items
+from trinamo.access.operations import Trait, row_of
 from trinamo.gateway.http.protocol import ApiRequest
 from trinamo.model.requests import errors
 from trinamo.model.requests.errors import ApiError
@@ -25,6 +26,9 @@ _VERSION: Final = re.compile(r"version|revision|etag|(^|_)(rev|ver)$", re.IGNORE
 _PASSES_ON: Final = re.compile(
     r"TransactionCanceled|Transact\w*Error|conflict|concurren|conten[dt]i|retry|again|busy|unavailable",
     re.IGNORECASE,
+)
+_NAMES_A_CAUSE: Final = re.compile(
+    r"already|exist|duplicate|taken|not ?found|insufficient|out ?of", re.IGNORECASE
 )
 _HANDLER: Final = re.compile(r"\b(except|suppress)\b")
 _CONDITIONS: Final = ("ConditionExpression", "Expected", "Statement")
@@ -45,8 +49,10 @@ def examine(call: Repeater) -> Iterator[Discovery]:
     for sent in call.places(SWALLOWED_ERROR):
         if _may_catch(sent) and sent.fits and isinstance(sent.answer, bytes) and not sent.call.retries_off:
             call.stage.shown.add(SWALLOWED_ERROR)
-            failing = Scenario(refusal=(sent.place, _outage))
-            if found := call.verdict(partial(_swallowed, call, sent), failing, Scenario()):
+            scenarios = [Scenario(refusal=(sent.place, _outage)), Scenario()]
+            if any(part.members.get("ConditionExpression") for part in sent.accesses):
+                scenarios.append(Scenario(refusal=(sent.place, _failed_condition)))
+            if found := call.verdict(partial(_swallowed, call, sent), *scenarios):
                 yield found
 
 
@@ -116,10 +122,22 @@ def _hidden_throttle(call: Repeater, throttled: Repeat, usual: Repeat) -> Discov
     return call.discovery(Behaviour.THROTTLE, throttled, sent, text)
 
 
-def _swallowed(call: Repeater, sent: Sent, failed: Repeat, usual: Repeat) -> Discovery | None:
-    if not _hides_failure(call, sent, failed, usual):
+def _swallowed(
+    call: Repeater, sent: Sent, failed: Repeat, usual: Repeat, refused: Repeat | None = None
+) -> Discovery | None:
+    ending = failed.ending
+    names_a_cause = (ending.status or 0) < 500 and (
+        ending.error is None or _NAMES_A_CAUSE.search(ending.text)
+    )
+    if _hides_failure(call, sent, failed, usual):
+        text = "returned as if it had succeeded"
+    elif (
+        refused is not None and names_a_cause and call.same(failed, refused) and not call.same(failed, usual)
+    ):
+        text = "took that for a failed condition"
+    else:
         return None
-    text = f"the {sent.call.operation} failed with InternalServerError, and the call returned as if it had succeeded"
+    text = f"the {sent.call.operation} failed with InternalServerError, and the call {text}"
     return call.discovery(SWALLOWED_ERROR, failed, sent, text, confirmed=False)
 
 
@@ -130,7 +148,11 @@ def _hides_failure(call: Repeater, sent: Sent, failed: Repeat, usual: Repeat) ->
         return (
             not ending.failed and call.same_result(failed, usual) and bool(call.changed_paths(failed, usual))
         )
-    if ending.status == 404 or (not ending.failed and ending.is_empty):
+    if (
+        ending.status == 404
+        or "NotFound" in type(ending.error).__name__
+        or (not ending.failed and ending.is_empty)
+    ):
         return not call.same(failed, usual)
     return not ending.failed and bool(written(failed.sent)) and bool(call.changed_paths(failed, usual))
 
@@ -161,5 +183,7 @@ def _outage(request: ApiRequest) -> ApiError:
 
 def _failed_condition(request: ApiRequest) -> ApiError:
     parts = request.accesses
+    if Trait.TRANSACTION not in row_of(request.operation).traits:
+        return errors.conditional_check_failed()
     position = next((part.position for part in parts if part.members.get("ConditionExpression")), 0)
     return canceled(request, {position: errors.conditional_check_failed()})

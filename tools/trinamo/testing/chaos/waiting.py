@@ -33,7 +33,8 @@ class Waiting:
         """Return how long the test has waited: in sleeps, or by moving the wall clock."""
         last_wall, last_monotonic = self._clocks or (wall, monotonic)
         self._clocks = wall, monotonic
-        moved, real = abs(wall - last_wall), monotonic - last_monotonic
+        # A test that freezes the time at an earlier date has not waited.
+        moved, real = wall - last_wall, monotonic - last_monotonic
         self._passed_s += moved if moved > real + JUMP_MIN_S else real * WORK_SHARE
         return self._passed_s + self._slept_s
 
