@@ -39,3 +39,28 @@ def test_a_race_shows_both_callers_and_the_state(hotel):
     assert len(re.findall(r"store.py:\d+ GetItem", text)) == 2
     assert re.search(r"expected: +A returns 2\s+B returns 3\s+hotel: .*'stays': 3", text)
     assert re.search(r"actual: +A returns 2\s+B returns 2\s+hotel: .*'stays': 2", text)
+
+
+ONCE = """
+import boto3, pytest, store
+from conftest import HOTEL
+
+runs = []
+
+
+@pytest.mark.parametrize("number", range(3))
+def test_it(number, dynamodb_url):
+    runs.append(number)
+    assert len(runs) <= 3
+    boto3.resource("dynamodb").create_table(**HOTEL)
+    store.get("ann")
+"""
+
+
+def test_a_test_is_not_counted_as_examined_if_those_with_the_same_path_could_not_run_again(tmp_path):
+    write(
+        tmp_path, {"conftest.py": FILES["conftest.py"], "store.py": FILES["store.py"], "test_once.py": ONCE}
+    )
+    done = run(tmp_path, "--dynamodb-chaos", "-W", "ignore")
+    assert not done.failed
+    assert "examined no test" in done.output

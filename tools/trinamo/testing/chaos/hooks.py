@@ -134,7 +134,7 @@ class ChaosHooks:
             return result
         finally:
             for test in self._waiting:  # the run was stopped
-                self._publish(test, reason="stopped")
+                self._publish(test, stopped=True)
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtest_protocol(self, item: pytest.Item, nextitem: pytest.Item | None) -> bool | None:
@@ -242,9 +242,7 @@ class ChaosHooks:
                     test = self._waiting[0]
                     if test in following:
                         test.item.ihook.pytest_runtest_protocol(item=test.item, nextitem=following[test])
-                    self._publish(
-                        self._waiting.pop(0), reason="covered" if test.choice.functions else "nothing fits"
-                    )
+                    self._publish(self._waiting.pop(0))
         finally:
             self._calls.repeating = False
 
@@ -356,8 +354,8 @@ class ChaosHooks:
             self._trial = None
             on_read.remove(note_usage)
 
-    def _publish(self, test: _Test, *, reason: str) -> None:
-        """Publish the held reports of a test, with all that is known about its calls. `reason` is for one not examined."""
+    def _publish(self, test: _Test, *, stopped: bool = False) -> None:
+        """Publish the held reports of a test, with all that is known about its calls."""
         item, note = test.item, test.note
         if not test.held:
             return
@@ -369,7 +367,8 @@ class ChaosHooks:
             finding_of(each, item.nodeid).tree() for each in found.values()
         )
         if not note.get("calls") and not note.get("shown"):
-            note.setdefault("reason", "calls skipped" if test.choice and reason != "stopped" else reason)
+            is_covered = any(site in self._examined for site in test.choice.sites)
+            note.setdefault("reason", "stopped" if stopped else "covered" if is_covered else "calls skipped")
         for plugin in item.config.pluginmanager.get_plugins():
             if type(plugin).__name__ == "WorkerInteractor":  # xdist expects the reports of its current test
                 vars(plugin)["item_index"] = item.session.items.index(item)

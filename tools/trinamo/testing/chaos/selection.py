@@ -31,6 +31,7 @@ class Choice:
     skipped: Counter[str] = attrs.Factory(Counter)
     keys: dict[Hashable, None] = attrs.Factory(dict)
     """The paths of all its calls, under which it is listed if another test shows a bug there."""
+    sites: set[Hashable] = attrs.Factory(set)
     needs_whole_runs: bool = False
 
     def __bool__(self) -> bool:
@@ -50,6 +51,7 @@ class Selection:
             plan.behaviour is Behaviour.DUPLICATE_RECORDS for plan in usual.candidates
         )
         choice.modules = {id(line.globals): line.globals for sent in usual.sent for line in sent.site}
+        choice.sites = {sent.site for sent in usual.sent}
         for visit, requests in by_visit(usual).items():
             shape = shape_of(requests)
             reason = _obstacle(visit, requests[0]) if can_repeat_calls else "environment"

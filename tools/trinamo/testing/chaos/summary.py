@@ -25,7 +25,7 @@ REASONS: Final = {
 }
 """Why a test was not examined."""
 
-_EXAMINED: Final = (None, "covered", "nothing fits")
+_EXAMINED: Final = (None, "covered")
 
 
 class Summary:
