@@ -87,6 +87,12 @@ ROUTES = {
     "DELETE faults": Entry(OWN, "faults"),
     "POST nodes": Entry(WHOLE, "nodes"),
     "DELETE nodes/{id}": Entry(WHOLE, "nodes/n9", status=400),
+    "POST sandboxes": Entry(WHOLE, "sandboxes"),
+    "GET sandboxes": Entry(WHOLE, "sandboxes"),
+    "GET sandboxes/{id}": Entry(WHOLE, "sandboxes/1", status=404),
+    "POST sandboxes/{id}/checkpoint": Entry(WHOLE, "sandboxes/1/checkpoint", status=404),
+    "POST sandboxes/{id}/reset": Entry(WHOLE, "sandboxes/1/reset", status=404),
+    "DELETE sandboxes/{id}": Entry(WHOLE, "sandboxes/1", status=404),
     "POST reset": Entry(OWN, "reset"),
 }
 """In an order in which each request finds what it needs."""

@@ -1,11 +1,21 @@
 """Which table an address means. Authorization and the catalog both ask here, so a policy is evaluated for the table that is used.
 
 `table_address` turns a name or an ARN into an address. A `Namespace` says which of these addresses are the same table.
+
+A sandbox is an account with a reserved prefix. It keeps its own tables even where all other accounts share theirs.
 """
 
 from typing import Final, NamedTuple
 
 from trinamo.model.tables.specs import TableAddress
+
+SANDBOX_PREFIX: Final = (
+    "000735"  # tests that invent accounts use small numbers, or 12 digits without a leading zero
+)
+
+
+def is_sandbox(account: str) -> bool:
+    return account.startswith(SANDBOX_PREFIX)
 
 
 class Namespace(NamedTuple):
@@ -18,7 +28,12 @@ class Namespace(NamedTuple):
         """Return the address of a table in the catalog."""
         if self.account is None and self.region is None:
             return address
-        return TableAddress(self.account or address.account, self.region or address.region, address.name)
+        account = address.account if self.account is None or is_sandbox(address.account) else self.account
+        return TableAddress(account, self.region or address.region, address.name)
+
+    def of(self, account: str) -> "Namespace":
+        """Return the namespace as a caller's policies see it. In a sandbox, the ARN in a policy may have any account."""
+        return self._replace(account=account) if is_sandbox(account) else self
 
     def seen_from(self, region: str) -> "Namespace":
         """Return the namespace as the callers of a Region see it: tables that all Regions share are in theirs."""

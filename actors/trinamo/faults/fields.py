@@ -1,6 +1,6 @@
 """The fields of a fault and their valid values. They have the same names over HTTP, in the CLI and in Python.
 
-selection           table index operation key node region from to groups
+selection           table index operation key sandbox node region from to groups
 frequency           probability seed count
 effect              ms lag_ms seconds items bytes error reason
 """
@@ -101,6 +101,7 @@ CHECKS: Final[dict[str, Callable[[Any], str | None]]] = {
     "index": _string,
     "operation": _operation,
     "key": _key,
+    "sandbox": _string,
     "node": _string,
     "region": _string,
     "from": _string,

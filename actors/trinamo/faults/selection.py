@@ -1,12 +1,13 @@
-"""Which parts of a request a fault selects: by table, by index and by key."""
+"""Which parts of a request a fault selects: by sandbox, table, index and key."""
 
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from trinamo.access.accesses import Access
-from trinamo.access.namespaces import Namespace
+from trinamo.access.namespaces import Namespace, is_sandbox
 from trinamo.access.operations import Trait, row_of
 from trinamo.access.statements import attributes_of
+from trinamo.faults.fields import InvalidFault
 from trinamo.model.tables.specs import TableAddress, table_address
 from trinamo.model.values.numbers import NumberError, canonical
 
@@ -24,11 +25,19 @@ def split_table_arn(fields: Fields, namespace: Namespace) -> dict[str, Any]:
     if not account:
         return dict(fields)
     found = {**fields, "table": name}
-    if namespace.account is None:
+    if namespace.account is None or is_sandbox(account):
         found["account"] = account
     if namespace.region is None:
         found["region"] = region
     return found
+
+
+def within(account: str, fields: Fields) -> dict[str, Any]:
+    """Return the fields of a new fault that affects only an account or sandbox. Raises `InvalidFault`."""
+    for name, what in ("account", "table"), ("sandbox", "sandbox"):
+        if fields.get(name, account) != account:
+            raise InvalidFault(f"the {what} belongs to another account")
+    return {"account": account, **fields}
 
 
 def selects_request(fields: Fields, operation: str, parts: Sequence[Access], caller: str) -> bool:
@@ -36,6 +45,8 @@ def selects_request(fields: Fields, operation: str, parts: Sequence[Access], cal
 
     The `account` of a fault is that of the tables. If a request has none, it is compared with the `caller`.
     """
+    if fields.get("sandbox", caller) != caller:
+        return False
     accounts = [part.table.account for part in parts if part.table is not None] or [caller]
     if "account" in fields and fields["account"] not in accounts:
         return False

@@ -44,7 +44,7 @@ class Verb:
     """Its name in the console, which offers the verbs that have one."""
 
 
-_SELECTORS: Final = ("table", "index", "operation", "key")
+_SELECTORS: Final = ("table", "index", "operation", "key", "sandbox")
 _FREQUENCY: Final = ("probability", "seed", "count")
 _LINKS: Final = ("node", "from", "to")
 NETWORK_DELAY: Final = "delay of frames"
@@ -91,7 +91,7 @@ _EVERY: Final = (
     Verb(
         "conflict",
         Kind.REQUEST,
-        ("table", "operation", "key", *_FREQUENCY, "seconds"),
+        ("table", "operation", "key", "sandbox", *_FREQUENCY, "seconds"),
         summary="Refuse writes as if a transaction was changing the item.",
         label="Refuse writes: transaction conflict",
         examples=(
@@ -101,7 +101,7 @@ _EVERY: Final = (
     Verb(
         "unprocessed",
         Kind.REQUEST,
-        ("table", "operation", "key", *_FREQUENCY, "seconds", "items"),
+        ("table", "operation", "key", "sandbox", *_FREQUENCY, "seconds", "items"),
         summary="Leave items of batches unprocessed.",
         label="Leave items of batches unprocessed",
         examples=("unprocessed --table orders --items 2 --count 3",),
@@ -109,7 +109,7 @@ _EVERY: Final = (
     Verb(
         "small_pages",
         Kind.REQUEST,
-        ("table", "index", "operation", *_FREQUENCY, "seconds", "items", "bytes"),
+        ("table", "index", "operation", "sandbox", *_FREQUENCY, "seconds", "items", "bytes"),
         one_of=("items", "bytes"),
         summary="End pages of Query and Scan early.",
         label="End pages early",
@@ -127,7 +127,7 @@ _EVERY: Final = (
     Verb(
         "index_lag",
         Kind.INDEX,
-        ("table", "index", "seconds", "lag_ms"),
+        ("table", "index", "sandbox", "seconds", "lag_ms"),
         needs=("lag_ms",),
         summary="Make global indexes lag behind their table.",
         label="Let global indexes lag",
@@ -301,6 +301,7 @@ class RequestFilter(Frequency, total=False):
     index: str
     operation: str
     key: dict[str, Any]
+    sandbox: str
 
 
 class FrameFilter(Frequency, total=False):
@@ -367,9 +368,12 @@ class VerbMethods(ABC, Generic[F]):
         table: str | None = None,
         index: str | None = None,
         seconds: float | None = None,
+        sandbox: str | None = None,
     ) -> F:
         """Delay the maintenance of global indexes by `lag_ms`. Reads of them do not wait for it."""
-        return self.add("index_lag", lag_ms=lag_ms, table=table, index=index, seconds=seconds)
+        return self.add(
+            "index_lag", lag_ms=lag_ms, table=table, index=index, seconds=seconds, sandbox=sandbox
+        )
 
     def delay(self, *, ms: float, **select: Unpack[RequestFilter]) -> F:
         """Delay requests by `ms`."""

@@ -13,7 +13,7 @@ it, and can make its own domain resolve to 127.0.0.1. Therefore (docs/design/cli
 5. With `--auth` every route that is not public needs a valid signature or the token, from this machine too. A key with a
    policy is refused, since the control API would let it do more than its policy allows.
 6. If several accounts have tables of their own, a signer is confined to its account, and cannot use the routes whose scope is
-   the whole cluster.
+   the whole cluster. The key of a sandbox is always confined.
 
 A request with the token or a valid signature may name any Host, since a web page knows neither.
 
@@ -29,6 +29,7 @@ from urllib.parse import parse_qsl
 import attrs
 import orjson
 
+from trinamo.access.namespaces import is_sandbox
 from trinamo.gateway.caller import Caller
 from trinamo.gateway.control_routes import (
     BadControlRequest,
@@ -169,7 +170,9 @@ class ControlRouter:
         if isinstance(caller, KeyHolder) and caller.is_restricted:
             raise _Rejected(403, "a key with a policy cannot use the control API")
         key = caller.key if isinstance(caller, KeyHolder) else ""
-        return Signer(caller.account, key, is_confined=not self._policy.one_owner)
+        return Signer(
+            caller.account, key, is_confined=not self._policy.one_owner or is_sandbox(caller.account)
+        )
 
     def _has_token(self, request: HttpRequest) -> bool:
         token, sent = self._policy.token, request.headers.get(request.layout.authorization, b"")

@@ -1,12 +1,14 @@
-"""Isolation of accounts, for `--auth`: an account reaches its own tables and streams, although an ARN can name any.
+"""Isolation of accounts, for `--auth` and sandboxes: an account reaches its own tables and streams, although an ARN can name any.
 
 Operations find tables and streams by their address. So each call to the database is checked for addresses among its arguments,
 whatever the operation. The tables of others pass only if policies have granted them (`trinamo.server.layers.authorization.authorization`).
+No policy lets a request leave its sandbox.
 """
 
 from collections.abc import Callable
 from typing import Any, cast
 
+from trinamo.access.namespaces import is_sandbox
 from trinamo.gateway.database import Database
 from trinamo.gateway.http.protocol import ApiRequest, JudgedRequest
 from trinamo.model.requests.errors import ApiError
@@ -16,7 +18,9 @@ from trinamo.model.tables.specs import TableAddress
 
 def isolated(database: Database, request: ApiRequest) -> Database:
     """Return the database as the account of a request may use it. Addresses that it may not use raise an `ApiError`."""
-    granted = request.granted if isinstance(request, JudgedRequest) else ()
+    granted = (
+        request.granted if isinstance(request, JudgedRequest) and not is_sandbox(request.account) else ()
+    )
 
     def check(argument: object) -> None:
         address = argument.address if isinstance(argument, StreamName) else argument

@@ -8,8 +8,9 @@ from collections.abc import Hashable, Sequence
 from typing import Any, Final, Protocol
 
 from trinamo.access.accesses import Access, Call
-from trinamo.access.namespaces import SEPARATE, Namespace
+from trinamo.access.namespaces import SEPARATE, Namespace, is_sandbox
 from trinamo.access.operations import Trait, operations_with
+from trinamo.gateway.caller import DEFAULT_ACCOUNT
 
 FORMS_MAX: Final = 4_096
 _FORM_SIZE_MAX: Final = 4_096  # characters; a form may have members that the operation ignores
@@ -60,10 +61,13 @@ class SeenActions:
         from trinamo.permissions.needs import Need, needs_of
 
         call = Call(request.operation, request.parameters, request.account, request.region)
-        found = needs_of(call, request.accesses, self._namespace)
+        found = needs_of(call, request.accesses, self._namespace.of(request.account))
         needs = [each for each in found if isinstance(each, Need)]
         for need in needs:
             action = request.account, need.action, need.lasting_resource
+            if is_sandbox(request.account):  # one policy covers the tests of all sandboxes
+                home = self._namespace.account or DEFAULT_ACCOUNT
+                action = home, need.action, need.lasting_resource.replace(request.account, home, 1)
             if len(self.actions) < ACTIONS_MAX:
                 self.actions.add(action)
             elif action not in self.actions:

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final
 import attrs
 import trio
 
-from trinamo.access.namespaces import Namespace
+from trinamo.access.namespaces import Namespace, is_sandbox
 from trinamo.actor import ActorSystem, supervise
 from trinamo.base import OperatingError
 from trinamo.base.log import Logger
@@ -236,7 +236,7 @@ class Node:
         database: Database = self.database if faulty is None else faulty
         if self._throttling is not None and not request.background:
             database = self._throttling.around(database)
-        if self.config.isolated:
+        if self.config.isolated or is_sandbox(request.account):
             database = isolated(database, request)
         self._requests += 1
         try:

@@ -129,7 +129,7 @@ def needs_of(
         part if part.table is None else part._replace(table=locate(part.table))
         for part in (accesses(call) if parts is None else parts)
     ]
-    call = call._replace(account=namespace.account or call.account)
+    call = call._replace(account=namespace.of(call.account).account or call.account)
     if call.operation == "BatchExecuteStatement":
         return [_why(part) if part.problem else _of_statement(part) for part in parts]
     try:

@@ -2,7 +2,7 @@
 
 Some keys have a principal of their own: those that were issued, and those of `--auth` with a policy.
 An issued key is known by its form. So one that was forgotten, by a reset or a restart, is refused, and never taken for a key
-without a policy.
+without a policy. The same holds for the key of a sandbox that has ended.
 """
 
 import re
@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Final
 
 import attrs
 
+from trinamo.access.namespaces import SANDBOX_PREFIX, is_sandbox
 from trinamo.gateway.caller import DEFAULT_ACCOUNT, Caller
 from trinamo.gateway.http.sigv4 import Credentials, Secret
 from trinamo.model.requests.errors import ApiError
@@ -19,6 +20,8 @@ if TYPE_CHECKING:
 
 ISSUED_PREFIX: Final = "TRINAMOKEY"  # not AWS's AKIA, which scanners for secrets would report
 _ISSUED: Final = re.compile(ISSUED_PREFIX + "[A-Z2-7]{10}")
+SANDBOX_KEY_PREFIX: Final = "TRINAMOBOX"
+NO_SANDBOX: Final = SANDBOX_PREFIX.ljust(12, "0")  # the account of the keys whose sandboxes have ended
 _ACCOUNT: Final = re.compile(r"[0-9]{12}")
 _REGION: Final = re.compile(r"[A-Za-z0-9_-]{1,64}")  # any word: local clients use `local` and `localhost`
 
@@ -44,6 +47,10 @@ class KeyHolder(Caller):
     is_restricted: bool
 
 
+class SandboxCaller(Caller):
+    """A caller in a sandbox. Unlike a plain `Caller` it is never cached, since the sandbox may end."""
+
+
 class Keyring:
     """The keys with principals. `secrets` is changed in place."""
 
@@ -51,6 +58,9 @@ class Keyring:
         self.secrets: dict[str, PrincipalSecret] = {}
         self.accounts: dict[str, str] = {}
         """The account of each key of `--auth`."""
+        self.sandbox_keys: dict[str, AccountSecret] = {}
+        self.sandboxes: set[str] = set()
+        """The accounts of `sandbox_keys`."""
 
     def __repr__(self) -> str:
         return f"<Keyring {len(self.secrets)} keys>"
@@ -63,11 +73,23 @@ class Keyring:
             else:
                 self.accounts[key] = secret.account if isinstance(secret, AccountSecret) else account_in(key)
 
+    def add_sandbox(self, key: str, secret: AccountSecret) -> None:
+        self.sandbox_keys[key] = secret
+        self.sandboxes.add(secret.account)
+
+    def remove_sandbox(self, key: str) -> None:
+        self.sandboxes.remove(self.sandbox_keys.pop(key).account)
+
     def identify(self, key: str, region: str) -> Caller | None:
         """Return the caller, who is a `KeyHolder` if the key has or had a principal. None if the Region is invalid."""
+        if key.startswith(SANDBOX_KEY_PREFIX):
+            found = self.sandbox_keys.get(key)
+            key = NO_SANDBOX if found is None else found.account
         caller, secret = caller_of(self.accounts.get(key, key), region), self.secrets.get(key)
-        if caller is None or (secret is None and not is_issued(key)):
-            return caller
+        if caller is None:
+            return None
+        if secret is None and not is_issued(key):
+            return SandboxCaller(*caller) if is_sandbox(caller.account) else caller
         holder = KeyHolder(caller.account if secret is None else secret.principal.account, caller.region)
         holder.key, holder.is_restricted = key, secret is None or secret.principal.is_restricted
         return holder
@@ -98,6 +120,13 @@ def account_in(key: str) -> str:
 
 def is_issued(key: str) -> bool:
     return _ISSUED.fullmatch(key) is not None
+
+
+def ended_sandbox() -> ApiError:
+    return ApiError(
+        "UnrecognizedClientException",
+        "The security token included in the request is invalid. (the sandbox of this key has ended)",
+    )
 
 
 def unknown_key() -> ApiError:

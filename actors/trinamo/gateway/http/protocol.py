@@ -25,12 +25,12 @@ import attrs
 import orjson
 
 from trinamo.access.accesses import Access, Call, accesses
-from trinamo.access.namespaces import SEPARATE, Namespace
+from trinamo.access.namespaces import SEPARATE, Namespace, is_sandbox
 from trinamo.base.collector import pause_collector, resume_collector
 from trinamo.gateway import large_requests
 from trinamo.gateway.caller import Caller
 from trinamo.gateway.http import compression, sigv4
-from trinamo.gateway.http.keyring import KeyHolder, Keyring, unknown_key
+from trinamo.gateway.http.keyring import KeyHolder, Keyring, ended_sandbox, unknown_key
 from trinamo.gateway.http.requests import HttpRequest
 from trinamo.gateway.http.responses import Answer
 from trinamo.gateway.http.web_pages import is_own_page
@@ -138,6 +138,8 @@ class Entrance:
         seen: bool = True,
     ) -> ApiRequest | ApiError:
         """Return the request of a caller, or the error if its key has been forgotten. If `seen`, it counts for the least policy."""
+        if is_sandbox(caller.account) and caller.account not in self.keyring.sandboxes:
+            return ended_sandbox()
         if type(caller) is KeyHolder:
             judged = JudgedRequest(operation, service, parameters, *caller, large, key=caller.key)
             self.admitted.add(judged)  # first, since a worker thread may run this during a reset

@@ -15,6 +15,7 @@ from typing import Any, Final
 import attrs
 import trio
 
+from trinamo.access.namespaces import is_sandbox
 from trinamo.base import OperatingError
 from trinamo.cluster import JobLedger, TableRecord
 from trinamo.cluster.records import decode_record, encode_record
@@ -120,18 +121,17 @@ class Snapshots:
         id_ = f"s{self._taken}"
         if self._cluster.processes is not None:
             id_ += f"-{node.world.random.getrandbits(32):08x}"
-        for record in filter(tables_of(account, region), list(node.view.tables.values())):
+        chosen = _copied(account, region)
+        for record in filter(chosen, list(node.view.tables.values())):
             await node.database.replicas.receive(record)
         spool = Spool(self._directory)
         with ExitStack() as on_failure:
             on_failure.callback(spool.close)
             try:
-                await wait_until_filled(
-                    node.catalog, tables_of(account, region), node.world.clock, FILLING_MAX_S
-                )
+                await wait_until_filled(node.catalog, chosen, node.world.clock, FILLING_MAX_S)
                 async with requests_held(self._cluster, id_) as renew:
                     copies = await take_snapshot(
-                        node.catalog, node.router, tables_of(account, region), node.world.clock, spool, renew
+                        node.catalog, node.router, chosen, node.world.clock, spool, renew
                     )
             except OperatingError as error:
                 raise BadControlRequest(f"the snapshot failed: {error}") from error
@@ -145,7 +145,7 @@ class Snapshots:
         """Restore the tables of a snapshot, and remove tables that were created after it. Raises `BadControlRequest`."""
         try:
             snapshot = self._snapshots.get(id_) or await self._fetch(id_)
-            node, chosen = live_node(self._cluster), tables_of(snapshot.account, snapshot.region)
+            node, chosen = live_node(self._cluster), _copied(snapshot.account, snapshot.region)
             await _before_removal(self._cluster, snapshot.account, snapshot.region)
             await restore_snapshot(node.catalog, node.router, snapshot.copies, chosen, node.world.clock)
             await replace_targets(
@@ -222,6 +222,12 @@ class Snapshots:
         """Remove the snapshots of all processes."""
         self.clear()
         await elsewhere(self._cluster, "clear snapshots")
+
+
+def _copied(account: str | None, region: str | None) -> Chosen:
+    """Return a filter for the tables of a snapshot. Sandboxes come and go, so one of all accounts leaves them alone."""
+    chosen = tables_of(account, region)
+    return chosen if account is not None else lambda record: chosen(record) and not is_sandbox(record.owner)
 
 
 def no_snapshot(id_: str) -> BadControlRequest:

@@ -69,10 +69,12 @@ class ClusterUsage:
             for capacity, total in ((READ, units.read), (WRITE, units.write))
         }
 
-    async def wait_for_replication(self) -> None:
+    async def wait_for_replication(self, account: str | None = None) -> None:
         """In settled mode, wait until the writes of global tables are counted in all Regions that no fault holds back."""
         for node in self._cluster.nodes[:1]:
-            for record in [each for each in node.view.tables.values() if each.peers]:
+            for record in [
+                each for each in node.view.tables.values() if each.peers and account in (None, each.owner)
+            ]:
                 await node.database.replicas.receive(record)
 
     async def clear(

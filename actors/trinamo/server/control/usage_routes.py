@@ -2,6 +2,7 @@
 
 from typing import Final
 
+from trinamo.access.namespaces import is_sandbox
 from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope, Tree
 from trinamo.server.control.usage import ClusterUsage
 from trinamo.usage.costs import RUNS, RUNS_MAX
@@ -13,7 +14,7 @@ _NAME_SIZE_MAX: Final = 64
 
 
 def usage_routes(usage: ClusterUsage, *, shared: bool) -> list[Route]:
-    """In a `shared` cluster all accounts and Regions have the same tables, and so the same usage."""
+    """In a `shared` cluster all accounts and Regions have the same tables, and so the same usage. Sandboxes have their own."""
 
     async def show(request: ControlRequest) -> Tree:
         query = request.parameters
@@ -27,6 +28,8 @@ def usage_routes(usage: ClusterUsage, *, shared: bool) -> list[Route]:
                 f"there is no recording {query['recording']!r}; only the last {RECORDINGS_MAX} are kept"
             )
         selection = {name: query.get(name) for name in (("table",) if shared else _PARAMETERS[:3])}
+        if is_sandbox(query.get("account", "")):
+            selection["account"] = query["account"]
         series = query.get("series", "0") not in ("0", "false")
         parts = PARTS if series else ("counts", "minutes", "keys")
         await usage.wait_for_replication()
@@ -47,7 +50,7 @@ def usage_routes(usage: ClusterUsage, *, shared: bool) -> list[Route]:
     async def clear(request: ControlRequest) -> Tree:
         if body := request.parameters:
             raise BadControlRequest(f"usage is cleared with {{}}, not {next(iter(body))!r}")
-        await usage.clear(None if shared else request.account, keep_load=True)
+        await usage.clear(request.confined_to if shared else request.account, keep_load=True)
         return {}
 
     return [

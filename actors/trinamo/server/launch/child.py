@@ -64,7 +64,8 @@ class NodeSettings:
     topology: Topology
     addresses: Addresses
     tables: Sequence[InitialTable]
-    """The tables that this process must create, if they do not exist yet."""
+    creates_tables: bool
+    """Whether this process must create the `tables` that do not exist yet."""
     restarted: bool
     """Whether the cluster runs already."""
 
@@ -106,6 +107,7 @@ async def _serve(settings: NodeSettings, launcher: Connection) -> None:
         call_listeners=common.calls,
         policy=control_policy(common.config, common.http, common.hosts, common.control_token),
         tables=settings.tables,
+        creates_tables=settings.creates_tables,
         observe=common.observe,
         single=SingleNode(
             settings.node,

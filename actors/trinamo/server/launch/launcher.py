@@ -175,7 +175,7 @@ class Launcher:
                 for node in self._topology.node_ids:
                     await self._open_port(node)
                 first, *others = self._topology.node_ids
-                nursery.start_soon(self._keep_running, first, self._tables)
+                nursery.start_soon(self._keep_running, first, True)
                 for node in others:
                     nursery.start_soon(self._keep_running, node)
                 async for _ in signals:
@@ -213,12 +213,14 @@ class Launcher:
         await self._open_port(node)
         await self._keep_running(node)
 
-    async def _keep_running(self, node: NodeId, tables: Sequence[InitialTable] = ()) -> None:
+    async def _keep_running(self, node: NodeId, creates_tables: bool = False) -> None:
         """Run the process of a node until the node is removed."""
         backoff, restarted = Backoff(self._clock), self._serving
         while self._topology.find(node) is not None:
             backoff.on_start()
-            child = self._children[node] = self._start(node, tables, restarted=restarted)
+            child = self._children[node] = self._start(
+                node, creates_tables=creates_tables, restarted=restarted
+            )
             failure = await self._attend(node, child)
             await child.end()
             del self._children[node]
@@ -237,18 +239,19 @@ class Launcher:
                 reason=_describe(failure, child.process.exitcode),
             )
             await self._clock.sleep_until(start)
-            tables, restarted = (), True
+            creates_tables, restarted = False, True
         self._ports.pop(node).close()
         new_storage(self._service.config, node).discard()
 
-    def _start(self, node: NodeId, tables: Sequence[InitialTable], *, restarted: bool) -> Child:
+    def _start(self, node: NodeId, *, creates_tables: bool, restarted: bool) -> Child:
         settings = NodeSettings(
             service=self._service,
             node=node,
             port=self._ports[node],
             topology=self._topology,
             addresses=self._addresses,
-            tables=tables,
+            tables=self._tables,
+            creates_tables=creates_tables,
             restarted=restarted,
         )
         here, there = self._context.Pipe()

@@ -75,6 +75,8 @@ class Service:
     call_listeners: Sequence[TcpListener] = ()
     policy: ControlPolicy
     tables: Sequence["InitialTable"] = ()
+    creates_tables: bool = True
+    """False if another process creates them. This one still needs them for sandboxes."""
     observe: Observe | None = None
     single: SingleNode | None = None
 
@@ -141,6 +143,7 @@ async def _run(
         import_all_operations()
         load_structlog()
     cluster = open_cluster(config, single=service.single)
+    cluster.sandboxes.initial_tables = service.tables
     entrance = cluster.permissions.entrance
     if credentials is not None:
         credentials = cluster.permissions.with_keys(credentials)
@@ -193,8 +196,9 @@ async def _run(
         await _start(cluster, process)
         if service.single is not None and service.single.restarted:
             await cluster.permissions.catch_up()
+            await cluster.sandboxes.catch_up()
         _warn_of_tables_without_key(cluster)
-        if service.tables:
+        if service.tables and service.creates_tables:
             await _load(service.tables, cluster)
         if config.advice:
             cluster.advising.start()

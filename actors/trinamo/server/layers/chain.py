@@ -19,6 +19,7 @@ and change the parameters in place."""
 class Place(IntEnum):
     """The places of layers, in the order in which a request passes them."""
 
+    SANDBOXES = auto()
     PERMISSIONS = auto()
     ADVISER = auto()
     CHAOS = auto()

@@ -19,7 +19,7 @@ from typing import Any, Protocol
 
 from trinamo.base import NodeId
 from trinamo.faults import Fault, InvalidFault, Kind
-from trinamo.faults.selection import split_table_arn
+from trinamo.faults.selection import split_table_arn, within
 from trinamo.faults.verbs import VerbMethods, read_verb
 from trinamo.server.control.leader_transfer import transfer_leaders
 from trinamo.server.control.live_cluster import elsewhere
@@ -37,7 +37,10 @@ class ClusterNodes(NodeOwner, Protocol):
 class ClusterFaults(VerbMethods[Fault]):
     """Injects faults into a cluster in this process."""
 
-    def __init__(self, cluster: ClusterNodes, injector: FaultInjector) -> None:
+    def __init__(
+        self, cluster: ClusterNodes, injector: FaultInjector, has_sandbox: Callable[[str], bool]
+    ) -> None:
+        self._has_sandbox = has_sandbox
         self._cluster = cluster
         self._injector = injector
 
@@ -73,7 +76,12 @@ class ClusterFaults(VerbMethods[Fault]):
             raise InvalidFault(
                 f"{verb} has no effect while all Regions share their tables: see regions=True and --shared"
             )
-        return self._injector.add(known, split_table_arn(checked, self._cluster.node_config.namespace))
+        checked = split_table_arn(checked, self._cluster.node_config.namespace)
+        if (sandbox := checked.get("sandbox")) is not None:
+            if not self._has_sandbox(sandbox):
+                raise InvalidFault(f"there is no sandbox {sandbox!r}")
+            checked = within(sandbox, checked)
+        return self._injector.add(known, checked)
 
     @property
     def active(self) -> list[Fault]:

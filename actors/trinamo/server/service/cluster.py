@@ -30,6 +30,7 @@ from trinamo.server.nodes.machines import Machines
 from trinamo.server.nodes.node_slot import NodeSlot
 from trinamo.server.nodes.rpc_methods import functions_of_process
 from trinamo.server.nodes.single_node import SingleNode
+from trinamo.server.sandboxes.sandboxes import Sandboxes
 from trinamo.server.service.engine import ServiceEngine
 from trinamo.server.triggers.checkpoints import Checkpoints
 from trinamo.server.triggers.shard_reader import TriggerContext
@@ -64,7 +65,7 @@ class Cluster:
         self.meter = self.usage.meter
         self.barrier = RequestBarrier()
         self.injector = FaultInjector(self.clock, self.random, lambda: self.nodes)
-        self.faults = ClusterFaults(self, self.injector)
+        self.faults = ClusterFaults(self, self.injector, lambda id_: id_ in self.sandboxes)
         ask = partial(self.ask, background=True)  # Lambda reads streams for free
         checkpoints = Checkpoints(None if config.data is None and single is None else ask)
         self.triggers = Triggers(
@@ -84,6 +85,7 @@ class Cluster:
         self.permissions = Permissions(
             self, authenticates=config.auth is not None, older_wording=config.wording == "older"
         )
+        self.sandboxes: Sandboxes = Sandboxes(self)
 
     def __repr__(self) -> str:
         return f"<Cluster {self.config.summary(len(self.slots))}>"
@@ -123,6 +125,7 @@ class Cluster:
             nursery.start_soon(keep_running, "fault injector", self.injector.run, self.clock)
             nursery.start_soon(self.triggers.run, self.config.triggers)
             await self.engine.start(nursery)
+            nursery.start_soon(keep_running, "sandboxes", self.sandboxes.run, self.clock)
             task_status.started()
             await trio.sleep_forever()  # even if no node is alive, since one may be restarted
 
@@ -135,7 +138,7 @@ class Cluster:
     async def reset(
         self, account: str | None = None, region: str | None = None, *, snapshot: str | None = None
     ) -> None:
-        """Remove all tables, faults, snapshots, triggers and usage, and set the clock offset to 0.
+        """Remove all tables, sandboxes, faults, snapshots, triggers and usage, and set the clock offset to 0.
 
         With an account or Region, only remove its tables. With a snapshot, keep all snapshots, and restore that one at
         the end. Raises `BadControlRequest`.
@@ -144,6 +147,7 @@ class Cluster:
             await self.snapshots.require(snapshot)  # before anything is removed
         everything = account is None and region is None
         if everything:
+            await self.sandboxes.end_all()
             self.faults.clear()
             await self.faults.share()
             if snapshot is None:

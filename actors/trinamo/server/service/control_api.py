@@ -19,6 +19,7 @@ from trinamo.server.control.usage_routes import usage_routes
 from trinamo.server.control.wall_clock import clock_routes
 from trinamo.server.layers.authorization.routes import authorize, permission_routes
 from trinamo.server.rpc import CONTROL, Processes
+from trinamo.server.sandboxes.routes import sandbox_routes
 from trinamo.server.service.cluster import Cluster
 from trinamo.server.service.fault_routes import fault_routes
 from trinamo.server.service.node_routes import node_routes
@@ -32,6 +33,7 @@ def routes_of(cluster: Cluster) -> RouteTable:
     features = [
         *status_routes(cluster),
         *reset_routes(cluster),
+        *sandbox_routes(cluster.sandboxes),
         *fault_routes(cluster),
         *node_routes(cluster),
         *split_routes(cluster),

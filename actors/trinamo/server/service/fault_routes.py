@@ -8,7 +8,7 @@ from typing import Final
 
 from trinamo.base import OperatingError
 from trinamo.faults import Fault, InvalidFault, Kind
-from trinamo.faults.selection import split_table_arn
+from trinamo.faults.selection import split_table_arn, within
 from trinamo.faults.verbs import read_verb
 from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope, Tree
 from trinamo.server.control.live_cluster import everywhere
@@ -74,7 +74,5 @@ def _add_within(cluster: Cluster, account: str, body: Tree) -> Fault:
     verb, checked = read_verb(body)
     if verb.kind not in (Kind.REQUEST, Kind.INDEX):
         raise InvalidFault(f"{verb.name} affects all accounts of --auth, so it needs --control-token")
-    fields = {"account": account} | split_table_arn(checked, cluster.node_config.namespace)
-    if fields["account"] != account:
-        raise InvalidFault("the table belongs to another account")
+    fields = within(account, split_table_arn(checked, cluster.node_config.namespace))
     return cluster.injector.add(verb, fields)

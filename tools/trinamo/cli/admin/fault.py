@@ -14,6 +14,7 @@ _FIELD_HELP: Final = {
     "index": "The name of an index.",
     "operation": "An operation, such as PutItem.",
     "key": "The key of an item, in DynamoDB JSON.",
+    "sandbox": "The id of a sandbox. The fault affects no other requests.",
     "probability": "The probability for each request or message. [default: 1]",
     "seed": "The seed of the random numbers, with --probability.",
     "count": "End the fault after it has fired so often.",
@@ -35,7 +36,7 @@ _REGION_HELP: Final = {
     "to": "The Region that gets them.",
     "groups": "The groups of Regions: us-east-1/eu-west-1,eu-west-2.",
 }
-_TEXTS: Final = {"table", "index", "operation", "node", "region", "from", "to", "error", "reason"}
+_TEXTS: Final = {"table", "index", "operation", "sandbox", "node", "region", "from", "to", "error", "reason"}
 _WHOLE: Final = {"seed", "count", "items", "bytes"}
 
 

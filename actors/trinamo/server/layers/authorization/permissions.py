@@ -75,7 +75,11 @@ class Permissions:
         """Take the keys of `--auth`. Returns these and all that will be issued."""
         self.entrance.keyring.add(credentials)
         self._place_layer()
-        return ChainMap(dict(credentials), cast(dict[str, Secret], self._secrets))
+        return ChainMap(
+            dict(credentials),
+            cast(dict[str, Secret], self._secrets),
+            cast(dict[str, Secret], self.entrance.keyring.sandbox_keys),
+        )
 
     # -- the control API ----------------------------------------------------------------------------------------
 
@@ -236,7 +240,9 @@ class Permissions:
             if (
                 self._namespace.region is None
             ):  # it stands in for the key, and so must be in the account of its tables
-                principal = principal.in_account(self._namespace.account or request.account)
+                principal = principal.in_account(
+                    self._namespace.of(request.account).account or request.account
+                )
             return self._judge(following, request, principal)
         if not self._judges_all:
             if not self._secrets:
@@ -251,10 +257,11 @@ class Permissions:
         from trinamo.permissions.principals import root_of
         from trinamo.server.layers.authorization.authorization import Authorization
 
-        cluster, principal = self._cluster, principal or root_of(self._namespace.account or request.account)
+        namespace = self._namespace.of(request.account)
+        cluster, principal = self._cluster, principal or root_of(namespace.account or request.account)
         now = cluster.wall_clock.now()
         refused = partial(self._note_refusal, now, request, principal)
-        judging = Authorization(request, principal, self._find, now, self._namespace, refused)
+        judging = Authorization(request, principal, self._find, now, namespace, refused)
         try:
             answer = await judging.answer(following)
         except ApiError as error:

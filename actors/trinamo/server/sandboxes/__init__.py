@@ -1,0 +1,11 @@
+"""Sandboxes: keys that have their own copy of the initial tables (docs/sandboxes.md).
+
+A sandbox is an account (`trinamo.access.namespaces`), so the catalog, usage and faults keep sandboxes apart as they do accounts.
+
+    routes       the control requests
+    sandboxes    creates, resets and ends sandboxes in all processes, and lets them expire
+    sandbox      one sandbox in one process: its requests in progress, and its adviser
+    contents     the tables of a sandbox: the initial ones, and checkpoints
+
+Of its sibling packages it may import `control`, `init`, `layers` and `nodes`.
+"""

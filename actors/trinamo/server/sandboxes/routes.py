@@ -1,0 +1,102 @@
+"""The control requests `/_trinamo/sandboxes`. Each sandbox has a copy of the default account's initial tables, so a signer who
+is confined to one account cannot use them."""
+
+from collections.abc import Callable
+from typing import Any, Final
+
+from trinamo.gateway.control_routes import (
+    BadControlRequest,
+    ControlRequest,
+    Route,
+    RouteHandler,
+    Scope,
+    Tree,
+    not_found_if_empty,
+)
+from trinamo.gateway.http.keyring import caller_of
+from trinamo.server.sandboxes.sandboxes import TTL_S, NoSandbox, Sandboxes
+
+NAME_SIZE_MAX: Final = 1_000
+TTL_MAX_S: Final = 86_400
+
+_MEMBERS: Final[dict[str, tuple[Callable[[Any], bool], str]]] = {
+    "name": (
+        lambda value: isinstance(value, str) and len(value) <= NAME_SIZE_MAX,
+        f"a string of at most {NAME_SIZE_MAX:,} characters",
+    ),
+    "ttl": (
+        lambda value: type(value) in (int, float) and 0 < value <= TTL_MAX_S,
+        f"a number of seconds above 0, and at most {TTL_MAX_S:,}",
+    ),
+    "advice": (lambda value: isinstance(value, bool), "true or false"),
+    "region": (lambda value: isinstance(value, str) and caller_of("", value) is not None, "a Region"),
+    "checkpoint": (lambda value: type(value) is int and value >= 0, "a whole number from 0"),
+}
+
+
+def sandbox_routes(sandboxes: Sandboxes) -> list[Route]:
+    async def create(request: ControlRequest) -> Tree:
+        body = _checked("a sandbox", request, "name", "ttl", "advice", "region")
+        spec = await sandboxes.create(ttl_s=body.pop("ttl", TTL_S), **body)
+        return {"id": spec.id, "AccessKeyId": spec.key, "SecretAccessKey": spec.secret}
+
+    async def show(_: ControlRequest) -> Tree:
+        return {"sandboxes": [_listed(**each) for each in await sandboxes.show()]}
+
+    async def report(request: ControlRequest) -> Tree:
+        return await sandboxes.report(request.path["id"])
+
+    async def delete(request: ControlRequest) -> Tree:
+        return await sandboxes.delete(request.path["id"])
+
+    async def checkpoint(request: ControlRequest) -> Tree:
+        _checked("a checkpoint", request)
+        return {"checkpoint": await sandboxes.checkpoint(request.path["id"])}
+
+    async def reset(request: ControlRequest) -> Tree:
+        body = _checked("the reset of a sandbox", request, "checkpoint", "name")
+        return await sandboxes.reset(request.path["id"], **body)
+
+    scope = Scope.WHOLE_CLUSTER
+    found = not_found_if_empty("there is no such sandbox: it may have been deleted, or have expired")
+    return [
+        Route("POST", "sandboxes", create, scope),
+        Route("GET", "sandboxes", show, scope),
+        Route("GET", "sandboxes/{id}", _empty_if_missing(report), scope, respond=found),
+        Route("DELETE", "sandboxes/{id}", _empty_if_missing(delete), scope, respond=found),
+        Route("POST", "sandboxes/{id}/checkpoint", _empty_if_missing(checkpoint), scope, respond=found),
+        Route("POST", "sandboxes/{id}/reset", _empty_if_missing(reset), scope, respond=found),
+    ]
+
+
+def _empty_if_missing(handler: RouteHandler) -> RouteHandler:
+    async def handle(request: ControlRequest) -> Tree:
+        try:
+            return await handler(request)
+        except NoSandbox:
+            return {}
+
+    return handle
+
+
+def _checked(subject: str, request: ControlRequest, *names: str) -> Tree:
+    """Return the members of the body that are not null. Raises `BadControlRequest`."""
+    body = {name: value for name, value in request.parameters.items() if value is not None}
+    for name, value in body.items():
+        if name not in names:
+            raise BadControlRequest(f"{subject} takes {', '.join(names) or 'no members'}, not {name!r:.64}")
+        is_valid, expected = _MEMBERS[name]
+        if not is_valid(value):
+            raise BadControlRequest(f"{name} must be {expected}, not {value!r:.64}")
+    return body
+
+
+def _listed(spec: Tree, requests: int, idle_s: float) -> Tree:
+    return {
+        "id": spec["id"],
+        "name": spec["name"],
+        "AccessKeyId": spec["key"],
+        "SecretAccessKey": spec["secret"],
+        "requests": requests,
+        "idle_s": round(idle_s, 3),
+    }
