@@ -21,6 +21,7 @@ from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.connections import ServerStatistics
 from trinamo.gateway.control_router import ControlPolicy
 from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.http.keyring import SANDBOX_KEY_PREFIX
 from trinamo.gateway.http.protocol import FAST_OPERATIONS, ApiRequest, Done, JudgedRequest
 from trinamo.lsm import Kind
 from trinamo.model.requests.errors import ApiError, internal_server_error
@@ -34,6 +35,7 @@ from trinamo.server.service.cluster import Cluster
 from trinamo.server.service.control_api import make_router
 from trinamo.sim.checks.invariants import Member
 from trinamo.sim.knobs import Knobs
+from trinamo.sim.workloads.layers.sandboxes import INITIAL
 from trinamo.sim.workloads.requests import ACCESS_KEY, BUCKET, REGION
 from trinamo.sim.world.clock import SimulatedClock
 from trinamo.sim.world.delays import MessageDelays
@@ -93,6 +95,7 @@ class SimulatedCluster:
         )
         cluster = self._cluster = Cluster(config, bounds=knobs.bounds, clock=SimulatedClock(), machines=self)
         self._engine = cluster.require_nodes()
+        cluster.sandboxes.initial_tables = [INITIAL]
         cluster.node_config = attrs.evolve(cluster.node_config, sink=lambda _: self._kinesis)
         self._control = make_router(cluster, ControlPolicy(), lambda: ServerStatistics(0, 0, 0, 0, 0, 0))
         self.catalog = CatalogView(Topology.of_new_cluster(()))
@@ -283,7 +286,9 @@ class SimulatedCluster:
         with _unknown_after_crash():
             answer: bytes | ApiError | None
             is_fast = self._is_turn_of_fast_path() and operation in FAST_OPERATIONS
-            if ACCESS_KEY in parameters:
+            if parameters.get(ACCESS_KEY, "").startswith(SANDBOX_KEY_PREFIX):
+                answer = await self._perform_in_sandbox(request, gateway)
+            elif ACCESS_KEY in parameters:
                 request = JudgedRequest(
                     operation, service, parameters, DEFAULT_ACCOUNT, region, key=parameters[ACCESS_KEY]
                 )
@@ -296,6 +301,17 @@ class SimulatedCluster:
         if isinstance(answer, ApiError):
             raise answer
         return answer
+
+    async def _perform_in_sandbox(self, request: ApiRequest, gateway: Node | None) -> bytes | ApiError:
+        entrance, parameters = self._cluster.permissions.entrance, request.parameters
+        caller = entrance.keyring.identify(parameters[ACCESS_KEY], request.region)
+        assert caller is not None
+        admitted = entrance.admit(request.operation, request.service, parameters, caller, large=False)
+        if isinstance(admitted, ApiError):
+            return admitted
+        return await self._cluster.sandboxes.answer(
+            partial(self._engine.router.answer, gateway=gateway), admitted
+        )
 
     def _is_turn_of_fast_path(self) -> bool:
         """Every second request tries it. In waves most do, because only there puts share messages."""

@@ -25,7 +25,19 @@ Meanwhile = Callable[[float], Awaitable[None]]
 LIVE: Final = tuple(
     name
     for name in WORKLOADS
-    if name not in ("backup", "clock", "copy", "funds", "kinesis", "stock", "tables", "tenants", "throttling")
+    if name
+    not in (
+        "backup",
+        "clock",
+        "copy",
+        "funds",
+        "kinesis",
+        "sandboxes",
+        "stock",
+        "tables",
+        "tenants",
+        "throttling",
+    )
 )
 """The workloads that need only an endpoint of the API."""
 

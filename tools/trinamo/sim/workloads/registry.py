@@ -11,6 +11,7 @@ from trinamo.sim.workloads.items.register import Register
 from trinamo.sim.workloads.items.ttl import Ttl
 from trinamo.sim.workloads.items.unique import Unique
 from trinamo.sim.workloads.layers.disturbed import Disturbed
+from trinamo.sim.workloads.layers.sandboxes import Sandboxes
 from trinamo.sim.workloads.layers.tenants import Tenants
 from trinamo.sim.workloads.queries.index import Index
 from trinamo.sim.workloads.queries.query import Query
@@ -64,4 +65,5 @@ WORKLOADS: Final[Mapping[str, type[Workload]]] = {
     "strong": Strong,
     "clock": Clock,
     "resets": Resets,
+    "sandboxes": Sandboxes,
 }

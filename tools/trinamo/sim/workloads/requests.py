@@ -31,7 +31,7 @@ POLL_S: Final = 0.1
 REGION: Final = "us-east-1"
 BUCKET: Final = "exports"  # a simulated cluster has it in memory
 ACCESS_KEY: Final = "AccessKeyId"
-"""A parameter that stands for the signature of a request, for a key that has a policy."""
+"""A parameter that stands for the signature of a request, for a key that has a policy or a sandbox."""
 _UNKNOWN: Final = "InternalServerError"
 _CONDITION_FAILED: Final = ("ConditionalCheckFailedException", "DuplicateItemException")
 

@@ -1,0 +1,145 @@
+"""The sandboxes workload: each client creates sandboxes, writes to them, takes checkpoints, resets them, and ends or abandons them.
+
+1. A sandbox has its initial item and its acknowledged writes. It has nothing of another sandbox, or of the time before a reset.
+2. No request for the ARN of another sandbox's table is performed, and no request with the key of a deleted sandbox.
+3. When the clients have stopped, all sandboxes expire, and their tables are removed.
+"""
+
+from functools import partial
+from typing import Any, ClassVar, Final
+
+import attrs
+
+from trinamo.access.namespaces import is_sandbox
+from trinamo.base import NodeId
+from trinamo.model.tables.specs import TableAddress
+from trinamo.server.init.source import Source
+from trinamo.server.init.tables import InitialTable
+from trinamo.sim.workloads.requests import ACCESS_KEY, REGION, Done, Outcome, Refused, WorkloadContext
+from trinamo.sim.workloads.workload import Workload, declare
+
+TABLE: Final = "boxed"
+INITIAL: Final = InitialTable(Source(TABLE), TABLE, None, declare(TABLE, "k"), (), [{"k": {"S": "initial"}}])
+"""The `--init` table of a simulated cluster. Only sandboxes get it."""
+TTL_S: Final = 4.0
+PATIENCE_S: Final = 8.0
+EXPIRED_WITHIN_S: Final = 20.0
+_ACTS: Final = ("put",) * 6 + ("scan",) * 5 + ("reset", "reset", "checkpoint", "foreign", "delete", "abandon")
+_ENDED: Final = "UnrecognizedClientException"
+
+
+@attrs.define(eq=False)
+class Box:
+    """What a client knows about its sandbox."""
+
+    id: str
+    key: str
+    items: set[str] = attrs.Factory(lambda: {"initial"})
+    checkpoints: list[set[str]] = attrs.Factory(lambda: [{"initial"}])
+    in_doubt: set[str] = attrs.Factory(set)
+    """The writes of unknown outcome."""
+
+
+class Sandboxes(Workload):
+    """Each item is written once, in one sandbox."""
+
+    tables: ClassVar = ()
+    needs_whole_cluster: ClassVar = True
+
+    def __init__(self, context: WorkloadContext) -> None:
+        super().__init__(context)
+        self._boxes: dict[str, Box] = {}
+
+    async def act(self, client: str, node: NodeId) -> None:
+        if (box := self._boxes.get(client)) is None:
+            await self._open(client)
+            return
+        match self.context.rng.choice(_ACTS):
+            case "put":
+                await self._put(client, node, box)
+            case "scan":
+                await self._scan(client, node, box)
+            case "checkpoint":
+                if await self._control(client, f"sandboxes/{box.id}/checkpoint"):
+                    box.checkpoints.append(set(box.items))
+            case "reset":
+                number = self.context.rng.randrange(len(box.checkpoints))
+                if await self._control(client, f"sandboxes/{box.id}/reset", checkpoint=number):
+                    del box.checkpoints[number + 1 :]
+                    box.items = set(box.checkpoints[-1])
+                    await self._scan(client, node, box)
+            case "foreign":
+                other = self.context.rng.choice(list(self._boxes.values()))
+                arn = TableAddress(other.id, REGION, TABLE).arn
+                if (
+                    isinstance(await self._send(client, node, box, "Scan", TableName=arn), Done)
+                    and other is not box
+                ):
+                    self.violations.append(f"the sandbox {box.id} has read {arn}")
+            case "delete":
+                if await self._control(client, f"DELETE sandboxes/{box.id}"):
+                    if isinstance(await self._send(client, node, box, "ListTables"), Done):
+                        self.violations.append(f"the key of the sandbox {box.id} works after its end")
+                    self._boxes.pop(client, None)
+            case _:
+                del self._boxes[client]
+
+    async def responds(self) -> None:
+        for node in self.context.live():
+            await self.until(partial(self._write_and_read, node))
+
+    async def check(self) -> list[str]:
+        deadline = self.context.now() + EXPIRED_WITHIN_S
+        while (left := await self._accounts_with_tables()) and self.context.now() < deadline:
+            await self.context.sleep(1.0)
+        return [*self.violations, *(f"the tables of the sandbox {each} were never removed" for each in left)]
+
+    async def _accounts_with_tables(self) -> list[str]:
+        assert self.context.control is not None, "this workload needs a control plane"
+        tables = (await self.context.control("GET cluster", {}))["tables"]
+        return [each["account"] for each in tables if is_sandbox(each["account"])]
+
+    async def _write_and_read(self, node: NodeId) -> bool:
+        box = self._boxes.get("recovery") or await self._open("recovery")
+        return (
+            box is not None
+            and await self._put("recovery", node, box)
+            and await self._scan("recovery", node, box)
+        )
+
+    async def _open(self, client: str) -> Box | None:
+        if made := await self._control(client, "sandboxes", ttl=TTL_S):
+            self._boxes[client] = Box(made["id"], made[ACCESS_KEY])
+        return self._boxes.get(client)
+
+    async def _control(self, client: str, name: str, **body: Any) -> dict[str, Any]:
+        """Return the response. After a failure the state of the sandbox is unknown, so the client abandons it."""
+        outcome = await self.sender.control(client, name, body, PATIENCE_S)
+        if isinstance(outcome, Done) and outcome.answer:
+            return outcome.answer
+        self._boxes.pop(client, None)
+        return {}
+
+    async def _send(self, client: str, node: NodeId, box: Box, operation: str, **parameters: Any) -> Outcome:
+        outcome = await self.ask(client, node, operation, {**parameters, ACCESS_KEY: box.key})
+        if outcome == Refused(_ENDED):
+            self._boxes.pop(client, None)
+        return outcome
+
+    async def _put(self, client: str, node: NodeId, box: Box) -> bool:
+        key = f"{box.id}/{self.sender.next_moment()}"
+        outcome = await self._send(client, node, box, "PutItem", TableName=TABLE, Item={"k": {"S": key}})
+        if not isinstance(outcome, Refused):
+            (box.items if isinstance(outcome, Done) else box.in_doubt).add(key)
+        return isinstance(outcome, Done)
+
+    async def _scan(self, client: str, node: NodeId, box: Box) -> bool:
+        outcome = await self._send(client, node, box, "Scan", TableName=TABLE, ConsistentRead=True)
+        if outcome == Refused("ResourceNotFoundException"):
+            self.violations.append(f"the sandbox {box.id} has lost its table")
+        if not isinstance(outcome, Done):
+            return False
+        seen = {item["k"]["S"] for item in outcome.answer["Items"]} - box.in_doubt
+        if seen != box.items:
+            self.violations.append(f"the sandbox {box.id} has {sorted(seen)}, not {sorted(box.items)}")
+        return True
