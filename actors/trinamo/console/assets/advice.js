@@ -1,7 +1,7 @@
 // The page Advice: mistakes and waste in the requests that the cluster has seen.
 
 import { count, h, poll, render } from "./dom.js";
-import { control } from "./api.js";
+import { control, session } from "./api.js";
 
 const REFRESH = 1000;
 const INVITATION =
@@ -26,7 +26,15 @@ export function advicePage() {
       findings.map(finding),
     ];
   };
-  const refresh = poll(element, REFRESH, async () => render(element, draw(await control("GET", "advice"))), failed);
+  const drawSandbox = ({ requests, findings }) => [
+    h("h2", `${count(findings.length, "finding")} in ${count(requests, "request")} of this sandbox`),
+    findings.map(finding),
+  ];
+  const read = async () =>
+    session.sandbox
+      ? drawSandbox(await control("GET", `sandboxes/${session.sandbox.id}`))
+      : draw(await control("GET", "advice"));
+  const refresh = poll(element, REFRESH, async () => render(element, await read()), failed);
   return element;
 }
 

@@ -17,6 +17,7 @@ export const session = {
   secret: "",
   token: "",
   controlToken: "",
+  sandbox: null, // the one that is shown, as GET /_trinamo/sandboxes lists it
   ...JSON.parse(sessionStorage.getItem("trinamo") ?? "{}"),
 };
 
@@ -109,7 +110,11 @@ export async function control(method, name, parameters, query = "") {
   const headers = { "content-type": "application/json" };
   const body = method === "GET" ? undefined : JSON.stringify(parameters ?? {});
   if (session.controlToken) headers.authorization = `Bearer ${session.controlToken}`;
-  else if (session.secret) await sign(method, `/_trinamo/${name}`, query, headers, body ?? "");
+  else if (session.secret) {
+    // The keys of a sandbox get the views of that sandbox, and cannot leave it.
+    const isOfServer = method !== "GET" || /^(cluster|sandboxes)/.test(name);
+    await sign(method, `/_trinamo/${name}`, query, headers, body ?? "", "dynamodb", isOfServer ? session : keys());
+  }
   const [response, answer] = await send(method, `/_trinamo/${name}${query ? `?${query}` : ""}`, headers, body);
   if (!response.ok && name !== "health") throw new Refused(response.status, "", answer.error, answer);
   return answer;
@@ -117,16 +122,22 @@ export async function control(method, name, parameters, query = "") {
 
 // AWS Signature Version 4
 
-async function sign(method, path, query, headers, body, service = "dynamodb") {
+// Without --auth, the id of a sandbox serves as its key, as for any account.
+function keys() {
+  const { sandbox, secret } = session;
+  return sandbox && secret ? { account: sandbox.AccessKeyId, secret: sandbox.SecretAccessKey } : session;
+}
+
+async function sign(method, path, query, headers, body, service = "dynamodb", { account, secret, token } = keys()) {
   const stamp = new Date().toISOString().replace(/[-:]|\.\d+/g, "");
   const date = stamp.slice(0, 8);
   const scope = `${date}/${session.region}/${service}/aws4_request`;
   headers["x-amz-date"] = stamp;
-  if (session.token) headers["x-amz-security-token"] = session.token;
+  if (token) headers["x-amz-security-token"] = token;
   const signed = { host: location.host, ...headers };
   const names = Object.keys(signed).sort();
   let signature = UNSIGNED;
-  if (session.secret) {
+  if (secret) {
     const canonical = [
       method,
       path,
@@ -136,11 +147,11 @@ async function sign(method, path, query, headers, body, service = "dynamodb") {
       names.join(";"),
       await sha256(body),
     ].join("\n");
-    let key = text.encode(`AWS4${session.secret}`);
+    let key = text.encode(`AWS4${secret}`);
     for (const part of scope.split("/")) key = await hmac(key, part);
     signature = hex(await hmac(key, `AWS4-HMAC-SHA256\n${stamp}\n${scope}\n${await sha256(canonical)}`));
   }
-  headers.authorization = `AWS4-HMAC-SHA256 Credential=${session.account || "console"}/${scope}, SignedHeaders=${names.join(";")}, Signature=${signature}`;
+  headers.authorization = `AWS4-HMAC-SHA256 Credential=${account || "console"}/${scope}, SignedHeaders=${names.join(";")}, Signature=${signature}`;
 }
 
 async function hmac(key, message) {

@@ -5,7 +5,7 @@ import { advicePage } from "./advice.js";
 import { control, remember, session } from "./api.js";
 import { backupsPage } from "./backups.js";
 import { clusterPage } from "./cluster.js";
-import { boundInput, field, form, open, select } from "./dialogs.js";
+import { boundInput, field, form, notice, open, select } from "./dialogs.js";
 import { differencesPage, remoteLine } from "./remote.js";
 import { regionsPage } from "./regions.js";
 import { requestsPage } from "./requests.js";
@@ -15,6 +15,7 @@ import { usagePage } from "./usage.js";
 
 const REFRESH = 2000;
 const DEFAULT_ACCOUNT = "000000000000"; // of requests that name none
+const SANDBOX_PREFIX = "000735"; // of their accounts
 const PAGES = {
   tables: ["Tables", tablesPage],
   requests: ["Requests", requestsPage],
@@ -31,6 +32,7 @@ const top = document.getElementById("top");
 const main = document.getElementById("main");
 let page = "tables";
 let cluster = null; // until it is known
+let sandboxes = new Map(); // by id
 let problem = "";
 
 function drawTop() {
@@ -71,7 +73,7 @@ function nodeCount() {
 
 // -- the account and Region whose tables are shown
 
-const present = () => `${session.account || DEFAULT_ACCOUNT} ${session.region}`;
+const present = () => `${session.sandbox?.id ?? (session.account || DEFAULT_ACCOUNT)} ${session.region}`;
 
 // The number of tables in each account and Region that has any: "000000000000 us-east-1" -> 4
 function countTables() {
@@ -89,16 +91,18 @@ function namespaceChoice() {
   const isOneAccount = new Set(names.map((name) => name.split(" ")[0])).size === 1;
   const options = names.map((name) => {
     const tables = counts.has(name) ? ` (${counts.get(name)})` : "";
-    return [name, `${isOneAccount ? name.split(" ")[1] : name}${tables}`];
+    const [account, region] = name.split(" ");
+    if (sandboxes.has(account)) return [name, `sandbox ${sandboxes.get(account).name.slice(-40) || account} ${region}${tables}`];
+    return [name, `${isOneAccount ? region : name}${tables}`];
   });
   const title = "The account and Region whose tables are shown";
   const onchange = (event) => chooseNamespace(event.target.value);
-  return select({ key: names.join(), "aria-label": "Region", title, value: present(), onchange }, options);
+  return select({ key: options.join(), "aria-label": "Region", title, value: present(), onchange }, options);
 }
 
 function chooseNamespace(name) {
   const [account, region] = name.split(" ");
-  remember({ region, isChosen: true });
+  remember({ region, isChosen: true, sandbox: sandboxes.get(account) ?? null });
   if (!session.secret) remember({ account: account === DEFAULT_ACCOUNT ? "" : account });
   location.hash = `#/${page}`;
   show();
@@ -107,9 +111,20 @@ function chooseNamespace(name) {
 // Begins with the account and Region that have the most tables.
 function chooseFirstNamespace() {
   const counts = countTables();
-  const [most] = [...counts].sort(([, a], [, b]) => b - a);
+  const [most] = [...counts].filter(([name]) => !name.startsWith(SANDBOX_PREFIX)).sort(([, a], [, b]) => b - a);
   // The Regions of a global table have as many, and then the present one stays.
   if (most && most[1] > (counts.get(present()) ?? 0) && !session.isChosen) chooseNamespace(most[0]);
+}
+
+async function readSandboxes() {
+  const areThere = session.sandbox || cluster.tables?.some(({ account }) => account.startsWith(SANDBOX_PREFIX));
+  const mayNotList = (error) => (error.status === 403 ? { sandboxes: [] } : Promise.reject(error));
+  const listed = areThere ? (await control("GET", "sandboxes").catch(mayNotList)).sandboxes : [];
+  sandboxes = new Map(listed.map((each) => [each.id, each]));
+  if (session.sandbox && !sandboxes.has(session.sandbox.id)) {
+    notice("The sandbox has ended.");
+    chooseNamespace(`${DEFAULT_ACCOUNT} ${session.region}`);
+  }
 }
 
 // -- access
@@ -134,7 +149,7 @@ function enterKeys() {
     ),
   ];
   const use = () => {
-    remember(keys);
+    remember({ ...keys, sandbox: null });
     refresh();
     show();
   };
@@ -168,6 +183,7 @@ const refresh = poll(
   async () => {
     const isFirst = cluster === null;
     [cluster] = await Promise.all([control("GET", "cluster"), keepBodies()]);
+    await readSandboxes();
     problem = "";
     if (isFirst) chooseFirstNamespace();
     drawTop();

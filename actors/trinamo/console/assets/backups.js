@@ -65,7 +65,7 @@ class BackupsPage {
   }
 
   async #refresh() {
-    const account = /^\d{12}$/.test(session.account) ? session.account : "0".repeat(12);
+    const account = session.sandbox?.id ?? (/^\d{12}$/.test(session.account) ? session.account : "0".repeat(12));
     const query = `account=${account}&region=${encodeURIComponent(session.region)}`;
     const [known, cluster] = await Promise.all([control("GET", "backups", undefined, query), control("GET", "cluster")]);
     this.backups = known.backups.reverse();

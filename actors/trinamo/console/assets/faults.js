@@ -1,7 +1,7 @@
 // Faults: the list of those that are active, and the dialogs that inject one.
 
 import { h, render, table } from "./dom.js";
-import { control } from "./api.js";
+import { control, session } from "./api.js";
 import { boundInput, field, form, notice, open, select } from "./dialogs.js";
 import { VERBS } from "./verbs.js"; // made by the server: the label of each verb, and the member for its amount
 
@@ -41,7 +41,7 @@ export function throttle(name, done = () => {}) {
   ]);
   const start = async () => {
     const probability = share.value === "1" ? {} : { probability: Number(share.value) };
-    await control("POST", "faults", { verb: "throttle", table: name, ...probability });
+    await control("POST", "faults", { verb: "throttle", table: name, sandbox: session.sandbox?.id, ...probability });
     notice(`${name} is throttled until you end it on the page Cluster.`);
     done();
   };
@@ -96,7 +96,7 @@ export function newFault(tables, done) {
 const isOfRequests = (fault) => fault.verb !== "index_lag";
 
 function parametersOf({ verb, table, operation, probability, amount }) {
-  const parameters = { verb };
+  const parameters = { verb, sandbox: session.sandbox?.id };
   if (table) parameters.table = table;
   if (isOfRequests({ verb }) && operation) parameters.operation = operation;
   if (isOfRequests({ verb }) && probability) parameters.probability = Number(probability);

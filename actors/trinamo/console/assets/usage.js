@@ -18,8 +18,8 @@ let span = "5 minutes"; // stays when another table is opened
 
 // The parameters are in the order of their names, as a signature needs them. With keys, the server knows the account.
 function read(name) {
-  const account = /^\d{12}$/.test(session.account) ? session.account : DEFAULT_ACCOUNT;
-  const query = { ...(!session.secret && { account }), region: session.region, ...(name && { series: 1, table: name }) };
+  const account = session.sandbox?.id ?? (/^\d{12}$/.test(session.account) ? session.account : DEFAULT_ACCOUNT);
+  const query = { ...((!session.secret || session.sandbox) && { account }), region: session.region, ...(name && { series: 1, table: name }) };
   return control("GET", "usage", undefined, new URLSearchParams(query).toString());
 }
 
