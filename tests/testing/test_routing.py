@@ -366,9 +366,8 @@ def test_a_running_server_answers_the_tests_and_is_left_as_it_was(tmp_path):
     [
         (["-odynamodb_account=12"], "is a string of twelve digits, not '12'"),
         (["-odynamodb_endpoint=localhost:8000"], "takes a URL such as http://localhost:8000"),
-        (["-odynamodb_endpoint=http://127.0.0.1:9", "-n2"], "would reset each other's tables"),
     ],
-    ids=["account", "endpoint", "xdist"],
+    ids=["account", "endpoint"],
 )
 def test_a_wrong_setting_is_one_line(tmp_path, arguments, line):
     printed = pytest_run(tmp_path, *arguments)

@@ -48,6 +48,7 @@ nav:
       - Containers and CI: ci.md
       - Chaos: chaos.md
       - Permissions: permissions.md
+      - Sandboxes: sandboxes.md
       - Advice: advice.md
       - Findings, SARIF and baselines: findings.md
       - Usage and cost: usage.md

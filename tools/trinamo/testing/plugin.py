@@ -29,9 +29,11 @@ from trinamo.testing.pytest_hooks.settings import (
 
 if TYPE_CHECKING:
     from trinamo.client import Client
+    from trinamo.testing.pytest_hooks.advice import AdviceHooks
     from trinamo.testing.pytest_hooks.findings import Finder
     from trinamo.testing.pytest_hooks.remote import RemoteRun
     from trinamo.testing.pytest_hooks.run import Run
+    from trinamo.testing.pytest_hooks.sandbox_advice import SandboxAdviceHooks
     from trinamo.testing.senders import Calls
     from trinamo.testing.shared_cluster import BlockingCluster
     from trinamo.testing.threaded import ThreadCluster, ThreadFaults
@@ -116,7 +118,7 @@ def pytest_configure(config: pytest.Config) -> None:
 
 def _configure_finders(config: pytest.Config) -> None:
     finders: list[Finder] = []
-    advice = None
+    advice: AdviceHooks | SandboxAdviceHooks | None = None
     if _wants_chaos(config.option):
         from trinamo.testing.chaos.hooks import ChaosHooks
         from trinamo.testing.chaos.summary import Summary
@@ -126,14 +128,14 @@ def _configure_finders(config: pytest.Config) -> None:
         finders.append(summary := Summary())
         config.pluginmanager.register(summary, "trinamo-chaos-summary")
     if getattr(config.option, "dynamodb_advice", False):
-        from trinamo.testing.pytest_hooks.advice import AdviceHooks
+        from trinamo.testing.pytest_hooks import advice as in_process
+        from trinamo.testing.pytest_hooks import sandbox_advice
 
-        if read_settings(config).endpoint is not None:
-            raise pytest.UsageError(
-                "--dynamodb-advice cannot watch dynamodb_endpoint: use `trinamo advise` there"
-            )
-        advice = AdviceHooks(calls_of(config))
-        _run_of(config).shared.on_start.append(advice.watch)
+        if read_settings(config).endpoint is None:
+            advice = watching = in_process.AdviceHooks(calls_of(config))
+            _run_of(config).shared.on_start.append(watching.watch)
+        else:
+            advice = sandbox_advice.SandboxAdviceHooks(_run_of(config).shared)
         config.pluginmanager.register(advice, "trinamo-advice")
         finders.append(advice)
     for name in ("sarif", "baseline", "update-baseline"):

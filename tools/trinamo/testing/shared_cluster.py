@@ -59,6 +59,11 @@ class SharedCluster:
         """Returns the fields of `Config` that name another endpoint."""
         self.project_root: Path | None = Path.cwd()
         """Where to look for the Region that the application falls back to."""
+        self.uses_sandbox = False
+        """Whether tests have a sandbox of the server at `endpoint`, and not all of it."""
+        self.on_report: Callable[[dict[str, Any]], None] | None = None
+        """Gets the sandbox's report on each test, with the findings of the server's adviser."""
+        self._sandbox_variables: dict[str, str] = {}
         self._lock = threading.RLock()
         self._resources = ExitStack()
         self._socket: socket.socket | None = None
@@ -140,7 +145,9 @@ class SharedCluster:
     def named_in_environment(self) -> Iterator[None]:
         """Set the variables of the endpoint, and those for credentials and a Region that are missing."""
         missing = environment.missing_credentials(self.key) | self.missing_region({})
-        with environment.changed(missing | environment.endpoint_variables(self.url)):
+        with environment.changed(
+            missing | environment.endpoint_variables(self.url) | self._sandbox_variables
+        ):
             yield
 
     def missing_region(self, defaults: Mapping[str, str | None]) -> dict[str, str]:
@@ -177,7 +184,8 @@ class SharedCluster:
                 self._blocks += 1
                 self._faults_ended = False
             try:
-                yield cluster
+                with environment.changed(self._sandbox_variables):  # the sandbox may be new
+                    yield cluster
             finally:
                 with self._lock:
                     self._blocks -= 1
@@ -219,7 +227,8 @@ class SharedCluster:
             cluster = self._prepared(options, reset=True)
             self._baselines.append(baseline)
         try:
-            yield cluster
+            with environment.changed(self._sandbox_variables):
+                yield cluster
         finally:
             with self._lock:
                 self._baselines.remove(baseline)
@@ -293,7 +302,12 @@ class SharedCluster:
             from trinamo.testing.running import ControlRefused, RunningCluster
 
             try:
-                cluster = self._running.enter_context(RunningCluster(self.url, account, environment.region()))
+                if self.uses_sandbox:
+                    cluster = self._open_sandbox()
+                else:
+                    cluster = self._running.enter_context(
+                        RunningCluster(self.url, account, environment.region())
+                    )
             except (ConnectionError, ControlRefused) as error:
                 raise WrongOptions(f"dynamodb_endpoint: {error}") from None
             if regions and cluster.regions()["shared"]:
@@ -318,6 +332,17 @@ class SharedCluster:
             self._called_on_start = 0
             self.call_on_start()
         self._cluster, self._kind = cluster, kind
+        return cluster
+
+    def _open_sandbox(self) -> "RunningCluster":
+        """Clients and subprocesses get its keys. With their own they would reach the server's tables."""
+        from trinamo.testing.sandboxed import SandboxedCluster
+
+        cluster = self._running.enter_context(
+            SandboxedCluster(self.url, environment.region(), self.on_report)
+        )
+        key, secret = self.router.account, self.router.secret = cluster.keys.key, cluster.keys.secret
+        self._sandbox_variables = {"AWS_ACCESS_KEY_ID": key, "AWS_SECRET_ACCESS_KEY": secret}
         return cluster
 
     def call_on_start(self) -> None:

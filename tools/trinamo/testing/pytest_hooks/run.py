@@ -86,16 +86,13 @@ class Run:
     def pytest_configure(self, config: pytest.Config) -> None:
         given = config.getoption("--dynamodb-seed", default=None)
         self.shared.seed = random.SystemRandom().getrandbits(32) if given is None else given
+        # Workers of pytest-xdist would otherwise reset each other's tables at `dynamodb_endpoint`.
+        self.shared.uses_sandbox |= getattr(config, "workerinput", {}).get("workercount", 1) > 1
         self.shared.update_guard()
 
     @pytest.hookimpl(optionalhook=True)
-    def pytest_xdist_setupnodes(self, specs: list[object]) -> None:
+    def pytest_xdist_setupnodes(self) -> None:
         """Remove the guard's variables while workers may start. They would take this process's port for the project's."""
-        if self._settings.endpoint is not None and len(specs) > 1:
-            raise pytest.UsageError(
-                "workers of pytest-xdist would reset each other's tables at dynamodb_endpoint:"
-                " run without -n, or with -o dynamodb_endpoint="
-            )
         self.shared.guard(variables=False)
 
     @pytest.hookimpl(tryfirst=True)

@@ -54,6 +54,7 @@ class SdkRouter:
         """The endpoints whose requests are never routed."""
         self.account: str | None = None
         """The access key with which routed requests are signed, in place of their own, unless that is an issued key."""
+        self.secret = environment.KEY
         self._cluster = cluster
         self._in_process = in_process
         self._configured = {value.rstrip("/") for value in os.environ.values() if value.startswith("http")}
@@ -137,7 +138,7 @@ class SdkRouter:
 
         cluster = self._started(client.meta.endpoint_url.rstrip("/"))
         request["url"] = f"{self.url}/"
-        transports.supply_credentials(client, request["context"], self.account)
+        transports.supply_credentials(client, request["context"], self.account, self.secret)
         if client.meta.config.proxies and client.meta.endpoint_url == self.url:
             return client  # the test has put a proxy before the cluster
         if cluster is not None and not transports.is_async(client) and not transports.is_replaced(client):

@@ -36,7 +36,7 @@ def is_replaced(client: Any) -> bool:
     return not module.startswith(("botocore.", "aiobotocore."))
 
 
-def supply_credentials(client: Any, context: dict[str, Any], key: str | None) -> None:
+def supply_credentials(client: Any, context: dict[str, Any], key: str | None, secret: str) -> None:
     """Have a request signed with `key`, or with any key if the client has found none. An issued key stays, with its policy."""
     own = client._request_signer._credentials
     if own is not None and (key is None or _is_issued(own)):
@@ -46,7 +46,7 @@ def supply_credentials(client: Any, context: dict[str, Any], key: str | None) ->
         from aiobotocore.credentials import AioCredentials
 
         kind = AioCredentials
-    context.setdefault("signing", {})["request_credentials"] = kind(key or KEY, KEY)
+    context.setdefault("signing", {})["request_credentials"] = kind(key or KEY, secret)
 
 
 def _is_issued(credentials: Any) -> bool:

@@ -1,0 +1,100 @@
+"""A sandbox of a running server, with the methods of `RunningCluster`: `dynamodb_endpoint` with pytest-xdist or advice.
+
+Each process has one sandbox and resets it between tests, since clients that are made at import keep their keys.
+"""
+
+import os
+from collections.abc import Callable
+from typing import Any, Final, Self
+
+from trinamo.faults.verbs import VERBS, Kind
+from trinamo.model.requests.signing import Credentials
+from trinamo.testing.control_methods import Tree
+from trinamo.testing.running import ControlRefused, RunningCluster
+
+_OF_ONE_ACCOUNT: Final = ("POST snapshot", "POST credentials", "GET usage", "GET regions", "GET permissions")
+_OF_THE_SERVER: Final = ("acting", "clock", "nodes", "policy", "split")
+_NAME_SIZE_MAX: Final = 200
+_TTL_S: Final = 3_600  # a process may run many tests that do not use DynamoDB
+
+
+class SandboxedCluster(RunningCluster):
+    """`on_report` gets the report of each test. Without it, the server's adviser does not examine the sandbox."""
+
+    def __init__(self, url: str, region: str, on_report: Callable[[Tree], None] | None) -> None:
+        super().__init__(url, None, region)
+        self._on_report = on_report
+        self._operator = self._credentials
+        self._snapshots: set[str] = set()
+
+    def __enter__(self) -> Self:
+        body = {"name": _test(), "ttl": _TTL_S, "advice": self._on_report is not None, "region": self._region}
+        made = self._as_operator("POST", "sandboxes", body)
+        self._id = self._account = made["id"]
+        self.keys = self._credentials = Credentials(made["AccessKeyId"], made["SecretAccessKey"])
+        self.caller = {"credentials": self.keys, "region": self._region}
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        self._remove_snapshots()
+        self._report(self._as_operator("DELETE", f"sandboxes/{self._id}", {}))
+
+    def reset(self, snapshot: str | None = None) -> None:
+        """Return to a snapshot, or to the server's initial tables. Remove the faults of the sandbox."""
+        self._report(self._as_operator("POST", f"sandboxes/{self._id}/reset", {"name": _test()}))
+        if snapshot is None:
+            self._remove_snapshots()
+        else:
+            self.restore(snapshot)
+
+    def snapshot(self) -> str:
+        """Take a snapshot of the sandbox's tables. Return its id, for `restore`."""
+        self._snapshots.add(id_ := super().snapshot())
+        return id_
+
+    def _remove_snapshots(self) -> None:
+        while self._snapshots:
+            self.remove_snapshot(self._snapshots.pop())
+
+    def _report(self, report: Tree) -> None:
+        if self._on_report is not None:
+            self._on_report(report)
+
+    def _as_operator(self, method: str, name: str, body: Tree) -> Tree:
+        return self._client().request(method, name, body, self._token, self._operator, self._region)
+
+    def _control_request(self, method: str, name: str, body: Tree) -> Tree:
+        """Keep a request within the sandbox, or reject it."""
+        send, route = super()._control_request, f"{method} {name}"
+        if name.partition("/")[0] in _OF_THE_SERVER or (
+            route == "POST faults" and not _selects_requests(body)
+        ):
+            raise ControlRefused(
+                f"{body.get('verb', route)} would affect the whole server, and with pytest-xdist or --dynamodb-advice"
+                " a test has only a sandbox of dynamodb_endpoint: add -o dynamodb_endpoint="
+            )
+        match route:
+            case "POST faults":
+                return send(method, name, body | {"sandbox": self._id})
+            case "GET faults":
+                return {"faults": self._own(send(method, name, body)["faults"])}
+            case "DELETE faults":
+                own = self._own(send("GET", name, {})["faults"])
+                return {"removed": [send(method, f"faults/{each['id']}", {})["removed"][0] for each in own]}
+            case "GET cluster":
+                shown = send(method, name, body)
+                return shown | {"tables": self._own(shown["tables"])}
+        return send(method, name, body | {"account": self._id} if route in _OF_ONE_ACCOUNT else body)
+
+    def _own(self, listed: list[Tree]) -> list[Tree]:
+        return [each for each in listed if each.get("account") == self._id]
+
+
+def _selects_requests(fault: dict[str, Any]) -> bool:
+    verb = VERBS.get(fault.get("verb", ""))
+    return verb is None or verb.kind in (Kind.REQUEST, Kind.INDEX)  # the server explains an unknown verb
+
+
+def _test() -> str:
+    """Return the id of the test that runs, without its phase."""
+    return os.environ.get("PYTEST_CURRENT_TEST", "").rpartition(" (")[0][:_NAME_SIZE_MAX]
