@@ -26,7 +26,6 @@ from trinamo.cluster import (
 )
 from trinamo.cluster.records import Topology
 from trinamo.cluster.spares import Spares
-from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.clustered import ClusterDatabase
 from trinamo.gateway.database import Database
 from trinamo.gateway.fast_path import FastPath
@@ -37,6 +36,7 @@ from trinamo.gateway.other_regions import other_region_error
 from trinamo.lsm import GroupCommit, Store
 from trinamo.node.lag_faults import NO_LAGS, LagFaults
 from trinamo.node.network_faults import NodeClock
+from trinamo.node.settings import NodeSettings
 from trinamo.partition import Host, Replica
 from trinamo.partition.messages.replication import Replicate, Replicated
 from trinamo.partition.replica.bounds import Bounds
@@ -65,30 +65,9 @@ _log = Logger("trinamo.node")
 
 
 @attrs.frozen(kw_only=True)
-class NodeConfig:
-    """The settings that all nodes of a cluster share."""
+class NodeConfig(NodeSettings):
+    """The settings of a node, and what it uses outside the cluster."""
 
-    partitions: int = 1
-    spread_leaders: bool = False
-    settled: bool = True
-    throttling: bool = False
-    partition_limit: int = 1_000  # DynamoDB: the write units of a partition in a second
-    shared: bool = False
-    shared_account: str = DEFAULT_ACCOUNT
-    one_account: bool = False
-    isolated: bool = False
-    """Whether accounts are refused the tables of others (`trinamo.gateway.isolation`)."""
-    shard_s: float = 4 * 3600.0  # DynamoDB: a shard is open for about 4 hours
-    feed_bytes_max: int = 256 << 20
-    """The limit for the change feeds of all replicas of one node."""
-    history_bytes_max: int = 256 << 20
-    """The same for their histories, from which tables are restored."""
-    split_bytes: int = 10 << 30  # DynamoDB: a partition has up to 10 GB
-    split_heat: int = 0  # no partition is split by heat
-    replace_after_s: float = 300.0
-    """The replicas of a node that is silent for so long are rebuilt on other nodes."""
-    keeps_spares: bool = False
-    """Whether a reset keeps partitions for new tables (docs/design/spares.md). Never with a data directory."""
     bounds: Bounds = Bounds()
     sink: Callable[[Clock], Sink] = lambda _: NoSink()
     """Creates the client for Kinesis data streams of a node with this clock."""

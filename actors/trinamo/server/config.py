@@ -6,16 +6,14 @@ one line with the names of the flags.
 
 import re
 from pathlib import Path
-from typing import Any, Final, Literal
+from typing import TYPE_CHECKING, Any, Final, Literal
 
 import attrs
 
 from trinamo.base import NodeId
-from trinamo.gateway.http.sigv4 import Credentials
 from trinamo.gateway.memory_budget import COPIES, DEFAULT_SIZE
 from trinamo.model.requests.limits import PARTITION_WRITE_UNITS, REQUEST_SIZE_MAX
-from trinamo.node.kinesis import sink_of
-from trinamo.node.node import NodeConfig
+from trinamo.node.settings import NodeSettings
 from trinamo.ring import REPLICATION_FACTOR
 from trinamo.s3.choice import StoreChoice, open_store
 from trinamo.server.remote import Remote
@@ -23,6 +21,10 @@ from trinamo.server.triggers.triggers import TriggerSpec
 from trinamo.triggers.members import SCHEMES
 from trinamo.usage.prices import PRICES, Prices
 from trinamo.world import Durability
+
+if TYPE_CHECKING:
+    from trinamo.gateway.http.sigv4 import Credentials
+    from trinamo.node.node import NodeConfig
 
 Transport = Literal["memory", "tcp"]
 Mode = Literal["settled", "realistic"]
@@ -36,7 +38,7 @@ PARTITIONS_MAX: Final = 1_000
 
 MEMORY_MIN: Final = COPIES * REQUEST_SIZE_MAX
 
-_NODE: Final = NodeConfig()
+_NODE: Final = NodeSettings()
 """It has the defaults of the settings that nodes use."""
 
 # The regions that a signature may name (`trinamo.gateway.http.protocol`).
@@ -91,7 +93,7 @@ class Config:
     region: str = "us-east-1"
     """The region of requests without one."""
     seed: int | None = None
-    auth: Credentials | None = attrs.field(default=None, repr=False)
+    auth: "Credentials | None" = attrs.field(default=None, repr=False)
     """The access keys that may sign requests. Without them signatures are not checked."""
     cors: tuple[str, ...] = ()
     """The origins whose web pages may use the server, besides those of this machine."""
@@ -181,11 +183,14 @@ class Config:
         if not _REGION.fullmatch(self.region):
             raise ValueError(f"{self.region!r} is not the name of a region")
 
-    def node_config(self, *, alone: bool = False, **more: Any) -> NodeConfig:
+    def node_config(self, *, alone: bool = False, **more: Any) -> "NodeConfig":
         """Return the settings of each node. A field with the same name in both classes is passed on as it is.
 
         `alone` is for `trinamo node`, whose one node has the limit for history to itself. `more` are further fields.
         """
+        from trinamo.node.kinesis import sink_of
+        from trinamo.node.node import NodeConfig
+
         same = attrs.fields_dict(NodeConfig).keys() & attrs.fields_dict(Config).keys()
         is_one_process = not (self.processes or alone)
         return NodeConfig(
