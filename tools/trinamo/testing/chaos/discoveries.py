@@ -10,6 +10,7 @@ from trinamo.testing.stacks import Line
 
 RACE: Final = "race"
 SWALLOWED_ERROR: Final = "swallowed_error"
+EXPIRED_ITEM: Final = "expired_item"
 
 EXPLANATIONS: Final = {
     RACE: Explanation(
@@ -17,6 +18,11 @@ EXPLANATIONS: Final = {
         "DynamoDB does not lock what a caller has read, so another caller can change it before the write.",
         "Give the write a ConditionExpression on what was read, or compute the value in an UpdateExpression."
         " If the decision depends on several items, keep a count or a marker item, and write it in the same transaction.",
+    ),
+    EXPIRED_ITEM: Explanation(
+        "a read returns an item whose TTL has passed",
+        "DynamoDB deletes expired items in the background, and may return them for days.",
+        "If the item must not be used after its TTL, compare that attribute with the current time.",
     ),
     SWALLOWED_ERROR: Explanation(
         "a request still fails after the SDK's retries",

@@ -18,7 +18,7 @@ import trio
 
 from trinamo.access.accesses import Action
 from trinamo.server.layers.chaos.behaviours import Behaviour
-from trinamo.testing.chaos import failures, pages, races, stale_data
+from trinamo.testing.chaos import batches, expiry, failures, pages, races, stale_data
 from trinamo.testing.chaos.callers import Abandoned
 from trinamo.testing.chaos.discoveries import RACE, Discovery
 from trinamo.testing.chaos.invocations import Invocation
@@ -158,7 +158,14 @@ class Examination:
         proven, sites = self._stage.proven, {sent.site for sent in call.usual.sent}
         self.sites |= sites
         self.discoveries += [(shape, found) for (_, site), found in proven.items() if site in sites]
-        for each in (pages.examine, stale_data.examine, failures.examine, self._race):
+        for each in (
+            pages.examine,
+            batches.examine,
+            expiry.examine,
+            stale_data.examine,
+            failures.examine,
+            self._race,
+        ):
             with suppress(Abandoned):
                 for found in each(call):
                     self.discoveries.append((shape, found))

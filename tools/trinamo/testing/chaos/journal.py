@@ -96,6 +96,18 @@ class Journal:
                 with suppress(ApiError):  # a projection without the key
                     yield ItemId(table, id_of(self._schemas[table], item))
 
+    async def schema_of(self, table: TableAddress) -> TableSchema:
+        if table not in self._schemas:
+            self._schemas[table] = TableSchema.of((await self._ask("DescribeTable", table))["Table"])
+        return self._schemas[table]
+
+    async def expiry_of(self, table: TableAddress) -> str | None:
+        """Return the TTL attribute of a table."""
+        name: str | None = (await self._ask("DescribeTimeToLive", table))["TimeToLiveDescription"].get(
+            "AttributeName"
+        )
+        return name
+
     def _since(self, position: int) -> dict[ItemId, Row]:
         return {id_: row for entry in reversed(self.entries[position:]) for id_, row in entry.before.items()}
 
@@ -104,9 +116,7 @@ class Journal:
         rows: dict[ItemId, Row] = {}
         for part in parts:
             table = table_of(part)
-            if table not in self._schemas:
-                self._schemas[table] = TableSchema.of((await self._ask("DescribeTable", table))["Table"])
-            schema = self._schemas[table]
+            schema = await self.schema_of(table)
             if part.statement is None:
                 found = [await self._read(table, key_of(schema, part.attributes))]
             else:

@@ -7,6 +7,7 @@ instances of the project. Objects of libraries, such as clients and connections,
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
+from itertools import zip_longest
 from operator import is_
 from types import CellType, FunctionType, MemberDescriptorType, MethodType, ModuleType, SimpleNamespace
 from typing import Any, Final
@@ -42,6 +43,11 @@ class Snapshot:
     def again(self) -> "Snapshot":
         """Return a snapshot of the same objects as they are now."""
         return Snapshot(each for each, _ in self._saved)
+
+    def changes(self) -> int:
+        """Count the elements and attributes that have changed since the snapshot."""
+        pairs = (zip_longest(_contents(each), contents, fillvalue=_EMPTY) for each, contents in self._saved)
+        return sum(present is not saved for pair in pairs for present, saved in pair)
 
     def restore(self) -> None:
         for each, contents in self._saved:

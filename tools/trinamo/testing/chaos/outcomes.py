@@ -44,6 +44,8 @@ class Ending(NamedTuple):
     error: BaseException | None
     status: int | None
     is_empty: bool
+    attributes: int = 0
+    """Counts the attributes of the result that are set, also private ones, which `facts` leaves out."""
 
     @property
     def failed(self) -> bool:
@@ -64,6 +66,7 @@ def ending_of(value: Any, *, raised: bool) -> Ending:
         value if raised else None,
         _status_of(plain),
         not plain,
+        sum(each is not None for each in getattr(value, "__dict__", {}).values()),
     )
 
 

@@ -1,25 +1,253 @@
-"""Gives a call its results in several pages, and lets its batches succeed only in part."""
+"""Finds code that drops a cursor, or continues at it wrongly. One item in the test is enough.
 
-from collections.abc import Iterator
+Each verdict compares two repeats that differ in one thing, so the code may have any form:
+
+1. A cursor is *ignored* if no request continues at it, and the call does the same without it. Code that returns the cursor,
+   keeps it, or raises an error because of it does something else.
+2. That is a bug if the read has a filter, which can leave a page empty. Without a filter it is a bug only if the call uses more
+   than the first `LIMIT_MAX` items. So the first item, the top ten and an existence check are correct.
+3. A loop over pages is wrong if the same items in other pages give another outcome.
+"""
+
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from functools import partial
+from itertools import pairwise
+from typing import Final
 
-from trinamo.server.layers.chaos.behaviours import BATCHES, PAGES
+import attrs
+
+from trinamo.access.accesses import Action, table_of
+from trinamo.access.operations import Trait, row_of
+from trinamo.access.pages import (
+    changed_member,
+    fixed_attributes,
+    has_cursor,
+    has_filter,
+    reads_one_item,
+    start_of,
+)
+from trinamo.model.requests.errors import ApiError
+from trinamo.server.layers.chaos.behaviours import LIMIT_MAX, Behaviour
+from trinamo.server.layers.chaos.engine import Tree
+from trinamo.testing.chaos.callers import Abandoned
 from trinamo.testing.chaos.discoveries import Discovery
-from trinamo.testing.chaos.excuses import is_excused
+from trinamo.testing.chaos.fillers import Likeness, filler
+from trinamo.testing.chaos.page_layers import LastCursor, Script, cursor_of, items_in, pages_at
+from trinamo.testing.chaos.probes import alike, crash_of, differ
 from trinamo.testing.chaos.repeats import Repeat, Repeater, Scenario
+from trinamo.testing.chaos.trial import Sent
+
+LOOP_LIMIT_MIN: Final = 10  # a loop with a smaller Limit may stop early, because it has enough items
+
+_KINDS: Final = (Behaviour.SHORT_PAGES, Behaviour.EMPTY_PAGES)
 
 
 def examine(call: Repeater) -> Iterator[Discovery]:
-    for plan, _ in call.plans(PAGES | BATCHES):
-        if plan in call.usual.trial.candidates:
-            found = call.verdict(partial(_judge, call), Scenario(plan), Scenario())
-            yield from [found] if found else []
+    allowed = {kind: [sent.place for sent in call.places(kind)] for kind in _KINDS}
+    requests = call.usual.sent
+    cursors = list(
+        filter(None, map(cursor_of, requests))
+    )  # a later page belongs to the read that it continues
+    for place in dict.fromkeys(place for places in allowed.values() for place in places):
+        reads = [sent for sent in requests if sent.place == place and _may_have_pages(call, sent)]
+        reads = [sent for sent in reads if start_of(sent.call.parameters) not in cursors]
+        # Who accepts short pages says that the result is small.
+        if not reads or any(Behaviour.SHORT_PAGES in line.accepted for line in place.lines):
+            continue
+        first = next((sent for sent in reads if items_in(sent.response)), reads[0])
+        with suppress(Abandoned):
+            if found := _Read(call, first, {kind for kind in _KINDS if place in allowed[kind]}).examine():
+                yield found
 
 
-def _judge(call: Repeater, cut: Repeat, usual: Repeat) -> Discovery | None:
-    if not cut.trial.disturbances or call.same(cut, usual):
+def _may_have_pages(call: Repeater, sent: Sent) -> bool:
+    response = sent.response
+    if Trait.PAGED not in row_of(sent.call.operation).traits or not response:
+        return False
+    part = sent.accesses[0]
+    if part.action is not Action.SELECT or not (response.get("ScannedCount") or response.get("Items")):
+        return False
+    return not reads_one_item(part, call.stage.wait(call.stage.journal.schema_of, table_of(part)))
+
+
+class _Read:
+    """The examination of one Query, Scan or SELECT, which has read at least one item."""
+
+    def __init__(self, call: Repeater, sent: Sent, kinds: set[str]) -> None:
+        self._call = call
+        self._sent = sent
+        self._kinds = kinds
+        self._items = items_in(sent.response)
+        self._limit = sent.call.parameters.get("Limit")
+        self._with_cursor = Scenario(layer=LastCursor(call.stage, sent.place))
+        self._model: Tree = {}
+
+    def examine(self) -> Discovery | None:
+        """Raises `Abandoned`."""
+        cut = self._call.repeat(self._with_cursor)
+        pages = pages_at(self._sent.place, cut.sent)
+        self._model = next((each.response for each in pages if has_cursor(each.response)), {})
+        if not self._model:
+            return None
+        starts = [start_of(each.call.parameters) for each in pages]
+        is_followed = any(cursor_of(each) in starts for each in pages if cursor_of(each))
+        if self._shows(Behaviour.SHORT_PAGES) and (found := self._wrong_request()):
+            return found
+        may_be_empty = has_filter(self._sent.call.parameters) and self._shows(Behaviour.EMPTY_PAGES)
+        if may_be_empty and (found := self._stop_at_empty_page()):
+            return found
+        if not self._items or not self._shows(Behaviour.SHORT_PAGES):
+            return None
+        if is_followed:
+            return self._wrong_loop() if (self._limit or LOOP_LIMIT_MIN) >= LOOP_LIMIT_MIN else None
+        return self._unread_page() if (self._limit or LIMIT_MAX + 1) > LIMIT_MAX else None
+
+    def _shows(self, kind: str) -> bool:
+        self._call.stage.shown |= {str(kind)} & self._kinds
+        return kind in self._kinds
+
+    # -- the request for the next page ------------------------------------------------------------------------
+
+    def _wrong_request(self) -> Discovery | None:
+        call = self._call
+        if found := call.verdict(self._judge_requests, self._with_cursor):
+            return found
+        if crash := crash_of(call, self._with_cursor):
+            return self._found(
+                Behaviour.SHORT_PAGES, self._with_cursor, f"the page had a cursor, and the call {crash}"
+            )
         return None
-    first = cut.trial.disturbances[0]
-    if first.sent is None or is_excused(first, cut.trial, usual.trial, cut.ending.error):
+
+    def _judge_requests(self, cut: Repeat) -> Discovery | None:
+        pages, usual = (pages_at(self._sent.place, each.sent) for each in (cut, self._call.usual))
+        for earlier, later in pairwise(pages):
+            before, after = earlier.call.parameters, later.call.parameters
+            if isinstance(later.answer, ApiError) and later.answer.status == 400 and start_of(after):
+                text = f"the request with that cursor was rejected: {later.answer.message}"
+            elif not cursor_of(earlier):
+                continue
+            elif start_of(after) == cursor_of(earlier) and (member := changed_member(before, after)):
+                text = f"the request for the next page had another {member}"
+            elif (
+                after == before and len(pages) > len(usual) and not cut.sent[cut.sent.index(later) - 1].wrote
+            ):
+                text = "the next request asked for the same page again"
+            else:
+                continue
+            return self._call.discovery(Behaviour.SHORT_PAGES, cut, later, f"a page had a cursor, and {text}")
         return None
-    return call.discovery(first.plan.behaviour, cut, first.sent, first.text)
+
+    # -- cursors that are ignored -----------------------------------------------------------------------------
+
+    def _stop_at_empty_page(self) -> Discovery | None:
+        script = self._script([], [], self._items)
+        scenario = Scenario(layer=script)
+        if not self._ignores_cursor(script):
+            crash = (
+                crash_of(self._call, scenario)
+                if script.served(self._call.repeat(scenario).sent) == 1
+                else None
+            )
+            text = f"a page had no items and a cursor, and the call {crash}"
+            return self._found(Behaviour.EMPTY_PAGES, scenario, text) if crash else None
+        why = f"Limit={self._limit} counts items before the filter, so " if self._limit else ""
+        text = (
+            f"{why}a page had no items and a cursor; the call did not read on, and did not pass the cursor on"
+        )
+        # One value of a GSI's key often stands for one item, and then it never has 1 MB.
+        is_lookup = self._sent.call.operation == "Query" and self._sent.accesses[0].index and not self._limit
+        is_certain = not is_lookup or bool(self._items and self._unread_page())
+        return self._found(Behaviour.EMPTY_PAGES, scenario, text, confirmed=is_certain)
+
+    def _unread_page(self) -> Discovery | None:
+        call = self._call
+        without = Scenario(layer=LastCursor(call.stage, self._sent.place, tells=False))
+        without = without if has_cursor(self._sent.response) else Scenario()
+        if self._drains() or not alike(call, self._with_cursor, without) or not self._uses_later_items():
+            return None
+        text = "the page had a cursor; the call did not read on, and did not pass the cursor on"
+        return self._found(Behaviour.SHORT_PAGES, self._with_cursor, text, shows_outcomes=False)
+
+    def _drains(self) -> bool:
+        """Whether the call changes the items that it has read, and then reads from the start again."""
+        later = self._call.usual.sent[self._call.usual.sent.index(self._sent) + 1 :]
+        again = [at for at, each in enumerate(later) if each.call.parameters == self._sent.call.parameters]
+        return bool(again) and any(each.wrote for each in later[: again[0]])
+
+    def _uses_later_items(self) -> bool:
+        """Whether the call loses something if the first page has only fillers. The last filler is the largest."""
+        call, is_unclear = self._call, False
+        for likeness in Likeness:
+            *first, last = self._fillers(LIMIT_MAX + 1, likeness)
+            rest = [*self._items, last]
+            split, whole = (Scenario(layer=self._script(*each)) for each in ([first, rest], [first + rest]))
+            try:
+                one, other = call.repeat(split), call.repeat(whole)
+            except Abandoned:  # it sends too many requests
+                is_unclear = True
+                break
+            is_unclear |= one.ending.failed and other.ending.failed
+            if len(one.sent) > len(other.sent):  # it reads on until it has found what it needs
+                return False
+            if _work(one) < _work(other) or one.kept < other.kept or differ(call, split, whole):
+                return True
+        if not is_unclear:
+            return False
+        # Its requests fail for items that do not exist. So it is enough that it sends them.
+        longer = self._script([*self._items, *self._fillers(1, Likeness.OTHER_KEY)])
+        return _work(call.repeat(Scenario(layer=longer))) > _work(call.usual)
+
+    def _ignores_cursor(self, script: Script) -> bool:
+        scenario = Scenario(layer=script)
+        served = script.served(self._call.repeat(scenario).sent)
+        if served is None or served == len(script.pages):
+            return False
+        return alike(self._call, scenario, Scenario(layer=script.cut(served)))
+
+    # -- loops ------------------------------------------------------------------------------------------------
+
+    def _wrong_loop(self) -> Discovery | None:
+        """Both scripts have three pages, so that code may count them."""
+        call = self._call
+        for likeness in Likeness.OTHER_KEY, Likeness.COPY:
+            items = [*self._fillers(3, likeness), self._items[-1]]
+            scripts = (
+                self._script(items[:2], items[2:3], items[3:]),
+                self._script(items[:1], items[1:2], items[2:]),
+            )
+            early, late = (Scenario(layer=each) for each in scripts)
+            if call.repeat(early).ending.failed or call.repeat(late).ending.failed:
+                continue
+            served = [each.served(call.repeat(Scenario(layer=each)).sent) for each in scripts]
+            if None in served or not differ(call, early, late):
+                return None
+            if served == [3, 3]:
+                text = "the same items in three pages of other sizes gave another outcome, so a page is lost"
+            elif served[0] == served[1] and all(map(self._ignores_cursor, scripts)):
+                text = f"the call read {served[0]} of 3 pages, and did not pass the cursor on"
+            else:
+                return None
+            return self._found(Behaviour.SHORT_PAGES, late, text, shows_outcomes=False)
+        return None
+
+    def _script(self, *pages: Sequence[Tree]) -> Script:
+        return Script(self._call.stage, self._call.usual.sent.index(self._sent), self._model, pages)
+
+    def _fillers(self, count: int, likeness: Likeness) -> list[Tree]:
+        key, fixed = self._model.get("LastEvaluatedKey", ()), fixed_attributes(self._sent.accesses[0])
+        make = partial(filler, self._items[-1], likeness=likeness, key=key, fixed=fixed)
+        return [make(number) for number in range(1, count + 1)]
+
+    def _found(
+        self, kind: str, scenario: Scenario, text: str, *, confirmed: bool = True, shows_outcomes: bool = True
+    ) -> Discovery:
+        """Outcomes with fillers would only puzzle the reader."""
+        found = self._call.discovery(kind, self._call.repeat(scenario), self._sent, text, confirmed=confirmed)
+        is_telling = shows_outcomes and found.expected != found.actual
+        return found if is_telling else attrs.evolve(found, expected=(), actual=())
+
+
+def _work(repeat: Repeat) -> int:
+    """Count the items and ranges that a repeat has asked for or written."""
+    return sum(len(sent.accesses) for sent in repeat.sent)

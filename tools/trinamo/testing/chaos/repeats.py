@@ -62,6 +62,8 @@ class Repeat:
     trial: Trial
     endings: tuple[Ending, ...]
     changes: dict[ItemId, tuple[Row, Row]]
+    kept: int = 0
+    """Counts the changes of Python objects, such as a cursor in an attribute. Only a scenario with a layer and the usual one have it."""
 
     @property
     def sent(self) -> list[Sent]:
@@ -113,6 +115,12 @@ class Stage:
         self.repeats = 0
         self.shown: set[str] = set()
         self.number = 0
+
+    @property
+    def sent(self) -> list[Sent]:
+        """The requests of the repeat in progress."""
+        assert self.trial is not None
+        return self.trial.sent
 
     def answer(self, cluster: Cluster, handle: Handle, request: ApiRequest) -> Awaitable[bytes | ApiError]:
         """Answer a request during a repeat."""
@@ -231,6 +239,7 @@ class Repeater:
             start = len(journal.entries)
             try:
                 endings = _run_callers(callers, scenario.pause_at)
+                kept = self.invocation.objects.changes() if scenario.layer or not any(scenario) else 0
             finally:
                 changes = stage.wait(journal.undo, start)
         finally:
@@ -242,7 +251,7 @@ class Repeater:
         if stage.is_spoiled or journal.epoch != epoch:
             raise Abandoned("concurrent" if stage.is_spoiled else "tables")
         stage.shown |= {str(each.plan.behaviour) for each in trial.disturbances}
-        return Repeat(trial, endings, changes)
+        return Repeat(trial, endings, changes, kept)
 
     def _earlier_writes(self) -> Iterator[Write]:
         """Yield the latest writes before the call, at times that count from its start."""

@@ -1,0 +1,65 @@
+"""Makes up items like one that a read has returned, so that a test with one item can show what the code does with many.
+
+Fillers appear only in responses, and never in a table. The code may fail on a value that was made up, which proves nothing.
+"""
+
+import base64
+import re
+from collections.abc import Collection
+from decimal import Decimal
+from enum import Enum, auto
+from typing import Any, Final
+
+from trinamo.server.layers.chaos.engine import Tree
+
+_YEAR: Final = re.compile(r"\d{4}(?=-\d\d-\d\d)")
+_DIGITS: Final = re.compile(r"\d{1,18}$")
+_HEX: Final = re.compile(r"(?<=[0-9a-f]{8})[0-9a-f]{4}$")
+
+
+class Likeness(Enum):
+    """How a filler differs from its model. The more it does, the more it can show, and the more likely the code rejects it."""
+
+    COPY = auto()
+    OTHER_KEY = auto()
+    """Also the attributes that the key contains differ, such as `id` for the key `USER#id`."""
+    OTHER_VALUES = auto()
+
+
+def filler(
+    model: Tree, number: int, likeness: Likeness, key: Collection[str], fixed: Collection[str]
+) -> Tree:
+    """Return the filler with a number from 1. `fixed` are the attributes to which the request gives one value."""
+    if likeness is Likeness.COPY:
+        return model
+    free = [name for name in model if name not in fixed]
+    if likeness is Likeness.OTHER_KEY:
+        texts = [_text(model[name]) for name in free if name in key]
+        free = [
+            name for name in free if _text(model[name]) and any(_text(model[name]) in each for each in texts)
+        ]
+    return model | {name: varied(model[name], number) for name in free}
+
+
+def varied(value: Tree, number: int) -> Tree:
+    """Return another scalar of the same form."""
+    ((code, content),) = value.items()
+    if code == "N":
+        return {code: str(Decimal(content) + number)}
+    if code == "BOOL":
+        return {code: not content}
+    if code == "B":
+        return {code: base64.b64encode(base64.b64decode(content) + b"%d" % number).decode()}
+    return {code: _varied_text(content, number)} if code == "S" else value
+
+
+def _varied_text(text: str, number: int) -> str:
+    for pattern, base, form in (_YEAR, 10, "d"), (_HEX, 16, "x"), (_DIGITS, 10, "d"):
+        if found := pattern.search(text):
+            changed = format(int(found[0], base) + number, f"0{len(found[0])}{form}")
+            return text[: found.start()] + changed + text[found.end() :]
+    return f"{text}{number}"
+
+
+def _text(value: dict[str, Any]) -> str:
+    return str(value.get("S") or value.get("N") or "")

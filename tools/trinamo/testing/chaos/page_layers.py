@@ -1,0 +1,117 @@
+"""The layers by which `pages.py` changes the pages of one read during the repeat of a call.
+
+They keep no state, since a scenario runs several times. What has happened so far is in the requests of the repeat.
+"""
+
+from collections.abc import Sequence
+from typing import Final
+
+import attrs
+import orjson
+
+from trinamo.access.pages import CURSORS, count_of, has_cursor, start_of
+from trinamo.gateway.http.protocol import ApiRequest, Handle
+from trinamo.model.requests.errors import ApiError
+from trinamo.server.layers.chaos.engine import Downstream, Tree
+from trinamo.server.layers.chaos.pages import with_cursor
+from trinamo.testing.chaos.fillers import varied
+from trinamo.testing.chaos.repeats import Stage
+from trinamo.testing.chaos.trial import Place, Sent
+
+SAME_PAGE_MAX: Final = 3  # a loop that forgets ExclusiveStartKey would otherwise never end
+
+
+def cursor_of(sent: Sent) -> object:
+    """Return what a request for the next page would start with."""
+    response = sent.response
+    return response.get("NextToken") or response.get("LastEvaluatedKey")
+
+
+def pages_at(place: Place, requests: Sequence[Sent]) -> list[Sent]:
+    """Return the requests of a place, and those from any line that continue at their cursors."""
+    found: list[Sent] = []
+    cursors: list[object] = []
+    for sent in requests:
+        start = start_of(sent.call.parameters)
+        if sent.place == place or (start is not None and start in cursors):
+            found.append(sent)
+            cursors.append(cursor_of(sent))
+    return found
+
+
+@attrs.frozen(eq=False)
+class LastCursor:
+    """Gives each last page of a place the engine's own cursor. Unless it `tells`, it takes away every cursor instead."""
+
+    stage: Stage
+    place: Place
+    tells: bool = True
+
+    async def __call__(self, handle: Handle, request: ApiRequest, sent: Sent) -> bytes | ApiError:
+        engine, pages = Downstream(handle, request), pages_at(self.place, self.stage.sent)
+        answer = await engine.perform(request.parameters)
+        if isinstance(answer, ApiError) or sent not in pages:
+            return answer
+        page = orjson.loads(answer)
+        if not self.tells:
+            return orjson.dumps({name: value for name, value in page.items() if name not in CURSORS})
+        same = sum(each.call.parameters == sent.call.parameters for each in pages)
+        if has_cursor(page) or same > SAME_PAGE_MAX:
+            return answer
+        longer = await with_cursor(engine, page) or {}
+        return orjson.dumps(page | {name: longer[name] for name in CURSORS if name in longer})
+
+
+@attrs.frozen(eq=False)
+class Script:
+    """Responds with made-up `pages` to one read: the request with the index `first`, and those that continue it.
+
+    `model` is a real response with a cursor. The cursors are the same in all scripts, so that only the items differ.
+    """
+
+    stage: Stage
+    first: int
+    model: Tree
+    pages: Sequence[Sequence[Tree]]
+
+    def cut(self, count: int) -> "Script":
+        """Return the same first pages, without a cursor after them."""
+        return attrs.evolve(self, pages=self.pages[:count])
+
+    def served(self, requests: Sequence[Sent]) -> int | None:
+        """Count the pages that a repeat has read. None if it went on at a cursor of its own."""
+        numbers = [self._number(each, requests) for each in requests[self.first :]]
+        first = requests[self.first : self.first + 1]
+        for sent, number in zip(requests[self.first :], numbers, strict=True):
+            if number is None and start_of(sent.call.parameters) and sent.place == first[0].place:
+                return None
+        return len(set(numbers) - {None}) or None
+
+    async def __call__(self, handle: Handle, request: ApiRequest, sent: Sent) -> bytes | ApiError:
+        number = self._number(sent, self.stage.sent)
+        if number is None:
+            return await handle(request)
+        items = self.pages[number]
+        members = {"Items": items, "Count": len(items), "ScannedCount": max(len(items), 1)}
+        page = {name: members.get(name, value) for name, value in self.model.items() if name not in CURSORS}
+        return orjson.dumps(page | (self._cursor(number) if number + 1 < len(self.pages) else {}))
+
+    def _number(self, sent: Sent, requests: Sequence[Sent]) -> int | None:
+        if requests.index(sent) == self.first:
+            return 0
+        start = start_of(sent.call.parameters)
+        pages = range(1, len(self.pages) if start else 0)
+        return next((each for each in pages if start in self._cursor(each - 1).values()), None)
+
+    def _cursor(self, number: int) -> Tree:
+        key, token = map(self.model.get, CURSORS)
+        cursor: Tree = {"NextToken": f"{token}{number}"} if token else {}
+        if key:
+            name = next(reversed(key))
+            cursor["LastEvaluatedKey"] = key | {name: varied(key[name], 1_000 + number)}
+        return cursor
+
+
+def items_in(response: Tree) -> list[Tree]:
+    """Return the items of a page. Those that it only counts are empty."""
+    return list(response.get("Items") or [{}] * count_of(response))
