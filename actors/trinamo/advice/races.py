@@ -26,7 +26,9 @@ RANGES_MAX: Final = 8  # of one call
 
 _TIMESTAMP_MIN: Final = 10**9
 _COLLECTIONS: Final = frozenset({"L", "M", "SS", "NS", "BS"})
-_STATE: Final = re.compile(r"stat(e|us)|phase|stage|step|owner|holder|assign|claim|lock|lease", re.IGNORECASE)
+_STATE: Final = re.compile(
+    r"(state|status)(?!ment)|phase|stage|step|owner|holder|assign|claim|^lock|^lease", re.IGNORECASE
+)
 """Matches the names of attributes that programs test before they set them, unlike a title or an address."""
 _LOCK: Final = re.compile(r"(?<![a-z])(lock|lease|mutex)", re.IGNORECASE)
 _GENERATED: Final = re.compile(r"[0-9a-f]{8}-[0-9a-f]{4}-|[0-9a-f]{12}|[0-9A-Z]{26}|\d\d:\d\d:\d\d")

@@ -5,7 +5,8 @@
     invocations, callers        catches a call at its entry; makes it again in a thread
     journal, objects            snapshots of the tables and of Python objects
     repeats, trial, outcomes    one repeat; its layer, which disturbs and records requests; how two repeats are compared
-    races, stale_data, failures, pages      the verdicts, each a `discoveries.Discovery`
+    races, stale_data, failures, pages, batches, expiry     the verdicts, each a `discoveries.Discovery`
+    page_layers, fillers, probes            the pages and items that `pages` makes up; how such repeats are compared
     search, excuses, syntax     runs a whole test again, if its calls cannot be repeated
     waiting                     the sleeps of a test, of which back-off is skipped
     report, summary             findings and counts for the report
