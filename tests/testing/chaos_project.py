@@ -226,7 +226,7 @@ def work():
 
 
 def store_a_report():
-    found = rows.query(IndexName="by-v", KeyConditionExpression=Key("v").eq(1))
+    found = rows.query(IndexName="by-v", KeyConditionExpression=Key("v").eq(1), Limit=50)
     rows.put_item(Item={"id": "report", "n": found["Count"]})
     return found["Count"]
 
