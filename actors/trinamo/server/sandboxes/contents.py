@@ -14,6 +14,7 @@ import trio
 from trinamo.base import OperatingError
 from trinamo.cluster.scalable_targets import copy_targets, replace_targets
 from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.model.requests.errors import ApiError
 from trinamo.model.scaling.targets import ScalableTarget
 from trinamo.server.control.live_cluster import LiveCluster, everywhere, live_node
 from trinamo.server.control.snapshots import reset_catalog, tables_of
@@ -24,6 +25,7 @@ from trinamo.world.spool import Spool
 if TYPE_CHECKING:
     from trinamo.server.init.tables import InitialTable
 
+ATTEMPTS_MAX: Final = 3  # an election can fail a request, and on a busy machine there are many
 CHECKPOINTS_MAX: Final = 32  # an adapter needs one for each level of nested suites
 
 
@@ -69,11 +71,16 @@ class Contents:
         from trinamo.server.init.loader import InitialLoader
 
         cluster, spec = self._cluster, self._spec
-        loader = InitialLoader(live_node(cluster).handle, cluster.clock, spec.region, account=spec.id)
-        try:
-            await loader.load(self._initial)
-        except (ValueError, OperatingError) as error:
-            raise BadControlRequest(f"the tables of the sandbox were not created: {error}") from error
+        for attempt in range(1, ATTEMPTS_MAX + 1):
+            loader = InitialLoader(live_node(cluster).handle, cluster.clock, spec.region, account=spec.id)
+            try:
+                await loader.load(self._initial)
+                break
+            except (ValueError, OperatingError) as error:
+                cause = error.__cause__
+                if attempt == ATTEMPTS_MAX or (isinstance(cause, ApiError) and cause.status < 500):
+                    raise BadControlRequest(f"the tables of the sandbox were not created: {error}") from error
+            await reset_catalog(cluster, spec.id)  # the loader gives no items to a table that exists
         self._unchanged = self._table_ids()
 
     async def push(self) -> None:
