@@ -328,6 +328,7 @@ async def test_bad_requests_get_one_line(autojump_clock):
 
 
 @pytest.mark.slow
+@pytest.mark.soak
 async def test_500_sandboxes_in_a_row_leave_nothing_behind(autojump_clock):
     async def objects_after(count):
         for number in range(count):
