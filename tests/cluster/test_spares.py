@@ -14,7 +14,7 @@ from trinamo.cluster import spares as limits
 from trinamo.model.requests.errors import ApiError
 from trinamo.partition.evaluation import renewal
 from trinamo.partition.messages.renewal import Renew
-from trinamo.partition.messages.requests import ItemWrite, Read, Write, WriteKind
+from trinamo.partition.messages.requests import Get, ItemWrite, Read, Write, WriteKind
 from trinamo.server.calls import call
 from trinamo.server.config import Config
 from trinamo.server.service.cluster import Cluster
@@ -269,6 +269,15 @@ async def test_a_table_with_other_local_indexes_or_more_global_ones_takes_no_spa
         assert old.isdisjoint(await create(cluster, without_local) | await create(cluster, keys_only))
 
 
+async def test_the_same_local_index_under_another_sort_key_takes_no_spare(autojump_clock):
+    async with running() as cluster:
+        old = await create(cluster, definition("old"))
+        await cluster.reset()
+        numbered = definition("new")
+        numbered["AttributeDefinitions"][1]["AttributeType"] = "N"
+        assert old.isdisjoint(await create(cluster, numbered))
+
+
 # -- fences ---------------------------------------------------------------------------------------------------------
 
 
@@ -292,6 +301,18 @@ async def test_a_late_request_does_not_reach_the_next_table(
             with pytest.raises(ApiError, match="not found"):
                 await ask(cluster, operation, TableName="old", **parameters)
         assert await keys_in(cluster, "new") == ["a"]
+
+
+async def test_a_read_under_the_lease_needs_the_present_epoch(autojump_clock):
+    async with running() as cluster:
+        await create(cluster, plain("old"))
+        (old,) = record_of(cluster, "old").partitions
+        await cluster.reset()
+        await create(cluster, plain("new"), items="a")
+        (new,) = record_of(cluster, "new").partitions
+        router = cluster.nodes[0].router
+        assert router.answer_now(new, Get(new.epoch, ())) is not None
+        assert router.answer_now(old, Get(old.epoch, ())) is None
 
 
 async def test_a_write_right_behind_the_erasure_is_rejected(autojump_clock):

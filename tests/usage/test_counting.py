@@ -123,6 +123,16 @@ async def test_the_fast_path_counts_indexes_as_the_general_path_does_without_bui
     assert fast.snapshot().keys == general.snapshot().keys
 
 
+async def test_index_writes_of_different_sizes_keep_their_own_units(autojump_clock):
+    async with running() as cluster:
+        await cluster.ask("CreateTable", ORDERS)
+        await send(cluster, "GetItem", {"TableName": "orders", "Key": KEY})
+        for size in 500, 3000:
+            order = item(size, pk=str(size), sk="1", state="new")
+            await send(cluster, "PutItem", {"TableName": "orders", "Item": order}, fast=True)
+        assert units_of(cluster.meter)["orders/by-state", "PutItem", WRITE_UNITS] == 1 + 3
+
+
 async def test_a_recording_lists_a_write_once_with_the_units_of_its_indexes(autojump_clock):
     async with running() as cluster:
         await cluster.ask("CreateTable", ORDERS)
