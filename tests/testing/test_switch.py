@@ -81,9 +81,11 @@ WITH_INVALID_TABLES = """
 import os
 import subprocess
 import sys
+import unittest
 
 import boto3
 import pytest
+from botocore.client import BaseClient
 from botocore.exceptions import ClientError
 from moto import mock_aws
 from moto.server import ThreadedMotoServer
@@ -95,7 +97,7 @@ from tables import ids, names, put, table
 @pytest.fixture
 def loose():
     with mock_aws():
-        shop.DB.create_table(**shop.LOOSE)  # the line
+        create_loose()
         yield
 
 
@@ -108,12 +110,45 @@ def test_a_table_of_test_code_is_corrected(loose, id_):
 
 @pytest.fixture
 def migrated():
-    with mock_aws(), pytest.raises(ClientError, match="ValidationException"):
-        shop.migrate()
+    with mock_aws():
+        try:
+            shop.migrate()
+        except ClientError as error:
+            return error.response["Error"]["Code"]
 
 
 def test_that_of_the_application_is_not(migrated):
-    pass
+    assert migrated == "ValidationException"
+
+
+def test_nor_if_test_code_intercepts_the_call(monkeypatch, request):
+    original = BaseClient._make_api_call
+    monkeypatch.setattr(BaseClient, "_make_api_call", lambda *arguments: original(*arguments))
+    assert request.getfixturevalue("migrated") == "ValidationException"
+
+
+@mock_aws
+def test_nor_is_one_whose_rejection_the_test_expects():
+    def create():
+        shop.DB.create_table(**shop.LOOSE)
+
+    with pytest.raises(ClientError, match="ValidationException"):
+        create()
+    with unittest.TestCase().assertRaises(ClientError):
+        create()
+    unittest.TestCase().assertRaisesRegex(
+        ClientError, "ValidationException", shop.DB.create_table, **shop.LOOSE
+    )
+
+
+def create_loose():
+    shop.DB.create_table(**shop.LOOSE)  # the line
+
+
+def test_a_second_creation_is_corrected(loose):
+    with pytest.raises(ClientError) as raised:
+        create_loose()
+    assert raised.value.response["Error"]["Code"] == "ResourceInUseException"
 
 
 def test_data_of_another_endpoint_outlasts_mocks():
@@ -148,7 +183,7 @@ def test_a_server_of_moto_is_replaced():
 def test_advice_implies_the_switch_and_invalid_tables_get_one_warning(tmp_path):
     write(tmp_path, {"shop.py": APPLICATION, "conftest.py": AT_IMPORT, "test_shop.py": WITH_INVALID_TABLES})
     printed = pytest_run(tmp_path, "--dynamodb-advice", "--dynamodb-usage", **KEYS)
-    assert "6 passed, 1 warning in" in printed, printed
+    assert "9 passed, 1 warning in" in printed, printed
     line = WITH_INVALID_TABLES[: WITH_INVALID_TABLES.index("# the line")].count("\n") + 1
     assert f"test_shop.py:{line}: InvalidTableWarning" in printed
     assert "Remove age from AttributeDefinitions" in printed
@@ -196,9 +231,19 @@ class TestFaultsUnderAWiderMock:
 @mock_aws
 def test_nothing_is_left():
     assert names(DB) == []
+
+
+@pytest.mark.dynamodb(tables=[table("unused")])
+def test_a_mark_without_a_request():
+    pass
+
+
+@mock_aws
+def test_its_table_is_gone():
+    assert names(DB) == []
 """
 
 
 def test_the_fixtures_of_trinamo_can_be_added_to_tests_for_moto(tmp_path):
     write(tmp_path, {"test_a.py": MIXED})
-    assert "5 passed in" in (printed := pytest_run(tmp_path, "--trinamo")), printed
+    assert "7 passed in" in (printed := pytest_run(tmp_path, "--trinamo")), printed

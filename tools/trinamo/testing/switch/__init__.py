@@ -4,6 +4,7 @@
     lifetime       empties the cluster whenever moto drops its own tables
     moto_patches   tells `lifetime` what moto does
     corrections    the CreateTable requests that only moto accepts, and how each is corrected
+    correctable    whose requests are corrected
 
 Of its sibling packages it may import `routing`.
 """

@@ -11,6 +11,7 @@ import pytest
 
 from trinamo.testing.options import Options
 from trinamo.testing.shared_cluster import SharedCluster, WrongOptions
+from trinamo.testing.switch.correctable import is_correctable
 from trinamo.testing.switch.corrections import corrected
 from trinamo.testing.switch.lifetime import MotoLifetime
 from trinamo.testing.switch.moto_patches import followed_by
@@ -60,7 +61,7 @@ class SwitchHooks:
         from trinamo.testing.stacks import Sources
 
         lines = Sources(self._config.rootpath, self._config.getini("python_files")).stack().lines
-        if not lines or not lines[0].in_test:
+        if not is_correctable(lines):
             return parameters
         self._warn(lines[0].code.co_filename, lines[0].number, tuple(fixes))
         return request

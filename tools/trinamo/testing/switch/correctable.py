@@ -1,0 +1,53 @@
+"""Decides from the stack whether a CreateTable request may be corrected: only that of test code which needs the table."""
+
+import ast
+import functools
+import linecache
+import re
+from collections.abc import Sequence
+from itertools import dropwhile
+from typing import TYPE_CHECKING, Final
+
+if TYPE_CHECKING:
+    from trinamo.testing.stacks import Line
+
+_EXPECTS_ERROR: Final = re.compile(
+    r"[\w.()]*\b(?:raises|assertRaises\w*)\([\w.]*\b(?:ClientError|TableError|Exception)\b"
+)
+
+
+def is_correctable(lines: Sequence["Line"]) -> bool:
+    """`lines` are the project's lines that led to the request, the innermost first."""
+    if not lines or not lines[0].in_test:
+        return False
+    # Between two lines of test code, the application is the sender: a test has wrapped the client that it calls.
+    if any(each.in_test for each in dropwhile(lambda line: line.in_test, lines)):
+        return False
+    return not any(each.number in _expecting_rejection(each.code.co_filename) for each in lines)
+
+
+@functools.cache
+def _expecting_rejection(filename: str) -> frozenset[int]:
+    """Return the lines within `pytest.raises(ClientError)` and the like, except in tests that create a table twice."""
+    text = "".join(linecache.getlines(filename))
+    try:
+        tree = ast.parse(text if "aises" in text else "")
+    except SyntaxError:  # the file has changed since its import
+        return frozenset()
+    numbers: set[int] = set()
+    for function in ast.walk(tree):
+        if not isinstance(function, ast.FunctionDef | ast.AsyncFunctionDef):
+            continue
+        expecting = [
+            node for node in ast.walk(function) if isinstance(node, ast.stmt) and _expects_error(node)
+        ]
+        if expecting and "ResourceInUse" not in ast.unparse(function):
+            for node in expecting:
+                numbers.update(range(node.lineno, (node.end_lineno or node.lineno) + 1))
+    return frozenset(numbers)
+
+
+def _expects_error(statement: ast.stmt) -> bool:
+    if isinstance(statement, ast.With):
+        return any(_EXPECTS_ERROR.match(ast.unparse(item.context_expr)) for item in statement.items)
+    return isinstance(statement, ast.Expr) and _EXPECTS_ERROR.match(ast.unparse(statement)) is not None
