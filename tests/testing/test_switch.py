@@ -247,3 +247,35 @@ def test_its_table_is_gone():
 def test_the_fixtures_of_trinamo_can_be_added_to_tests_for_moto(tmp_path):
     write(tmp_path, {"test_a.py": MIXED})
     assert "7 passed in" in (printed := pytest_run(tmp_path, "--trinamo")), printed
+
+
+BY_ITSELF = """
+import sys
+
+import botocore.session
+import pytest
+from botocore.awsrequest import AWSRequest
+
+from tables import table
+
+
+@pytest.mark.parametrize("endpoint", [None, "http://localhost:8000"])
+def test_as_pynamodb_5_sends(endpoint):
+    db = botocore.session.get_session().create_client("dynamodb", "eu-west-1", endpoint_url=endpoint)
+    name = "local" if endpoint else "default"
+    db.create_table(**table(name))
+    headers = {"X-Amz-Target": "DynamoDB_20120810.ListTables", "Content-Type": "application/x-amz-json-1.0"}
+    request = AWSRequest("POST", db.meta.endpoint_url + "/", headers, b"{}")
+    db._request_signer.sign("ListTables", request)
+    _, response = db._endpoint._event_emitter.emit_until_response(
+        "before-send.dynamodb.ListTables", request=request.prepare()
+    )
+    assert "moto" not in sys.modules
+    assert response is not None, "it would be sent to " + request.url
+    assert name in response.text
+"""
+
+
+def test_a_library_that_sends_by_itself_reaches_the_cluster_without_moto(tmp_path):
+    write(tmp_path, {"test_a.py": BY_ITSELF})
+    assert "2 passed in" in (printed := pytest_run(tmp_path, "--trinamo", **KEYS)), printed

@@ -121,10 +121,16 @@ class SdkRouter:
         return self.yields_to_moto and self.users == 1 and not self.takes_all and active_moto() is not None
 
     def send_prepared(self, request: Any) -> Any:
-        """Return the cluster's response to a request for AWS that a library has prepared and signed without `route`."""
+        """Return the cluster's response to a request that a library has prepared and signed without `route`.
+
+        Returns None if the request is aimed at the cluster already, or at an endpoint that is kept.
+        """
         from trinamo.testing.routing import transports
 
-        cluster = self._started(request.url)
+        endpoint = request.url.rstrip("/")
+        if endpoint == self.url or self._is_kept(endpoint):
+            return None
+        cluster = self._started(endpoint)
         request.url = f"{self.url}/"
         return transports.send_prepared(request, cluster)
 

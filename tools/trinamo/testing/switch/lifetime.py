@@ -68,8 +68,6 @@ class MotoLifetime:
         self._mock_has_data |= for_moto and active_moto() is not None and not shared.has_baseline
 
     def answer(self, request: Any) -> Any:
-        if not environment.is_at_aws(request.url) or request.url.rstrip("/") in self._shared.router.kept:
-            return None
         return self._shared.router.send_prepared(request)
 
     def _renew(self) -> None:

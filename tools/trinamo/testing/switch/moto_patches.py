@@ -22,7 +22,7 @@ class Follower(Protocol):
         """A `ThreadedMotoServer` has started."""
 
     def answer(self, request: Any) -> Any:
-        """Return the response to a prepared DynamoDB request that is about to reach moto, or None to let it pass."""
+        """Return the response to a prepared DynamoDB request that is about to be sent, or None to let it pass."""
 
 
 _follower: Follower | None = None
@@ -42,7 +42,7 @@ def followed_by(follower: Follower) -> Iterator[None]:
 @functools.cache
 def _patch_moto() -> None:
     when_imported("moto.core.base_backend", _watch_resets)
-    when_imported("moto.core.botocore_stubber", _watch_requests)
+    when_imported("botocore.handlers", _watch_requests)
     when_imported("moto.moto_server.threaded_moto_server", _watch_servers)
 
 
@@ -71,16 +71,15 @@ def _watch_resets(module: Any) -> None:
 
 
 def _watch_requests(module: Any) -> None:
-    """PynamoDB 5 bypasses the method of botocore that is routed, but it calls moto's handler of the event `before-send`."""
-    original = module.BotocoreStubber.__call__
+    """PynamoDB 5 bypasses the method of botocore that is routed, but it emits the event `before-send`.
 
-    @functools.wraps(original)
-    def call(stubber: Any, event_name: str, request: Any, **named: Any) -> Any:
-        is_dynamodb = event_name.startswith("before-send.dynamodb")
-        response = _follower.answer(request) if is_dynamodb and _follower is not None else None
-        return original(stubber, event_name, request, **named) if response is None else response
+    Each new session gets this handler, also without moto. It is called before moto's, because its event is more specific.
+    """
 
-    module.BotocoreStubber.__call__ = call
+    def before_send(request: Any, **_: Any) -> Any:
+        return None if _follower is None else _follower.answer(request)
+
+    module.BUILTIN_HANDLERS.append(("before-send.dynamodb", before_send))
 
 
 def _watch_servers(module: Any) -> None:
