@@ -7,6 +7,8 @@ import pytest
 from dynamodb.support.server import serving
 from server.test_sandboxes import TABLE
 from testing.test_routing import pytest_run, write
+from trinamo.testing.running import ControlRefused
+from trinamo.testing.sandboxed import SandboxedCluster
 
 TESTS = """
 import subprocess
@@ -64,3 +66,19 @@ def test_workers_have_their_own_sandboxes_and_the_server_gives_advice(tmp_path):
         assert "test_a.py::test_counter" in printed, printed
         assert server.view("sandboxes") == {"sandboxes": []}
         assert server.view("usage")["totals"]["requests"] == 0
+
+
+@pytest.mark.slow
+def test_a_control_request_of_a_worker_leaves_the_server_and_other_workers_alone():
+    with (
+        serving() as server,
+        SandboxedCluster(server.url, "us-east-1", None) as one,
+        SandboxedCluster(server.url, "us-east-1", None) as other,
+    ):
+        for cluster in one, other:
+            cluster.request("CreateTable", TABLE)
+        one.control("POST", "reset")
+        assert [each.request("ListTables", {})["TableNames"] for each in (one, other)] == [[], ["notes"]]
+        for method, name in ("DELETE", "usage"), ("POST", "advice"), ("DELETE", "advice"):
+            with pytest.raises(ControlRefused, match="would affect the whole server"):
+                one.control(method, name)

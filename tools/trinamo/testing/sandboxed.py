@@ -12,8 +12,16 @@ from trinamo.model.requests.signing import Credentials
 from trinamo.testing.control_methods import Tree
 from trinamo.testing.running import ControlRefused, RunningCluster
 
-_OF_ONE_ACCOUNT: Final = ("POST snapshot", "POST credentials", "GET usage", "GET regions", "GET permissions")
+_OF_ONE_ACCOUNT: Final = (
+    "POST reset",
+    "POST snapshot",
+    "POST credentials",
+    "GET usage",
+    "GET regions",
+    "GET permissions",
+)
 _OF_THE_SERVER: Final = ("acting", "clock", "nodes", "policy", "split")
+_OF_ALL_ACCOUNTS: Final = ("DELETE usage", "POST advice", "DELETE advice")
 _NAME_SIZE_MAX: Final = 200
 _TTL_S: Final = 3_600  # a process may run many tests that do not use DynamoDB
 
@@ -66,8 +74,10 @@ class SandboxedCluster(RunningCluster):
     def _control_request(self, method: str, name: str, body: Tree) -> Tree:
         """Keep a request within the sandbox, or reject it."""
         send, route = super()._control_request, f"{method} {name}"
-        if name.partition("/")[0] in _OF_THE_SERVER or (
-            route == "POST faults" and not _selects_requests(body)
+        if (
+            name.partition("/")[0] in _OF_THE_SERVER
+            or route in _OF_ALL_ACCOUNTS
+            or (route == "POST faults" and not _selects_requests(body))
         ):
             raise ControlRefused(
                 f"{body.get('verb', route)} would affect the whole server, and with pytest-xdist or --dynamodb-advice"
