@@ -266,6 +266,81 @@ async def test_a_reset_returns_to_a_checkpoint_with_the_same_keys(autojump_clock
         assert (await box.notes(), await other.notes()) == (["initial"], ["initial", "other"])
 
 
+async def test_a_reset_ends_faults_and_usage_and_new_requests_wait_for_it(autojump_clock):
+    async with outside() as out:
+        box = await out.sandbox()
+        await box.put("earlier")
+        await out.control("POST", "faults", verb="delay", sandbox=box.id, operation="Scan", ms=1_000)
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(box.notes)  # the reset waits for this one
+            await trio.sleep(0.1)
+            nursery.start_soon(box.do, "reset")
+            await trio.sleep(0.1)
+            await box.put("next")
+        report = await box.control("GET", f"sandboxes/{box.id}")
+        assert (report["faults"], report["usage"]["totals"]["requests"]) == ([], 1)
+        assert await box.notes() == ["initial", "next"]
+
+
+async def test_a_reset_to_a_checkpoint_removes_the_exports_of_the_test(autojump_clock):
+    async with outside() as out:
+        box = await out.sandbox()
+        recovery = {"PointInTimeRecoveryEnabled": True}
+        await box.UpdateContinuousBackups(TableName="notes", PointInTimeRecoverySpecification=recovery)
+        await box.do("checkpoint")
+        arn = (await box.DescribeTable(TableName="notes"))["Table"]["TableArn"]
+        await box.ExportTableToPointInTime(TableArn=arn, S3Bucket="bucket")
+        assert len((await box.ListExports())["ExportSummaries"]) == 1
+        await box.do("reset")
+        assert (await box.ListExports())["ExportSummaries"] == []
+
+
+async def test_a_reset_removes_what_another_key_has_written_by_arn(autojump_clock):
+    async with outside() as out:
+        box = await out.sandbox()
+        arn = (await box.DescribeTable(TableName="notes"))["Table"]["TableArn"]
+        await out.PutItem(TableName=arn, Item=item("outside"))
+        assert await box.notes() == ["initial", "outside"]
+        await box.do("reset")
+        assert await box.notes() == ["initial"]
+
+
+async def test_the_snapshots_of_a_sandbox_end_with_it(autojump_clock):
+    async with outside() as out:
+        box = await out.sandbox(ttl=3)
+        of_box = await out.control("POST", "snapshot", account=box.id)
+        of_cluster = await out.control("POST", "snapshot")
+        await trio.sleep(5)
+        await out.control("POST", "restore", **of_cluster)
+        with pytest.raises(BadControlRequest, match="there is no snapshot"):
+            await out.control("POST", "restore", **of_box)
+
+
+async def test_a_sandbox_of_a_shared_server_is_shown_only_its_own_global_tables(autojump_clock):
+    async with outside(shared=True) as out:
+        box, other = await out.sandbox(), await out.sandbox()
+        for client in out, box:
+            await client.UpdateTable(
+                TableName="notes", ReplicaUpdates=[{"Create": {"RegionName": "eu-west-1"}}]
+            )
+        for account, owners in (box.id, [box.id]), (other.id, []), ("1" * 12, ["0" * 12]):
+            shown = await out.control("GET", "regions", account=account)
+            assert [each["account"] for each in shown["tables"]] == owners
+
+
+async def test_a_split_by_name_prefers_the_table_outside_of_sandboxes(autojump_clock):
+    async with outside() as out:
+        box = await out.sandbox()
+        await out.DeleteTable(TableName="notes")
+        await out.CreateTable(**TABLE)  # now the catalog lists it after that of the sandbox
+        await out.control("POST", "split", table="notes", key={"pk": {"S": "middle"}})
+        records = out.cluster.nodes[0].view.tables.values()
+        assert {each.owner: len(each.partitions) for each in records if each.is_visible} == {
+            "0" * 12: 2,
+            box.id: 1,
+        }
+
+
 async def test_snapshots_of_the_cluster_leave_sandboxes_alone_and_its_reset_ends_them(autojump_clock):
     async with outside() as out:
         reports = []

@@ -48,9 +48,10 @@ async def _show(cluster: LiveCluster, request: ControlRequest) -> Tree:
     faults, shown = node.database.replicas.faults, []
     for members in (*global_tables(node), *_last_members(node)):
         first = members[0]
-        if query.get("table", first.spec.name) == first.spec.name and (
-            node.config.shared or query.get("account", first.account) == first.account
-        ):
+        account = query.get("account", first.account)
+        if node.config.shared:  # only a sandbox has tables of its own
+            account = node.config.namespace.of(account).account
+        if query.get("table", first.spec.name) == first.spec.name and account == first.account:
             for member in members:
                 await node.database.replicas.receive(member)
             journal = journal_of(first, node.view.tables)

@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from functools import partial
 from typing import Any, Final
 
+from trinamo.access.namespaces import is_sandbox
 from trinamo.base import OperatingError
 from trinamo.cluster import PartitionRecord
 from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope, Tree
@@ -64,7 +65,8 @@ async def split_table(
     node = live_node(cluster)
     named = (each for each in node.view.tables.values() if each.spec.name == table and each.is_visible)
     named = (each for each in named if (region or not each.is_journal) and account in (None, each.owner))
-    record = next((each for each in named if node.config.shared or region in (None, each.region)), None)
+    named = (each for each in named if node.config.shared or region in (None, each.region))
+    record = min(named, key=lambda each: is_sandbox(each.owner), default=None)  # each sandbox has a copy
     if record is None:
         raise BadControlRequest(f"there is no table {table!r}" + (f" in {region}" if region else ""))
     owner = record if index is None else record.index(index)

@@ -12,6 +12,7 @@ import attrs
 import trio
 
 from trinamo.base import OperatingError
+from trinamo.cluster import JobLedger
 from trinamo.cluster.scalable_targets import copy_targets, replace_targets
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.model.requests.errors import ApiError
@@ -124,6 +125,7 @@ class Contents:
         node, account = live_node(self._cluster), self._spec.id
         clock = node.world.clock
         try:
+            await JobLedger(node.router).clear(account, None)  # their tables are replaced
             await restore_snapshot(
                 node.catalog, node.router, checkpoint.tables, tables_of(account, None), clock
             )

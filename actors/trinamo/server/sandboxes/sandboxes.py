@@ -18,6 +18,7 @@ import attrs
 import trio
 
 from trinamo.access.namespaces import SANDBOX_PREFIX, is_sandbox
+from trinamo.access.operations import Effect, row_of
 from trinamo.base import OperatingError, Stopped
 from trinamo.base.log import Logger
 from trinamo.gateway.control_routes import BadControlRequest, Tree
@@ -54,6 +55,10 @@ class NoSandbox(BadControlRequest):
     """The sandbox has ended, or has never existed."""
 
 
+class _Snapshots(Protocol):
+    def remove_of(self, account: str) -> None: ...
+
+
 class SandboxedCluster(LiveCluster, Protocol):
     """The part of `Cluster` that sandboxes use."""
 
@@ -66,6 +71,9 @@ class SandboxedCluster(LiveCluster, Protocol):
 
     @property
     def random(self) -> Random: ...
+
+    @property
+    def snapshots(self) -> _Snapshots: ...
 
     @property
     def can_perform(self) -> bool: ...
@@ -241,7 +249,12 @@ class Sandboxes:
         """This is the `Layer`."""
         if (sandbox := self._sandboxes.get(request.account)) is not None:
             return sandbox.answer(following, request)
-        return _refuse() if is_sandbox(request.account) else following(request)
+        if is_sandbox(request.account):
+            return _refuse()
+        for part in request.accesses:  # another key may name a table of a sandbox by its ARN
+            if part.table is not None and (owner := self._sandboxes.get(part.table.account)) is not None:
+                owner.was_written |= row_of(request.operation).effect is not Effect.NONE
+        return following(request)
 
     async def _sweep(self) -> None:
         if not self._cluster.can_perform:
@@ -324,6 +337,7 @@ class Sandboxes:
             return
         del self._contents[id_]
         self._keyring.remove_sandbox(sandbox.spec.key)
+        self._cluster.snapshots.remove_of(id_)
         sandbox.has_ended = True
         sandbox.release()
         if not self._sandboxes:
