@@ -373,13 +373,26 @@ async def test_idle_sandboxes_expire_and_their_number_is_bounded(autojump_clock,
         assert not out.cluster.layers.active
 
 
-async def test_a_restart_removes_the_tables_of_sandboxes(autojump_clock, tmp_path):
+async def test_a_restart_ends_the_keys_of_sandboxes_and_a_reset_removes_their_tables(
+    autojump_clock, tmp_path
+):
     async with outside(data=tmp_path) as out:
-        key = (await out.sandbox()).key
+        box = await out.sandbox()
     async with outside(data=tmp_path) as out:
-        assert await code_of(Client(out.cluster, key).notes()) == "UnrecognizedClientException"
-        await trio.sleep(3)
+        assert await code_of(Client(out.cluster, box.key).notes()) == "UnrecognizedClientException"
+        await out.control("POST", "reset", account=box.id)
         assert await out.accounts() == {"0" * 12}
+
+
+async def test_an_ordinary_account_with_the_prefix_of_sandboxes_keeps_its_tables(autojump_clock, tmp_path):
+    account = "000735123456"
+    async with outside(data=tmp_path) as out:
+        await Client(out.cluster, account).CreateTable(**TABLE)
+        await Client(out.cluster, account).put("mine")
+    async with outside(data=tmp_path) as out:
+        await out.sandbox()
+        await trio.sleep(3)
+        assert await Client(out.cluster, account).notes() == ["mine"]
 
 
 async def test_bad_requests_get_one_line(autojump_clock):

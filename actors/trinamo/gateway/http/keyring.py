@@ -22,6 +22,7 @@ ISSUED_PREFIX: Final = "TRINAMOKEY"  # not AWS's AKIA, which scanners for secret
 _ISSUED: Final = re.compile(ISSUED_PREFIX + "[A-Z2-7]{10}")
 SANDBOX_KEY_PREFIX: Final = "TRINAMOBOX"
 NO_SANDBOX: Final = SANDBOX_PREFIX.ljust(12, "0")  # the account of the keys whose sandboxes have ended
+_ENDED_MAX: Final = 10_000  # far more than can end during one request or one sweep
 _ACCOUNT: Final = re.compile(r"[0-9]{12}")
 _REGION: Final = re.compile(r"[A-Za-z0-9_-]{1,64}")  # any word: local clients use `local` and `localhost`
 
@@ -59,8 +60,7 @@ class Keyring:
         self.accounts: dict[str, str] = {}
         """The account of each key of `--auth`."""
         self.sandbox_keys: dict[str, AccountSecret] = {}
-        self.sandboxes: set[str] = set()
-        """The accounts of `sandbox_keys`."""
+        self._ended: dict[str, None] = {}
 
     def __repr__(self) -> str:
         return f"<Keyring {len(self.secrets)} keys>"
@@ -75,10 +75,16 @@ class Keyring:
 
     def add_sandbox(self, key: str, secret: AccountSecret) -> None:
         self.sandbox_keys[key] = secret
-        self.sandboxes.add(secret.account)
+        self._ended.pop(secret.account, None)
 
     def remove_sandbox(self, key: str) -> None:
-        self.sandboxes.remove(self.sandbox_keys.pop(key).account)
+        self._ended[self.sandbox_keys.pop(key).account] = None
+        if len(self._ended) > _ENDED_MAX:
+            del self._ended[next(iter(self._ended))]
+
+    def has_ended(self, account: str) -> bool:
+        """Whether this was the account of a sandbox. The prefix cannot tell, since earlier releases allowed any account."""
+        return account == NO_SANDBOX or account in self._ended
 
     def identify(self, key: str, region: str) -> Caller | None:
         """Return the caller, who is a `KeyHolder` if the key has or had a principal. None if the Region is invalid."""

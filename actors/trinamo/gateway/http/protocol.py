@@ -25,7 +25,7 @@ import attrs
 import orjson
 
 from trinamo.access.accesses import Access, Call, accesses
-from trinamo.access.namespaces import SEPARATE, Namespace, is_sandbox
+from trinamo.access.namespaces import SEPARATE, Namespace
 from trinamo.base.collector import pause_collector, resume_collector
 from trinamo.gateway import large_requests
 from trinamo.gateway.caller import Caller
@@ -138,7 +138,7 @@ class Entrance:
         seen: bool = True,
     ) -> ApiRequest | ApiError:
         """Return the request of a caller, or the error if its key has been forgotten. If `seen`, it counts for the least policy."""
-        if is_sandbox(caller.account) and caller.account not in self.keyring.sandboxes:
+        if self.keyring.has_ended(caller.account):
             return ended_sandbox()
         if type(caller) is KeyHolder:
             judged = JudgedRequest(operation, service, parameters, *caller, large, key=caller.key)

@@ -1,8 +1,8 @@
 """Creates, resets and ends the sandboxes of a cluster.
 
 1. Every process has all sandboxes, and counts their requests there. A process that starts again asks the others.
-2. A sandbox is known before it has tables, and its keys end before its tables are removed. So tables without a sandbox are left
-   over, by a failed removal or a restart with `--data`, and `run` removes them.
+2. A sandbox is known before it has tables, and its keys end before its tables are removed. If that removal fails, `run`
+   repeats it. Tables from before a restart are never removed, since they may belong to an ordinary account.
 3. Accounts are counted up and keys are random, so a late request never reaches a later sandbox.
 4. The layer is in place only while there are sandboxes.
 """
@@ -237,7 +237,7 @@ class Sandboxes:
         """Let idle sandboxes expire, and remove tables that were left over, until cancelled."""
         clock = self._cluster.clock
         while True:
-            if not self._sandboxes and not self._accounts_with_tables():
+            if not self._sandboxes and not self._left_over():
                 self._needs_sweep = trio.Event()
                 await self._needs_sweep.wait()
             await clock.sleep_until(clock.monotonic() + SWEEP_S)
@@ -249,7 +249,7 @@ class Sandboxes:
         """This is the `Layer`."""
         if (sandbox := self._sandboxes.get(request.account)) is not None:
             return sandbox.answer(following, request)
-        if is_sandbox(request.account):
+        if self._keyring.has_ended(request.account):
             return _refuse()
         for part in request.accesses:  # another key may name a table of a sandbox by its ARN
             if part.table is not None and (owner := self._sandboxes.get(part.table.account)) is not None:
@@ -259,14 +259,17 @@ class Sandboxes:
     async def _sweep(self) -> None:
         if not self._cluster.can_perform:
             return
-        with_tables = self._accounts_with_tables()  # first, or a new sandbox could seem to be left over
+        left_over = self._left_over()
         shown = {each["spec"]["id"]: each for each in await self.show()}
         for id_, each in shown.items():
             if id_ in self._sandboxes and each["idle_s"] >= each["spec"]["ttl_s"]:
                 await self.delete(id_)
                 _log.info("sandbox expired", sandbox=id_, name=each["spec"]["name"])
-        for account in sorted(with_tables - shown.keys()):
+        for account in sorted(left_over - shown.keys()):
             await self._remove_remains(account)
+
+    def _left_over(self) -> set[str]:
+        return set(filter(self._keyring.has_ended, self._accounts_with_tables()))
 
     def _accounts_with_tables(self) -> set[str]:
         records = (each for node in self._cluster.nodes for each in node.view.tables.values())
