@@ -32,7 +32,7 @@ from trinamo.s3.memory import MemoryStore
 from trinamo.s3.store import StoreFailed
 from trinamo.supervisor.jobs import export, load
 from trinamo.supervisor.jobs.kinds import do_job
-from trinamo.supervisor.jobs.running_job import RunningJob, Superseded
+from trinamo.supervisor.jobs.running_job import JobFailed, RunningJob, Superseded
 
 
 class StallingStore(MemoryStore):
@@ -355,3 +355,22 @@ def test_running_jobs_do_not_displace_those_that_have_ended():
     ended = [job(number, status="COMPLETED", ended_at=200.0 - number) for number in range(JOBS_MAX)]
     running = [job(number, status="IN_PROGRESS") for number in range(JOBS_MAX, 250)]
     assert with_job([*ended, *running[:-1]], running[-1]) == (*ended[:-1], *running)
+
+
+async def test_a_late_worker_finds_no_job_that_has_ended_or_lost_its_table(autojump_clock):
+    store = StallingStore(1)
+    async with with_bucket(store) as jobs:
+        await jobs.create([item(1)])
+        node, table_id = jobs.cluster.nodes[0], record(jobs.cluster).table_id
+        context = next(iter(node.supervisor.children.values())).context
+        arn = (await jobs.begin_export())["ExportArn"]
+        job = await RunningJob.find(context, table_id, arn)
+        store.released.set()
+        await jobs.ended(arn)
+        version = node.view.version
+        assert await RunningJob.find(context, table_id, arn) is None
+        assert node.view.version == version
+        await node.catalog.remove(lambda _: True)
+        assert await RunningJob.find(context, table_id, arn) is None
+        with pytest.raises(JobFailed, match="The table was removed"):
+            _ = job.table

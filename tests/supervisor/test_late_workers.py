@@ -21,7 +21,7 @@ from supervisor.splits import (
     splits_end,
 )
 from supervisor.test_splitting import led
-from trinamo.base import OperatingError, ProposalDropped
+from trinamo.base import OperatingError, ProposalDropped, StorageError
 from trinamo.cluster import CatalogView
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.http.protocol import STREAMS, ApiRequest
@@ -36,8 +36,11 @@ from trinamo.partition.state.feed import BACKFILLED, decode_change
 from trinamo.raft import RaftCore
 from trinamo.server.config import Config
 from trinamo.server.service.cluster import Cluster
+from trinamo.supervisor.feed.feed_workers import read_entries
+from trinamo.supervisor.feed.indexer import IndexWorker
 from trinamo.supervisor.loop.control_context import LedPartition
 from trinamo.supervisor.loop.partition_workers import WorkerKey
+from trinamo.supervisor.splits.split_cancellation import give_up
 from trinamo.supervisor.splits.splitting import SplitWorker, SplitWorkers
 
 
@@ -348,3 +351,35 @@ async def test_a_snapshot_has_all_of_a_transaction_that_arrives_between_two_slic
             taken = await cluster.snapshots.take()
         await cluster.snapshots.restore(taken)
         assert [pk for pk, g in await contents(cluster) if g == "t"] == sorted(pks[::149])
+
+
+async def test_a_repeated_cancellation_does_not_begin_a_split_again(autojump_clock, monkeypatch):
+    async with running(nodes=1) as cluster:
+        await create(cluster)
+        pks, one = names(20), cluster.nodes[0]
+        await fill(cluster, pks)
+        held = HeldRequests(monkeypatch, ApplyIndexChanges)
+        split, table = await begin_split(cluster, pks[10]), record(cluster)
+        await until(cluster, lambda: held.seen)
+        source = LedPartition(await led(cluster, table.partitions[0]), table.partitions[0], table)
+        context = one.supervisor.child(SplitWorkers).context
+        await give_up(context, source, split)
+        version = one.view.version
+        monkeypatch.setattr(one.catalog.placement, "avoids", lambda _: True)  # a reason to place it anew
+        await give_up(context, source, split)
+        assert (one.view.version, record(cluster).splits) == (version, ())
+
+
+async def test_an_index_worker_does_not_skip_changes_that_the_feed_no_longer_has(autojump_clock):
+    async with running(nodes=1) as cluster:
+        await create(cluster)
+        await fill(cluster, names(3))
+        await add_index(cluster)
+        await contents(cluster, IndexName="by-g")
+        table = record(cluster)
+        source = LedPartition(await led(cluster, table.partitions[0]), table.partitions[0], table)
+        await until(cluster, lambda: read_entries(source, 0, 1).first_kept > 1)
+        context = cluster.nodes[0].supervisor.child(SplitWorkers).context
+        worker = IndexWorker(context, WorkerKey(source.route.partition, table.indexes[0].index_id))
+        with pytest.raises(StorageError, match="is gone, the index has applied it up to 0"):
+            worker._read(source, 0)

@@ -10,10 +10,12 @@ from trinamo.base import OperatingError
 from trinamo.gateway.database import KeyRange, RangeRead
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.keys import encode_key_parameter
+from trinamo.model.tables.specs import Tag
 from trinamo.model.values.items import encode_item
 from trinamo.partition.messages.replication import SaveResync
 from trinamo.partition.messages.requests import PUT, ItemWrite, Write
 from trinamo.partition.messages.transactions import FinishTransaction, PrepareTransaction
+from trinamo.supervisor.regions.journals import end_journal
 from trinamo.supervisor.tables.table_snapshots import restore_snapshot, take_snapshot
 from trinamo.world.spool import Spool
 
@@ -203,3 +205,15 @@ async def test_a_closed_journal_refuses_the_strong_read_of_a_node_that_has_misse
         await table.call(A, "UpdateTable", **updates("Delete", B, C))
         stale = attrs.evolve(journal, is_strong=False)
         assert await strong_reads(database.items, stale, at) == [503] * 3
+
+
+async def test_a_journal_that_has_changed_is_not_removed_by_an_earlier_decision(autojump_clock):
+    async with strong_table() as table:
+        node = table.node
+        [journal] = [each for each in node.view.tables.values() if each.is_journal]
+        tagged = attrs.evolve(journal.spec, tags=(Tag("changed", ""),))
+        await node.catalog.update(journal.table_id, lambda now: attrs.evolve(now, spec=tagged))
+        await end_journal(next(iter(node.supervisor.children.values())).context, journal)
+        assert journal.address in node.view.tables
+        await table.put(A, "a", "1")
+        assert await table.get(B, "a") == "1"

@@ -5,14 +5,18 @@ import pytest
 import trio
 
 from cluster.clusters import HERE, crash, running, until
+from cluster.interleaving import Interleaving, is_a
 from supervisor.splits import HeldRequests, begin_split, contents, create, fill, names, record, splits_end
 from supervisor.test_splitting import led
 from trinamo.cluster.backups import begin_backup, begin_restore
+from trinamo.cluster.catalog import CatalogChange
 from trinamo.cluster.past import Past, PastIsGone
 from trinamo.model.tables.specs import TableStatus
 from trinamo.model.values.items import decode_item
 from trinamo.partition.messages.history import Fill
 from trinamo.partition.messages.transactions import FinishTransaction
+from trinamo.supervisor.tables.table_copies import copy_items
+from trinamo.supervisor.tables.table_lifecycle import TableLifecycle
 
 DAY_S = 86_400
 
@@ -218,3 +222,41 @@ async def test_a_table_that_is_kept_for_its_backup_displaces_no_stream(autojump_
         await cluster.ask("DeleteTable", {"TableName": "tab"})
         await until(cluster, lambda: HERE not in view.tables)
         assert [each.spec.name for each in view.tables.values() if each.streams] == ["streamed"]
+
+
+@pytest.mark.parametrize("replaced", [False, True])
+async def test_a_late_worker_does_not_remove_a_restored_table_or_its_successor(
+    autojump_clock, monkeypatch, replaced
+):
+    async with running(nodes=1) as cluster:
+        await create(cluster)
+        await fill(cluster, ["k"])
+        backup, one, filling = await back_up(cluster), cluster.nodes[0], []
+
+        async def remember():
+            filling.append(one.view.tables[HERE._replace(name="copy")])
+
+        await until(cluster, lambda: is_active(cluster, backup))
+        with Interleaving(monkeypatch) as steps:
+            steps.before(is_a(Fill), remember)
+            await restore(cluster, backup)
+        if replaced:
+            await cluster.ask("DeleteTable", {"TableName": "copy"})
+            await create(cluster, "copy")
+            await fill(cluster, ["k"], table="copy")
+        await copy_items(one.supervisor.child(TableLifecycle).context, *filling)
+        assert await contents(cluster, TableName="copy") == [("k", "old")]
+
+
+async def test_a_backup_whose_source_is_removed_is_given_up(autojump_clock):
+    async with running(nodes=1) as cluster:
+        await create(cluster)
+        one = cluster.nodes[0]
+
+        def without_source(counters, tables):
+            backup = begin_backup(one.catalog.placement, counters, tables[HERE], "first", 1.0)
+            return CatalogChange(backup.tables[:1], [tables[HERE].catalog_key], *backup[2:])
+
+        await one.catalog.change(without_source)
+        assert [bool(each.backup) for each in one.view.tables.values()] == [True]
+        await until(cluster, lambda: not one.view.tables)

@@ -3,6 +3,7 @@
 import time
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
+from functools import partial
 from typing import Any
 
 import attrs
@@ -331,3 +332,14 @@ async def test_a_new_leader_that_applies_the_time_to_live_late_looks_for_expired
         await until(cluster, lambda: leads(cluster, "n2", partition))
         await trio.sleep(0.3)
         assert replica(cluster, "n2", partition).expiries is not None
+
+
+async def test_items_that_did_not_fit_into_the_queue_expire_too(monkeypatch, autojump_clock):
+    monkeypatch.setattr(ttl_worker, "ExpiryQueue", partial(expiry.ExpiryQueue, known_max=3))
+    async with expiring_table() as one:
+        keys = [b"%d" % number for number in range(8)]
+        await one.write(*(put(key, DAY_S + int(key)) for key in keys), put(b"kept", 3 * DAY_S))
+        await until(one.cluster, lambda: replica(one.cluster, "n1", one.route.partition).expiries.horizon)
+        await node(one.cluster, "n1").catalog.advance_clock(2 * DAY_S)
+        await one.until_gone(*keys)
+        assert set(one.held()) == {b"kept"}

@@ -4,10 +4,14 @@ from contextlib import suppress
 
 import pytest
 import trio
+from structlog.testing import capture_logs
 
+from cluster.interleaving import Interleaving
 from dynamodb.facts import fact
 from dynamodb.support.scaling import creation, named, policy
+from supervisor.disturbances import _call_site
 from trinamo.model.requests.errors import ApiError
+from trinamo.partition.messages.requests import CompareAndSwap
 from trinamo.server.service.control_api import routes_of
 from trinamo.testing import cluster
 
@@ -264,3 +268,17 @@ async def test_scheduled_actions_set_the_limits_in_their_time_zone(table, autoju
     for by, units in (("7h59m", 2), ("1m", 10), ("5h59m", 10), ("1m", 3), ("30d18h", 10)):
         await table.advance(by)
         assert await table.units() == units
+
+
+async def test_a_table_that_is_removed_while_it_is_scaled_stays_removed(table, autojump_clock, monkeypatch):
+    node = table.cluster._cluster.nodes[0]
+
+    def is_scaling(request):
+        return isinstance(request, CompareAndSwap) and any("auto_scaler" in file for file, _ in _call_site())
+
+    with Interleaving(monkeypatch) as steps, capture_logs() as events:
+        steps.before(is_scaling, lambda: node.catalog.remove(lambda _: True))
+        await table.scaling("RegisterScalableTarget", named(TABLE) | {"MinCapacity": 8, "MaxCapacity": 12})
+        await trio.sleep(1)
+    assert not node.view.tables
+    assert [each for each in events if each["log_level"] in ("warning", "error")] == []
