@@ -273,3 +273,25 @@ def test_the_same_over_rocks_in_memory() -> None:
     write_log(store, lambda batch: log.truncate(batch, Index(2), Term(1)))
     assert [(each.index, each.term) for each in load(Store.open(storage), P1).entries] == [(3, 1), (4, 2)]
     storage.close()
+
+
+def test_data_that_is_older_than_the_truncated_log_is_reported(store):
+    log = load(store, P1).log
+    _append(store, log, *(entry(index) for index in range(1, 5)))
+    apply(store, 1, 3, {})
+    store.flush_blocking()
+    write_log(store, lambda batch: log.truncate(batch, Index(3), Term(1)))
+    batch = store.engine.batch(Family.DATA)
+    batch.delete_range(b"\x00", b"\xff")
+    store.engine.write(batch)
+    with pytest.raises(ReplicaDamaged, match="lost data it had applied"):
+        load(store, P1)
+
+
+@pytest.mark.parametrize(("last", "term"), [(3, 1), (6, 2)], ids=["missing", "of another term"])
+def test_a_log_with_a_gap_is_not_repaired_without_its_applied_entry(store, last, term):
+    _append(store, load(store, P1).log, *(entry(index, 1) for index in range(1, last + 1)))
+    apply(store, 1, 4, {}, term=term)
+    write_log(store, lambda batch: batch.delete(entry_key(P1, 2)))
+    with pytest.raises(ReplicaDamaged, match="lacks entry 2"):
+        load(store, P1)

@@ -130,3 +130,38 @@ async def test_a_late_acknowledgement_of_another_snapshot_does_not_end_a_transfe
         numbers = sent_chunks(monkeypatch, cluster, acknowledge_another)
         await catch_up(cluster, partition)
         assert numbers == list(range(len(numbers)))
+
+
+@pytest.mark.parametrize("field", ["number", "index"])
+async def test_a_last_chunk_that_does_not_follow_the_others_is_not_installed(
+    autojump_clock, monkeypatch, field
+):
+    async with lagging(ITEMS) as (cluster, partition):
+
+        def replace_once(chunk):
+            if numbers != [0, 1, 2, 3]:
+                return chunk
+            return attrs.evolve(chunk, last=True, **{field: getattr(chunk, field) + 1})
+
+        numbers = sent_chunks(monkeypatch, cluster, replace_once)
+        await catch_up(cluster, partition)
+        assert numbers.count(3) == 2
+        assert len(list(replica(cluster, "n3", partition).state.scan_items(b""))) == ITEMS
+
+
+async def test_a_snapshot_does_not_bring_back_a_replica_that_was_dismissed(autojump_clock, monkeypatch):
+    finish, deleted = SnapshotInstall.finish, trio.Event()
+
+    async def finish_after_deletion(*arguments):
+        with trio.CancelScope(shield=True):
+            await cluster.ask("DeleteTable", {"TableName": "tab"})
+            await until(cluster, lambda: node(cluster, "n3").store.find_record(partition) is None)
+        deleted.set()
+        await finish(*arguments)
+
+    async with lagging(ITEMS) as (cluster, partition):
+        monkeypatch.setattr(SnapshotInstall, "finish", finish_after_deletion)
+        await restart(cluster, "n3")
+        await until(cluster, deleted.is_set)
+        await trio.sleep(1)
+        assert node(cluster, "n3").store.find_record(partition) is None

@@ -14,8 +14,10 @@ from trinamo.partition.messages.requests import ApplyIndexChanges, Configure, Ge
 from trinamo.partition.messages.splits import EndRange
 from trinamo.partition.messages.transactions import FinishTransaction, PrepareTransaction
 from trinamo.partition.reads import reads
+from trinamo.partition.replica.bounds import Bounds
 from trinamo.partition.state.settings import encode_settings
 from trinamo.partition.state.stored import item_of
+from trinamo.raft import Append, Entry, EntryKind
 
 
 def deliver(replica, *requests):
@@ -149,3 +151,19 @@ async def test_a_repeated_finish_leaves_the_lock_of_the_next_transaction(autojum
         assert list(one.replica("n1").state.locks.transactions) == [second]
         await call(one, FinishTransaction(1, second, True))
         assert item_of(one.rows("n1")[b"a"]) == write.item
+
+
+async def test_a_write_is_not_acknowledged_by_the_commit_of_the_entry_that_replaced_it(autojump_clock):
+    """One message of the next leader both deposes this one and commits its own entry."""
+    async with group(bounds=Bounds(apply_bytes_min=0)) as one:
+        leader = one.replica("n1")
+        one.cluster.faults.isolate("n1")
+        core, before = leader.core, leader.core.last_index
+        [reply] = deliver(leader, Write(1, (put(b"a"),)))
+        assert core.last_index == before + 1
+        other = Entry(before + 1, core.term + 1, EntryKind.NOOP, b"")
+        core.step("n2", Append(other.term, before, core.term, other.index, (other,)), trio.current_time())
+        leader.drain_ready()
+        assert leader.state.applied.index == other.index
+        assert type(await refused(reply)) is OutcomeUnknown
+        assert one.rows("n1") == {}

@@ -12,6 +12,7 @@ from trio.testing import MockClock
 from cluster.clusters import HERE, crash, leads, node, replica, restart, running, spec, until
 from trinamo.base import Index, NodeId, PartitionId, Term
 from trinamo.lsm import Kind, Store
+from trinamo.partition import Replica
 from trinamo.partition.host.rejoining import RejoinRequest
 from trinamo.partition.host.takeover import MemberState, Takeover
 from trinamo.partition.replica.bounds import Bounds
@@ -294,3 +295,27 @@ async def test_a_replica_that_is_dismissed_while_it_is_accepted_leaves_no_keyspa
         await one.cluster.ask("DeleteTable", {"TableName": "tab"})
         await trio.sleep(10)
         assert not list(old.scan(Kind.ITEM, b"", b""))
+
+
+async def test_a_survivor_does_not_lead_alone_while_it_writes_its_log(autojump_clock, monkeypatch):
+    async with group() as one:
+        await one.demote_n3(accepted=True)
+        await crash(one.cluster, "n3")
+        await one.lose("n1")
+        with monkeypatch.context() as patch:
+            survivor, writing = replica(one.cluster, "n2", one.partition), Replica.writing.fget
+            patch.setattr(Replica, "writing", property(lambda each: each is survivor or writing(each)))
+            await restart(one.cluster, "n3")
+            await one.check_has_no_leader()
+        await one.check_recovers(KEYS)
+
+
+async def test_a_learner_takes_no_snapshot_while_its_disk_is_almost_full(autojump_clock, monkeypatch):
+    async with group() as one:
+        with monkeypatch.context() as patch:
+            storage = one.cluster.own_nodes.slot("n3").storage
+            patch.setattr(type(storage), "almost_full", lambda each: each is storage)
+            await one.lose("n3")
+            await trio.sleep(3)
+            assert (one.core("n1").membership.learners, one.core("n3").last_index) == (("n3",), 0)
+        await one.check_recovers(KEYS)
