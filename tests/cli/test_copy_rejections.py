@@ -247,3 +247,38 @@ async def test_a_copy_fails_if_the_stream_that_it_follows_is_disabled(autojump_c
         await copier.relay.ask("UpdateTable", disabled)
         with trio.fail_after(60), pytest.raises(CopyFailed, match="the stream of orders was disabled"):
             await copy.follow(lambda: False)
+
+
+async def test_a_copy_does_not_begin_if_the_stream_is_disabled_while_it_is_read(autojump_clock):
+    async with copying(items=1, **STREAM) as copier:
+        relay = copier.relay
+
+        async def disable_first(request):
+            await relay.ask(
+                "UpdateTable", {"TableName": "orders", "StreamSpecification": {"StreamEnabled": False}}
+            )
+            return await relay.ask("GetRecords", request)
+
+        relay.on("GetRecords", disable_first, times=1)
+        with pytest.raises(CopyFailed, match="the stream of orders was disabled"):
+            await copier.open(follow=True)
+        assert copier.progress == {}
+
+
+async def test_a_copy_fails_if_its_new_table_is_deleted_at_once(autojump_clock):
+    async with copying() as copier:
+        relay = copier.relay
+
+        async def delete_afterward(request):
+            described = await relay.ask("DescribeTable", request)
+            await relay.ask("DeleteTable", COPY)
+            return described
+
+        relay.on(
+            "DescribeTable",
+            delete_afterward,
+            times=1,
+            chosen=lambda request: is_copy(request) and relay.count("CreateTable"),
+        )
+        with pytest.raises(CopyFailed, match="copy was deleted in the target"):
+            await copier.open()

@@ -136,3 +136,18 @@ async def test_a_backup_that_the_run_has_deleted_is_not_deleted_again(autojump_c
         assert await front.code("DeleteBackup", backup) == DENIED
         assert await front.reset() is None
         assert relay.count("DeleteBackup") == 1
+
+
+async def test_a_creation_that_returns_an_existing_table_does_not_make_it_ours(autojump_clock, tmp_path):
+    """A repeated ImportTable does that."""
+    async with relayed() as relay, in_front_of(relay, tmp_path) as front:
+        theirs = await relay.ask("CreateTable", table("orders"))
+
+        async def repeat(_):
+            return theirs
+
+        relay.on("CreateTable", repeat)
+        await front.call("CreateTable", table("orders"))
+        assert await front.code("PutItem", put("a")) == DENIED
+        assert await front.reset() is None
+        assert await relay.names() == ["orders"]

@@ -4,6 +4,7 @@ import pytest
 import trio
 from structlog.testing import capture_logs
 
+from trinamo.gateway.control_routes import BadControlRequest
 from upstream.engines import key, puts, table
 from upstream.relay import in_front_of, relayed
 
@@ -222,3 +223,16 @@ async def test_a_reset_warns_if_the_table_of_a_fixture_does_not_become_active(au
         with trio.fail_after(300), capture_logs() as events:
             assert await front.reset(snapshot=baseline) is None
         assert [each["table"] for each in events if each["log_level"] == "warning"] == ["orders"]
+
+
+async def test_a_fixture_that_is_too_large_for_the_history_is_rejected(autojump_clock, tmp_path, monkeypatch):
+    monkeypatch.setattr("trinamo.server.upstream.history.SIZE_MAX", 3000)
+    async with relayed() as relay, in_front_of(relay, tmp_path, temporary=True) as front:
+        baseline = await fixture_of(front)
+        await front.call("PutItem", {**NAME, "Item": key("large") | {"text": {"S": "x" * 3000}}})
+        await front.call("PutItem", {**NAME, "Item": key("small")})
+        with pytest.raises(BadControlRequest, match="so much data of a fixture"):
+            await front.baseline()
+        assert await front.reset(snapshot=baseline) is None
+        assert await front.reset(snapshot=await front.baseline()) is None
+        assert await ids(front) == ["i0", "i1", "i2"]
