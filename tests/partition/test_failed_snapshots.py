@@ -150,18 +150,20 @@ async def test_a_last_chunk_that_does_not_follow_the_others_is_not_installed(
 
 
 async def test_a_snapshot_does_not_bring_back_a_replica_that_was_dismissed(autojump_clock, monkeypatch):
-    finish, deleted = SnapshotInstall.finish, trio.Event()
+    finish, rejected = SnapshotInstall.finish, trio.Event()
 
     async def finish_after_deletion(*arguments):
         with trio.CancelScope(shield=True):
             await cluster.ask("DeleteTable", {"TableName": "tab"})
             await until(cluster, lambda: node(cluster, "n3").store.find_record(partition) is None)
-        deleted.set()
-        await finish(*arguments)
+        with pytest.raises(StorageError, match="was dismissed") as caught, trio.CancelScope(shield=True):
+            await finish(*arguments)
+        rejected.set()
+        raise caught.value
 
     async with lagging(ITEMS) as (cluster, partition):
         monkeypatch.setattr(SnapshotInstall, "finish", finish_after_deletion)
         await restart(cluster, "n3")
-        await until(cluster, deleted.is_set)
+        await until(cluster, rejected.is_set)
         await trio.sleep(1)
         assert node(cluster, "n3").store.find_record(partition) is None

@@ -244,7 +244,8 @@ async def test_a_late_worker_does_not_remove_a_restored_table_or_its_successor(
             await cluster.ask("DeleteTable", {"TableName": "copy"})
             await create(cluster, "copy")
             await fill(cluster, ["k"], table="copy")
-        await copy_items(one.supervisor.child(TableLifecycle).context, *filling)
+        with trio.fail_after(10):
+            await copy_items(one.supervisor.child(TableLifecycle).context, *filling)
         assert await contents(cluster, TableName="copy") == [("k", "old")]
 
 
