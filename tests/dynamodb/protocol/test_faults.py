@@ -345,7 +345,7 @@ def test_a_token_is_valid_for_ten_minutes(server: Server, db: Any) -> None:
         ({"verb": "index_lag", "index": "by-n"}, "index_lag needs lag_ms"),
         (
             {"verb": "index_lag", "lag_ms": 1, "operation": "Query"},
-            "index_lag takes table, index, seconds, lag_ms, not 'operation'",
+            "index_lag takes table, index, sandbox, seconds, lag_ms, not 'operation'",
         ),
         ({"verb": "isolate", "node": "n9"}, "unknown node 'n9'; known are n1, n2, n3"),
         ({"verb": "crash"}, "crash needs node"),
