@@ -21,6 +21,11 @@ def split_batch(parameters: Tree, is_held: Callable[[str, int], bool]) -> tuple[
     return {**parameters, "RequestItems": sent}, left
 
 
+def has_tables(parameters: Tree) -> bool:
+    """Whether anything is left of a batch that was split."""
+    return bool(parameters["RequestItems"])
+
+
 def add_unprocessed(operation: str, answer: Tree, left: Tree) -> None:
     """Add parts to those that an answer calls unprocessed."""
     member = "UnprocessedKeys" if operation == "BatchGetItem" else "UnprocessedItems"

@@ -13,7 +13,7 @@ import attrs
 import orjson
 
 from trinamo.access.accesses import Access
-from trinamo.access.batches import add_unprocessed, split_batch
+from trinamo.access.batches import add_unprocessed, has_tables, split_batch
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.chaos.behaviours import BATCHES, Behaviour
@@ -58,9 +58,7 @@ class _Hold:
         held = {(part.name, part.position) for part in sent.accesses if self._is_held(part, requests)}
         rest, left = split_batch(request.parameters, lambda table, at: (table, at) in held)
         try:
-            response: Tree = (
-                await Downstream(handle, request).perform_part(rest) if rest["RequestItems"] else {}
-            )
+            response: Tree = await Downstream(handle, request).perform_part(rest) if has_tables(rest) else {}
         except ApiError as error:
             return error
         add_unprocessed(request.operation, response, left)
