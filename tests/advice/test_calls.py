@@ -17,6 +17,7 @@ from trinamo.testing import cluster_in_thread
 from trinamo.usage.prices import PRICES
 
 ANN = {"KeyConditionExpression": Key("pk").eq("ann")}
+CART = "cart#4be0643f-1d98-573b"
 NEW = {"ConditionExpression": Attr("pk").not_exists()}
 
 
@@ -67,6 +68,10 @@ def last(table):
     table.query(**ANN, Limit=1, ScanIndexForward=False)
 
 
+def last_of_a_cart(table):
+    table.query(KeyConditionExpression=Key("pk").eq(CART), Limit=1, ScanIndexForward=False)
+
+
 def count(table):
     table.query(**ANN, Select="COUNT")
 
@@ -91,6 +96,7 @@ CALLS = {
     "after another new item": ([put(NEW, pk="bob"), get, put(n=2)], RACE),
     "the next number": ([last, put(sk=2)], RACE),
     "the next number, claimed": ([last, put(NEW, sk=2)], []),
+    "the next number under a generated id, claimed": ([last_of_a_cart, put(NEW, pk=CART, sk=2)], []),
     "an item outside the range": ([last, put(pk="bob")], []),
     "a quota": ([count, put(sk=2)], RACE),
     "a list, and then a new item": ([lambda table: table.query(**ANN), put(sk=2)], []),

@@ -162,8 +162,12 @@ def _is_guard(access: ItemAccess, read: _Read | None) -> bool:
 
 def _has_new_key(access: ItemAccess, call: _Call) -> bool:
     """Whether it puts an item that a check would find, under a generated key. Its condition stops no other caller."""
-    is_generated = access.action is Action.PUT and _GENERATED.search(" ".join(access.item_id.key))
-    return bool(is_generated) and any(_covers(each, dict(access.attributes)) for each in call.ranges)
+    generated = _GENERATED.findall(" ".join(access.item_id.key)) if access.action is Action.PUT else []
+    # An id that the check names is that of the parent, and a second caller has the same.
+    return any(
+        any(id_ not in str(each.request) for id_ in generated) and _covers(each, dict(access.attributes))
+        for each in call.ranges
+    )
 
 
 def _is_lock(access: ItemAccess) -> bool:
