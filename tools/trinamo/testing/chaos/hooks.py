@@ -29,6 +29,7 @@ from trinamo.testing.chaos.invocations import Tracer
 from trinamo.testing.chaos.journal import Journal
 from trinamo.testing.chaos.repeats import Proven, Stage
 from trinamo.testing.chaos.report import failure_text, finding_of, finding_of_test
+from trinamo.testing.chaos.sdk_models import shared_models
 from trinamo.testing.chaos.search import Finding, Run, Search
 from trinamo.testing.chaos.selection import Choice, Selection
 from trinamo.testing.chaos.trial import Trial, TrialPlan
@@ -237,7 +238,7 @@ class ChaosHooks:
         following = dict(zip(runs, [*(test.item for test in runs[1:]), None], strict=False))
         self._calls.repeating = True
         try:
-            with self._tracer.in_new_threads():
+            with self._tracer.in_new_threads(), shared_models():
                 while self._waiting and not (session.shouldfail or session.shouldstop):
                     test = self._waiting[0]
                     if test in following:
