@@ -35,6 +35,16 @@ def faulty_list():
     return [item["sk"] for item in table.query(**BOX)["Items"]]  # short_pages
 
 
+def faulty_empty_cursor():
+    page = table.query(**BOX, Limit=5)  # short_pages?
+    return {"files": page["Items"], "nextToken": page.get("NextToken")}
+
+
+def correct_cursor_from_one_more_item():
+    items = table.query(**BOX, Limit=6)["Items"]
+    return {"files": items[:5], "nextToken": items[4]["sk"] if len(items) > 5 else None}
+
+
 def faulty_count():
     return table.query(**BOX, Select="COUNT")["Count"]  # short_pages
 

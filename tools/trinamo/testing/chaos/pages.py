@@ -9,6 +9,7 @@ Each verdict compares two repeats that differ in one thing, so the code may have
 3. A loop over pages is wrong if the same items in other pages give another outcome.
 """
 
+import re
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from functools import partial
@@ -41,6 +42,9 @@ from trinamo.testing.chaos.trial import Sent
 LOOP_LIMIT_MIN: Final = 10  # a loop with a smaller Limit may stop early, because it has enough items
 
 _KINDS: Final = (Behaviour.SHORT_PAGES, Behaviour.EMPTY_PAGES)
+_CURSOR_NAME: Final = re.compile(
+    r"cursor|^next(_?(page|token|key))*$|page_?token|^last_?\w*key$|has_?(more|next)", re.IGNORECASE
+)
 
 
 def examine(call: Repeater) -> Iterator[Discovery]:
@@ -101,7 +105,7 @@ class _Read:
             return None
         if is_followed:
             return self._wrong_loop() if (self._limit or LOOP_LIMIT_MIN) >= LOOP_LIMIT_MIN else None
-        return self._unread_page() if (self._limit or LIMIT_MAX + 1) > LIMIT_MAX else None
+        return self._unread_page() if (self._limit or LIMIT_MAX + 1) > LIMIT_MAX else self._empty_cursor()
 
     def _shows(self, kind: str) -> bool:
         self._call.stage.shown |= {str(kind)} & self._kinds
@@ -168,6 +172,31 @@ class _Read:
             return None
         text = "the page had a cursor; the call did not read on, and did not pass the cursor on"
         return self._found(Behaviour.SHORT_PAGES, self._with_cursor, text, shows_outcomes=False)
+
+    def _empty_cursor(self) -> Discovery | None:
+        """A small Limit is correct, unless the result has a field for the cursor that stays empty after a full page."""
+        if not self._empty_fields(self._call.usual):
+            return None
+        script = self._script(self._fillers(self._limit or 1, Likeness.COPY), self._items)
+        scenario = Scenario(layer=script)
+        full = self._call.repeat(scenario)
+        names = self._empty_fields(full)
+        if not names or full.ending.failed or not self._ignores_cursor(script):
+            return None
+        text = f"a full page had a cursor, but {names[0]} in the result said that there is no next page"
+        return self._found(Behaviour.SHORT_PAGES, scenario, text, confirmed=False, shows_outcomes=False)
+
+    def _empty_fields(self, repeat: Repeat) -> list[str]:
+        """Return the fields of a result that are named like a cursor, unless one of them is set."""
+        fields = [
+            (name, value)
+            for path, value in repeat.results
+            for name in path
+            if _CURSOR_NAME.search(name) and name not in self._items[-1]
+        ]
+        return (
+            [name for name, _ in fields] if all(value in ("None", "False", "") for _, value in fields) else []
+        )
 
     def _drains(self) -> bool:
         """Whether the call changes the items that it has read, and then reads from the start again."""
