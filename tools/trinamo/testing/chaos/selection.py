@@ -11,6 +11,7 @@ from typing import Any, Final
 
 import attrs
 
+from trinamo.access.operations import changes_tables
 from trinamo.server.layers.chaos.behaviours import Behaviour
 from trinamo.testing.chaos.invocations import can_be_invoked
 from trinamo.testing.chaos.trial import Sent, Trial, Visit, shape_of
@@ -54,7 +55,7 @@ class Selection:
         choice.sites = {sent.site for sent in usual.sent}
         for visit, requests in by_visit(usual).items():
             shape = shape_of(requests)
-            reason = _obstacle(visit, requests[0]) if can_repeat_calls else "environment"
+            reason = _obstacle(visit, requests) if can_repeat_calls else "environment"
             # The data decides which disturbances have an effect. The previous writer is the second caller of a race.
             key = (
                 tuple(dict.fromkeys(zip(shape, map(_size, requests), strict=True))),
@@ -83,10 +84,13 @@ def by_visit(trial: Trial) -> dict[Visit, list[Sent]]:
     return found
 
 
-def _obstacle(visit: Visit, first: Sent) -> str | None:
-    stack = first.call.stack
+def _obstacle(visit: Visit, requests: Sequence[Sent]) -> str | None:
+    stack = requests[0].call.stack
     if stack.in_trigger or not (stack.in_test_client or any(line.in_test for line in stack.lines)):
         return "background"
+    # No undo removes a table, so the test's own call would fail after a repeat.
+    if any(changes_tables(sent.call.operation) and isinstance(sent.answer, bytes) for sent in requests):
+        return "tables"
     return None if can_be_invoked(visit.function) else "entry"
 
 
