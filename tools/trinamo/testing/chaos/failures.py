@@ -13,13 +13,14 @@ from typing import Final
 
 from trinamo.access.accesses import Action, writes_items
 from trinamo.access.operations import Trait, row_of
-from trinamo.gateway.http.protocol import ApiRequest
+from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests import errors
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.chaos.behaviours import Behaviour
 from trinamo.server.layers.effects import canceled
+from trinamo.testing.chaos.callers import Abandoned
 from trinamo.testing.chaos.discoveries import SWALLOWED_ERROR, Discovery
-from trinamo.testing.chaos.repeats import Repeat, Repeater, Scenario, written
+from trinamo.testing.chaos.repeats import Repeat, Repeater, Scenario, Stage, written
 from trinamo.testing.chaos.trial import Sent, is_relative
 
 _VERSION: Final = re.compile(r"version|revision|etag|(^|_)(rev|ver)$", re.IGNORECASE)
@@ -46,6 +47,11 @@ def examine(call: Repeater) -> Iterator[Discovery]:
             scenarios.append(Scenario(refusal=(sent.place, _failed_condition)))
         if judge is not None and (found := call.verdict(judge, *scenarios)):
             yield found
+    for sent in call.places(Behaviour.LOST_ANSWER):
+        if sent.wrote and _may_catch(sent) and not _may_apply_twice(sent) and _tries_again(call, sent):
+            lost = Scenario(layer=partial(_fail_after, call.stage, call.usual.sent.index(sent)))
+            if found := call.verdict(partial(_written_twice, call, sent), lost, Scenario()):
+                yield found
     for sent in call.places(SWALLOWED_ERROR):
         if _may_catch(sent) and sent.fits and isinstance(sent.answer, bytes) and not sent.call.retries_off:
             call.stage.shown.add(SWALLOWED_ERROR)
@@ -98,6 +104,31 @@ def _applied_twice(call: Repeater, lost: Repeat, usual: Repeat) -> Discovery | N
         text = "the retry applied the change again"
     text = f"{lost.trial.disturbances[0].text}; {text}"
     return call.discovery(Behaviour.LOST_ANSWER, lost, sent, text, confirmed=not _draws_a_number(sent, lost))
+
+
+def _tries_again(call: Repeater, sent: Sent) -> bool:
+    """Whether the code has its own loop for a request that the SDK has given up."""
+    try:
+        failed = call.repeat(Scenario(refusal=(sent.place, _outage)))
+    except Abandoned:  # as when the loop has no end
+        return True
+    tries, usual = (sum(each.place == sent.place for each in one.sent) for one in (failed, call.usual))
+    return tries > usual
+
+
+async def _fail_after(
+    stage: Stage, index: int, handle: Handle, request: ApiRequest, sent: Sent
+) -> bytes | ApiError:
+    answer = await handle(request)
+    return _outage(request) if stage.sent.index(sent) == index else answer
+
+
+def _written_twice(call: Repeater, sent: Sent, lost: Repeat, usual: Repeat) -> Discovery | None:
+    """An SDK's retry has the same key. So with retries on, this needs an error that outlasts them, and is advice."""
+    if len(lost.changes) <= len(usual.changes) or written(lost.sent) != written(usual.sent):
+        return None
+    text = "the write took effect, but the response was an error; the code's own retry wrote another item"
+    return call.discovery(Behaviour.LOST_ANSWER, lost, sent, text, confirmed=sent.call.retries_off)
 
 
 def _draws_a_number(sent: Sent, repeat: Repeat) -> bool:
