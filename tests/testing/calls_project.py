@@ -121,6 +121,29 @@ def take_a_locker(number):
         raise Refused("it is taken") from None
 
 
+def order_breakfast(guest):
+    for _ in range(3):
+        with suppress(ClientError):
+            return table.put_item(Item=key(guest, str(uuid.uuid4()))) and None  # lost_answer?
+    raise Refused(guest)
+
+
+def open_the_spa():
+    ids = [{"AttributeName": "pk", "AttributeType": "S"}], [{"AttributeName": "pk", "KeyType": "HASH"}]
+    client.create_table(TableName="spa", AttributeDefinitions=ids[0], KeySchema=ids[1], BillingMode="PAY_PER_REQUEST")
+
+
+def add_a_towel(guest):
+    table.put_item(Item=key(guest) | {"points": get(guest)["points"] - 2})  # race
+
+
+def rate(day):
+    if item := get(day):
+        return {"rate": item["rate"], "cached": True}
+    table.put_item(Item=key(day) | {"rate": 90})  # race?
+    return {"rate": 90, "cached": False}
+
+
 def start_cleaning(room):
     if get(room)["phase"] == "dirty":
         table.update_item(**change(room, "SET phase = :new", new="cleaning"))  # race?
@@ -236,6 +259,22 @@ def with_a_lock_item(guest):
         time.sleep(3600)
     table.put_item(Item=key(guest) | {"points": get(guest)["points"] + 1})
     table.delete_item(Key=key("lock"))
+
+
+def order_dinner(guest):
+    order = key(guest, str(uuid.uuid4()))
+    for _ in range(3):
+        with suppress(ClientError):
+            return table.put_item(Item=order) and None
+    raise Refused(guest)
+
+
+def forget(guest):
+    items = table.query(KeyConditionExpression=Key("pk").eq(guest), ConsistentRead=True, Limit=9)["Items"]
+    with table.batch_writer() as batch:
+        for item in items:
+            batch.delete_item(Key=key(guest, item["sk"]))
+    return len(items)
 
 
 def accepted(guest):
@@ -361,6 +400,20 @@ def test_a_coroutine_with_a_client_of_the_test(put):
     asyncio.run(test())
 
 
+def test_a_retry_with_a_new_key(put):
+    store.order_breakfast("ida")
+
+
+def test_a_call_after_one_that_creates_a_table(put):
+    store.open_the_spa()
+    put("jo", points=4)
+    store.add_a_towel("jo")
+
+
+def test_a_cache_that_is_filled_twice(put):
+    store.rate("monday")
+
+
 def test_flask(put):
     put("eve", points=9)
     assert store.flask_app().test_client().post("/eve", json={"points": 2}).status_code == 201
@@ -391,6 +444,8 @@ def test_fastapi(put, api, kind):
         (store.with_a_lock_of_the_process, []),
         (store.with_a_lock_item, []),
         (store.accepted, []),
+        (store.order_dinner, []),
+        (store.forget, []),
     ],
     ids=lambda each: getattr(each, "__name__", ""),
 )

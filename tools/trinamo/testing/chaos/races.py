@@ -5,6 +5,7 @@ second caller changes what the first has read, and the first then writes without
 noticed, and may pass the conflict on.
 """
 
+import re
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from functools import partial
@@ -27,6 +28,11 @@ STEPS_MAX: Final = 24
 
 _CRASHES: Final = (AttributeError, IndexError, KeyError, TypeError)
 _ACCEPTING: Final = frozenset({RACE, "read-then-write"})
+_REFUSAL: Final = re.compile(
+    r" (False|None|4\d\d|)$|already|duplicate|exist|taken|used|error|fail|conflict|reject|refus|denied|invalid|\bnot?\b",
+    re.IGNORECASE,
+)
+"""Matches the name and value of a fact in the result of a caller that is turned away."""
 
 
 def boundaries(requests: Sequence[Sent]) -> list[int]:
@@ -107,11 +113,12 @@ def _judge(
     confirmed = is_same_function or (bool(overwrites) and not _compares_values(write))
     if all(call.changed_paths(raced, serial) for serial in (forward, backward)):
         text = "the tables end in a state that neither order of the two calls gives"
-    elif not unguarded:
+    elif not unguarded or _purges(read, late):
         return None
     elif not any(call.same(raced, serial) for serial in (forward, backward)):
         text = "both callers pass a check that only one of them passes in either order"
-        confirmed &= not _only_deletes(late)  # to delete an item twice is usually harmless
+        # To delete an item twice is usually harmless, and so is work that is done twice with the same effect.
+        confirmed &= not _only_deletes(late) and any(_refuses(each, raced) for each in (forward, backward))
     elif is_same_function and not _only_deletes(late):
         text, confirmed = "both callers pass the check and write, so a change in between would be lost", False
     else:
@@ -152,6 +159,19 @@ def _compares_values(sent: Sent) -> bool:
 
 def _only_deletes(requests: Sequence[Sent]) -> bool:
     return all(part.action is Action.DELETE for sent in requests for part in sent.accesses if part.writes)
+
+
+def _refuses(serial: Repeat, raced: Repeat) -> bool:
+    """Whether a caller is turned away in serial order. A count of 0 or a flag such as `cached` is no refusal."""
+    if any(each.failed or (each.is_empty and not each.facts) for each in serial.endings):
+        return True
+    return any(_REFUSAL.search(f"{path[-1]} {value}") for path, value in serial.results - raced.results)
+
+
+def _purges(read: Sent, late: Sequence[Sent]) -> bool:
+    """Whether a call deletes a whole range. Unlike a call that takes one job or token, it claims nothing."""
+    is_bulk = len(late) > 1 or late[0].call.operation == "BatchWriteItem"
+    return read.accesses[0].action is Action.SELECT and is_bulk and _only_deletes(late)
 
 
 def _steps(raced: Repeat) -> tuple[Step, ...]:
