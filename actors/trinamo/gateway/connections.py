@@ -166,10 +166,13 @@ class ConnectionServer(ABC, Generic[C]):
             if self._connections:
                 self._all_closed = trio.Event()
                 deadline = self._clock.monotonic() + self._grace_s
-                if not await move_on_at(self._clock, deadline, self._all_closed.wait) and self._grace_s:
+                have_closed = await move_on_at(self._clock, deadline, self._all_closed.wait)
+                # A request that has not fully arrived was never begun, so nothing of it is lost.
+                unanswered = sum(not each.phase.is_replaceable for each in self._connections)
+                if not have_closed and unanswered and self._grace_s:
                     self._log.warning(
                         "stopped waiting for requests; their connections are closed",
-                        connections=len(self._connections),
+                        connections=unanswered,
                         limit_s=self._grace_s,
                     )
             connections.cancel_scope.cancel()
