@@ -242,7 +242,7 @@ async def test_the_batching_window_gathers_records(autojump_clock: MockClock) ->
         assert 19 < trio.current_time() - begin < 21
 
 
-async def test_no_record_is_lost_or_reordered_by_crashes() -> None:
+async def test_no_record_is_lost_or_reordered_by_crashes(autojump_clock) -> None:
     async with trinamo.testing.cluster(partitions=2) as cluster:
         await cluster.request("CreateTable", table())
         recorder = Recorder()
