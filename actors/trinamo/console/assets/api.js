@@ -79,7 +79,7 @@ export async function listTables() {
     names.push(...page.TableNames);
     ExclusiveStartTableName = page.LastEvaluatedTableName;
   } while (ExclusiveStartTableName);
-  return names;
+  return names.sort(); // Alternator lists them in no order
 }
 
 // Iterates over the pages of all items of a table.

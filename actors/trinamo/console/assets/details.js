@@ -68,7 +68,7 @@ export class Details {
   }
 
   #index(index) {
-    const { IndexName: name, IndexStatus: status, Projection: projection } = index;
+    const { IndexName: name, IndexStatus: status, Projection: projection = { ProjectionType: "ALL" } } = index;
     const isGlobal = (this.table.GlobalSecondaryIndexes ?? []).includes(index);
     const remove = () => {
       const update = { GlobalSecondaryIndexUpdates: [{ Delete: { IndexName: name } }] };
@@ -82,8 +82,8 @@ export class Details {
       h("td", name, status && status !== "ACTIVE" && h("span.tag", status.toLowerCase())),
       h("td", index.KeySchema.map((each) => each.AttributeName).join(", ")),
       h("td", SPECIFIED[projection.ProjectionType] ?? projection.NonKeyAttributes.join(", ")),
-      h("td.number", (index.ItemCount ?? 0).toLocaleString("en")),
-      h("td.number", size(index.IndexSizeBytes ?? 0)),
+      h("td.number", index.ItemCount?.toLocaleString("en") ?? "–"),
+      h("td.number", index.IndexSizeBytes === undefined ? "–" : size(index.IndexSizeBytes)),
       h("td", isGlobal ? h("button", { onclick: remove }, "Delete") : "local"),
     );
   }
@@ -135,9 +135,9 @@ export class Details {
 
   #capacity() {
     const { BillingModeSummary: billing, ProvisionedThroughput: provisioned } = this.table;
-    const { ReadCapacityUnits: reads, WriteCapacityUnits: writes } = provisioned;
+    const { ReadCapacityUnits: reads = 0, WriteCapacityUnits: writes = 0 } = provisioned ?? {};
     const text =
-      billing?.BillingMode === "PAY_PER_REQUEST"
+      billing?.BillingMode === "PAY_PER_REQUEST" || !provisioned
         ? "On demand."
         : `Provisioned: ${count(reads, "read unit")} and ${count(writes, "write unit")} a second.`;
     return [h("h3", "Capacity"), h("p", text)];
@@ -191,6 +191,7 @@ function toValue(json) {
   if (typeof json === "string") return { S: json };
   if (typeof json === "number") return { N: String(json) };
   if (typeof json === "boolean") return { BOOL: json };
+  if (json === null) return { NULL: true };
   if (Array.isArray(json)) return { L: json.map(toValue) };
   return { M: Object.fromEntries(Object.entries(json).map(([name, each]) => [name, toValue(each)])) };
 }

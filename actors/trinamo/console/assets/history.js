@@ -50,7 +50,7 @@ export class History {
 
   async #refresh() {
     const answer = await call("DescribeContinuousBackups", { TableName: this.table.TableName }, { background: true });
-    this.days = answer.ContinuousBackupsDescription.PointInTimeRecoveryDescription.RecoveryPeriodInDays;
+    this.days = answer.ContinuousBackupsDescription.PointInTimeRecoveryDescription?.RecoveryPeriodInDays;
     if (this.days === undefined) {
       this.slider.at = undefined;
       this.#drawOff();

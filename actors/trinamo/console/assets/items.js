@@ -147,7 +147,7 @@ export class Items {
       h("span", `${count(rows.length, "item")}${isComplete || problem ? "" : ", and more"}`),
       scanned > rows.length && h("span", `${scanned.toLocaleString("en")} read`),
       h("span", `${ms.toFixed(0)} ms`),
-      h("span", count(units, "capacity unit")),
+      units > 0 && h("span", count(units, "capacity unit")), // Alternator reports none for Query and Scan
       this.omitted > 0 && h("span", { title: OMITTED }, `${count(this.omitted, "attribute")} without a column`),
       problem && rows.length > 0 && h("span.problem", problem.message),
       !isComplete && !problem && h("button", { type: "button", onclick: loadMore }, "Load more"),

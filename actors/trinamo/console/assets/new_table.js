@@ -58,6 +58,7 @@ export function newTable(done, like) {
     done(table.name);
   };
   draw();
+  const howMany = like?.ItemCount === undefined ? "" : ` (${count(like.ItemCount, "item")})`;
   const fields = [
     field("Name", boundInput(table, "name", { required: true, autofocus: true, "aria-label": "Table name" })),
     keyField("Partition key", table.partition, { required: true }),
@@ -65,8 +66,7 @@ export function newTable(done, like) {
     indexes,
     h("button", { type: "button", onclick: addIndex }, "Add index"),
     checkbox("Stream of changes", table.hasStream, (checked) => (table.hasStream = checked)),
-    like &&
-      checkbox(`Copy its items (${count(like.ItemCount, "item")})`, true, (checked) => (table.copiesItems = checked)),
+    like && checkbox(`Copy its items${howMany}`, true, (checked) => (table.copiesItems = checked)),
   ];
   const copyCode = h(
     "button",
@@ -179,8 +179,8 @@ function copyOf(table) {
     ...keys(each.KeySchema),
     kind,
     name: each.IndexName,
-    projection: each.Projection.ProjectionType,
-    included: (each.Projection.NonKeyAttributes ?? []).join(", "),
+    projection: each.Projection?.ProjectionType ?? "ALL",
+    included: (each.Projection?.NonKeyAttributes ?? []).join(", "),
   });
   return {
     ...keys(table.KeySchema),

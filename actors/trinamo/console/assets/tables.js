@@ -86,7 +86,7 @@ class TablesPage {
   }
 
   #entry(name) {
-    const items = this.tables.get(name)?.ItemCount.toLocaleString("en");
+    const items = this.tables.get(name)?.ItemCount?.toLocaleString("en");
     const link = { href: linkTo(name), title: name, "aria-current": name === this.chosen ? "page" : null };
     return h("li", { key: name }, h("a", link, h("span.name", name), h("span.faint", items)));
   }
@@ -108,13 +108,16 @@ class TablesPage {
       this.content.replaceChildren(h("header.table-head"), this.shown.element);
     }
     const keys = table.KeySchema.map((each) => each.AttributeName).join(", ");
-    const summary = `${count(table.ItemCount, "item")} · ${size(table.TableSizeBytes)} · key ${keys}`;
+    // Other engines leave out members of a description: Alternator has no ItemCount.
+    const { ItemCount: items, TableSizeBytes: bytes } = table;
+    const figures = [items !== undefined && count(items, "item"), bytes !== undefined && size(bytes)];
+    const summary = [...figures.filter(Boolean), `key ${keys}`].join(" · ");
     const tab = (part, title) =>
       h("a", { href: linkTo(this.chosen, part), "aria-current": part === this.part ? "page" : null }, title);
     render(
       this.content.firstChild,
       h("h1", table.TableName),
-      table.TableStatus !== "ACTIVE" && h("span.tag", table.TableStatus.toLowerCase()),
+      (table.TableStatus ?? "ACTIVE") !== "ACTIVE" && h("span.tag", table.TableStatus.toLowerCase()),
       h("span.faint", { title: summary }, summary),
       h("span.space"),
       h("div.tabs", tab("items", "Items"), tab("history", "History"), tab("details", "Indexes and settings")),
