@@ -98,6 +98,8 @@ class ControlRouter:
         try:
             signer = self._admit(route, request)
             parameters = _query(request, signer) if route.method == "GET" else _body(request)
+            if route.reads_query:
+                parameters = _query(request, None) | parameters
             _check_scope(route, parameters, signer)
             result = await self.perform(route.method, path, parameters, signer)
         except _Rejected as error:

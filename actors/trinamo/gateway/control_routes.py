@@ -97,6 +97,8 @@ class Route:
     """If the route cannot work with an upstream, the subject of the error: "a split"."""
     respond: Respond = _as_json
     """Makes the HTTP response, in the process that received the request. The handler may have run in another."""
+    reads_query: bool = False
+    """Whether the query string adds to the body, for clients that cannot send a body with DELETE."""
 
     def match(self, path: str) -> dict[str, str] | None:
         """Return the parameters in the path of a request, None if it is not a path of this route."""

@@ -82,7 +82,7 @@ _DESCRIBE_ENDPOINTS: Final = TARGETS[f"{DYNAMODB}.DescribeEndpoints".encode()]
 
 @attrs.define(eq=False)
 class ApiRequest:
-    """A request for an operation. Only `background` and `notes` are ever assigned.
+    """A request for an operation. Only `background` and the members after it are ever assigned.
 
     `parameters` is the parsed body. Nothing in it has been checked. The operation may change it in place, but leaves it valid if
     the request may be repeated.
@@ -99,6 +99,10 @@ class ApiRequest:
     """Whether the console, a trigger or `--init` sent it by itself, so that it is neither counted nor throttled."""
     notes: tuple[str, ...] = ()
     """What layers did to the request, for the request log (`trinamo.server.layers.chain`)."""
+    caller_header: bytes = b""
+    """Its `Trinamo-Caller` header, which `trinamo.server.layers.callers` reads on demand."""
+    sandbox_name: str = ""
+    """The name of its sandbox, from the layer of sandboxes on."""
     _accesses: Sequence[Access] | None = attrs.field(default=None, init=False, repr=False)
 
     @property
@@ -271,11 +275,15 @@ class Admission:
             parameters = {HOST: host.decode("latin-1")}
         large = len(body) > large_requests.LARGE_SIZE
         name, table = operation.name, parameters.get("TableName")
-        if type(table) is str and type(caller) is Caller and (name, caller, table) in self._forms:
+        is_usual = type(table) is str and type(caller) is Caller and not layout.caller
+        if is_usual and (name, caller, table) in self._forms:
             return ApiRequest(name, operation.service, parameters, caller.account, caller.region, large)
-        return self._entrance.admit(
+        admitted = self._entrance.admit(
             name, operation.service, parameters, caller, large, not is_own_page(request)
         )
+        if layout.caller and isinstance(admitted, ApiRequest):
+            admitted.caller_header = headers[layout.caller]
+        return admitted
 
     # -- the caller -------------------------------------------------------------------------------------------
 

@@ -56,6 +56,7 @@ class Layout:
         "accept_encoding",
         "amz_target",
         "authorization",
+        "caller",
         "content_encoding",
         "content_type",
         "dated",
@@ -71,6 +72,7 @@ class Layout:
         self.accept_encoding = find(b"accept-encoding", b"")
         self.amz_target = find(b"x-amz-target", b"")
         self.authorization = find(b"authorization", b"")
+        self.caller = find(b"trinamo-caller", b"")
         self.content_encoding = find(b"content-encoding", b"")
         self.content_type = find(b"content-type", b"")
         self.origin = find(b"origin", b"")

@@ -19,11 +19,14 @@ from trinamo.server.sandboxes.sandboxes import TTL_S, NoSandbox, Sandboxes
 NAME_SIZE_MAX: Final = 1_000
 TTL_MAX_S: Final = 86_400
 
+_NAME: Final = (
+    lambda value: isinstance(value, str) and len(value) <= NAME_SIZE_MAX,
+    f"a string of at most {NAME_SIZE_MAX:,} characters",
+)
 _MEMBERS: Final[dict[str, tuple[Callable[[Any], bool], str]]] = {
-    "name": (
-        lambda value: isinstance(value, str) and len(value) <= NAME_SIZE_MAX,
-        f"a string of at most {NAME_SIZE_MAX:,} characters",
-    ),
+    "name": _NAME,
+    "test": _NAME,
+    "outcome": (lambda value: value in ("passed", "failed", "skipped"), "passed, failed or skipped"),
     "ttl": (
         lambda value: type(value) in (int, float) and 0 < value <= TTL_MAX_S,
         f"a number of seconds above 0, and at most {TTL_MAX_S:,}",
@@ -47,14 +50,15 @@ def sandbox_routes(sandboxes: Sandboxes) -> list[Route]:
         return await sandboxes.report(request.path["id"])
 
     async def delete(request: ControlRequest) -> Tree:
-        return await sandboxes.delete(request.path["id"])
+        body = _checked("the deletion of a sandbox", request, "outcome", "test")
+        return await sandboxes.delete(request.path["id"], **body)
 
     async def checkpoint(request: ControlRequest) -> Tree:
         _checked("a checkpoint", request)
         return {"checkpoint": await sandboxes.checkpoint(request.path["id"])}
 
     async def reset(request: ControlRequest) -> Tree:
-        body = _checked("the reset of a sandbox", request, "checkpoint", "name")
+        body = _checked("the reset of a sandbox", request, "checkpoint", "name", "outcome", "test")
         return await sandboxes.reset(request.path["id"], **body)
 
     scope = Scope.WHOLE_CLUSTER
@@ -63,7 +67,7 @@ def sandbox_routes(sandboxes: Sandboxes) -> list[Route]:
         Route("POST", "sandboxes", create, scope),
         Route("GET", "sandboxes", show, scope),
         Route("GET", "sandboxes/{id}", _empty_if_missing(report), scope, respond=found),
-        Route("DELETE", "sandboxes/{id}", _empty_if_missing(delete), scope, respond=found),
+        Route("DELETE", "sandboxes/{id}", _empty_if_missing(delete), scope, respond=found, reads_query=True),
         Route("POST", "sandboxes/{id}/checkpoint", _empty_if_missing(checkpoint), scope, respond=found),
         Route("POST", "sandboxes/{id}/reset", _empty_if_missing(reset), scope, respond=found),
     ]

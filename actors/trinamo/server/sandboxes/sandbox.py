@@ -71,6 +71,7 @@ class Sandbox:
             return self._interruption()
         if self.watcher is not None:
             following = partial(self.watcher.layer, following)
+        request.sandbox_name = self.spec.name
         self.requests += not request.background
         with trio.CancelScope() as scope:
             self._in_progress[scope] = None

@@ -154,8 +154,13 @@ class Sandboxes:
                 known["idle_s"] = min(known["idle_s"], each["idle_s"])
         return list(found.values())
 
-    async def report(self, id_: str, *, is_final: bool = False) -> Tree:
-        """Return what has happened since the last reset. In a final report, follow-ups that are still missing are findings."""
+    async def report(
+        self, id_: str, *, is_final: bool = False, outcome: str | None = None, test: str | None = None
+    ) -> Tree:
+        """Return what has happened since the last reset. In a final report, follow-ups that are still missing are findings.
+
+        `outcome` and `test` are what the client says about the test that has ended.
+        """
         from trinamo.advice.adviser import conclude
 
         spec, usage = self._find(id_).spec, self._cluster.usage
@@ -169,6 +174,8 @@ class Sandboxes:
         report = {
             "id": id_,
             "name": spec.name,
+            "test": test or spec.name,
+            "outcome": outcome,
             "requests": sum(part["requests"] for part in parts),
             "usage": usage.report(used, account=id_),
             "findings": conclude(filter(None, (part["observations"] for part in parts)), usage.prices)[
@@ -192,7 +199,14 @@ class Sandboxes:
             await self._everywhere("release", id_=id_, checkpoint=contents.last)
             return contents.last
 
-    async def reset(self, id_: str, checkpoint: int | None = None, name: str | None = None) -> Tree:
+    async def reset(
+        self,
+        id_: str,
+        checkpoint: int | None = None,
+        name: str | None = None,
+        outcome: str | None = None,
+        test: str | None = None,
+    ) -> Tree:
         """Return to a checkpoint, by default the last one. Returns the report. Faults, usage and findings begin again."""
         async with self._held(id_, "reset") as contents:
             last = self._find(id_).spec.checkpoint
@@ -203,7 +217,7 @@ class Sandboxes:
                 )
             if number and contents.last != last:
                 raise _lost()
-            report = await self.report(id_, is_final=True)
+            report = await self.report(id_, is_final=True, outcome=outcome, test=test)
             await self._clear(id_)
             if self._cluster.config.throttling:  # reads have spent capacity
                 contents.mark_changed()
@@ -211,10 +225,10 @@ class Sandboxes:
             await self._everywhere("release", id_=id_, checkpoint=number, name=name, begins_again=True)
             return report
 
-    async def delete(self, id_: str) -> Tree:
+    async def delete(self, id_: str, outcome: str | None = None, test: str | None = None) -> Tree:
         """End a sandbox and its keys, and return its report."""
         async with self._held(id_, "end"):
-            report = await self.report(id_, is_final=True)
+            report = await self.report(id_, is_final=True, outcome=outcome, test=test)
             await self._everywhere("remove", id_=id_)
         with suppress(BadControlRequest):  # the next sweep tries again
             await self._remove_remains(id_)

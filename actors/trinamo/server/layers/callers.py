@@ -1,0 +1,101 @@
+"""The header `Trinamo-Caller`, in which a test adapter says who sends a request (docs/sandboxes.md#the-caller-header).
+
+The header never fails a request. A field that is malformed is ignored, and the first one is logged.
+"""
+
+import functools
+import re
+from typing import Final
+from urllib.parse import parse_qsl, urlencode
+
+import attrs
+
+from trinamo.base.log import Logger
+from trinamo.findings.model import Location
+from trinamo.gateway.http.protocol import ApiRequest
+
+HEADER: Final = "Trinamo-Caller"
+HEADER_SIZE_MAX: Final = 16_384  # room for a long name and `LINES_MAX` long paths, percent-encoded
+TEXT_SIZE_MAX: Final = 1_000  # characters of a field, as for the name of a sandbox
+LINES_MAX: Final = 16
+ACCEPTED_MAX: Final = 32
+
+# The shortest path wins, since the name of a function may contain anything. A Windows drive has no digits after its colon.
+_LINE: Final = re.compile(r"(.+?):([0-9]{1,9})(?::(.*))?", re.DOTALL)
+_CONTROL: Final = re.compile(r"[\x00-\x1f\x7f-\x9f]")
+
+_log = Logger("trinamo.callers")
+_has_warned = False
+
+
+@attrs.frozen
+class Caller:
+    """Who has sent a request, as far as its header and its sandbox tell. Unknown parts are empty."""
+
+    test: str = ""
+    call: str = ""
+    """The same for all requests of one call from test code into the code under test. It is unique within the test."""
+    lines: tuple[Location, ...] = ()
+    """The line that sends the request, followed by its callers."""
+    test_code: bool = False
+    """Whether the test itself or its setup sends the request."""
+    accepted: frozenset[str] = frozenset()
+    """The behaviors of chaos and the rules of the adviser that the sender accepts here."""
+
+    def header(self) -> str:
+        """Return the value of the header that declares this caller."""
+        lines = [f"{each}:{each.function}".removesuffix(":") for each in self.lines[:LINES_MAX]]
+        fields = [
+            ("test", self.test[:TEXT_SIZE_MAX]),
+            ("call", self.call),
+            ("test-code", "1" if self.test_code else ""),
+            *(("accept", name) for name in sorted(self.accepted)),
+            *(("at", line) for line in lines),
+        ]
+        return urlencode([field for field in fields if field[1]])
+
+
+UNKNOWN: Final = Caller()
+
+
+def declared_caller(request: ApiRequest) -> Caller:
+    """Return the caller of a request. If the header names no test, the test is the name of the request's sandbox."""
+    if not request.caller_header and not request.sandbox_name:
+        return UNKNOWN
+    return _read(request.caller_header[: HEADER_SIZE_MAX + 1], request.sandbox_name)
+
+
+@functools.lru_cache(64)  # each layer asks, and a loop sends the same header again
+def _read(header: bytes, sandbox_name: str) -> Caller:
+    if len(header) > HEADER_SIZE_MAX:
+        _warn_once(f"it has more than {HEADER_SIZE_MAX:,} bytes, so its last fields are ignored")
+        header = header.rpartition(b"&")[0]
+    fields: dict[str, list[str]] = {}
+    for name, value in parse_qsl(header.decode(errors="replace")):
+        fields.setdefault(name, []).append(_CONTROL.sub(" ", value[:TEXT_SIZE_MAX]))
+    if not fields and b"=" not in header and header.strip():
+        _warn_once("it does not have the form name=value&name=value")
+    [test_code, *_] = fields.get("test-code", ["0"])
+    if test_code not in ("0", "1"):
+        _warn_once(f"test-code must be 1 or 0, not {test_code!r:.64}")
+    return Caller(
+        test=fields.get("test", [sandbox_name])[0],
+        call=fields.get("call", [""])[0],
+        lines=tuple(filter(None, map(_location, fields.get("at", [])[:LINES_MAX]))),
+        test_code=test_code == "1",
+        accepted=frozenset(fields.get("accept", [])[:ACCEPTED_MAX]),
+    )
+
+
+def _location(text: str) -> Location | None:
+    if (found := _LINE.fullmatch(text)) is None or not int(found[2]):
+        _warn_once(f"at must be path:line or path:line:function, not {text!r:.64}")
+        return None
+    return Location(found[1], int(found[2]), found[3] or "")
+
+
+def _warn_once(problem: str) -> None:
+    global _has_warned
+    if not _has_warned:
+        _has_warned = True
+        _log.warning(f"part of a {HEADER} header ignored", problem=problem)
