@@ -54,7 +54,7 @@ def lines(command: click.Command) -> list[str]:
 
 
 ALL = {" ".join(path): command for path, command in commands(trinamo)}
-TALKING = [path for path in ALL if path.split()[0] not in ("bench", "dev", "node")]
+TALKING = [path for path in ALL if path.split()[0] not in ("bench", "dev", "node", "run")]
 
 
 def prepare(server: Server, path: str) -> None:
@@ -145,9 +145,12 @@ def test_the_examples_of_dev_start_clusters(
         dev.stop(said="trinamo: created table orders-test in us-east-1\n" if "--init" in line else "")
 
 
-def test_the_examples_of_node_are_valid_calls() -> None:
-    for line in lines(ALL["node"]):
-        ALL["node"].make_context("node", shlex.split(line)[2:])
+@pytest.mark.parametrize("name", ["node", "run"])
+def test_the_examples_of_node_and_run_are_valid_calls(name, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    Path("template.yaml").touch()
+    for line in lines(ALL[name]):
+        ALL[name].make_context(name, shlex.split(line)[2:])
 
 
 @pytest.mark.parametrize("path", [path for path in ALL if path.startswith("bench")])

@@ -126,6 +126,8 @@ class Config:
     """For estimates of cost (docs/usage.md)."""
     chaos_rate: float = 0.0
     """The share of requests that chaos tries to disturb (docs/chaos.md)."""
+    chaos_seed: int | None = None
+    """Seeds chaos and faults. They do not draw from `seed`, because elections take numbers from that one at any time."""
     upstream: Remote | None = None
     """The engine that stores the data, in place of nodes."""
     compare: Remote | None = None

@@ -43,6 +43,7 @@ _COMMANDS: Final = {
     "replay": ("trinamo.cli.serve.replay", "replay", "Repeat a difference that --compare has found."),
     "reset": ("trinamo.cli.admin.snapshots", "reset", "Remove all tables."),
     "restore": ("trinamo.cli.admin.snapshots", "restore", "Restore the tables of a snapshot."),
+    "run": ("trinamo.cli.run.command", "run", "Run a command, such as a test suite, with its own cluster."),
     "scan": ("trinamo.cli.data.query", "scan", "Show all items of a table, or those that match a filter."),
     "sim": ("trinamo.sim.command", "sim", "Run whole clusters in virtual time, with faults."),
     "snapshot": (

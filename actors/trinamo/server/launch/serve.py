@@ -54,6 +54,10 @@ COLLECTOR_THRESHOLDS: Final = (10_000, 1, 100)
 of 700, a few concurrent requests would start it again and again. A collection pauses all requests for as long as it visits
 objects, so the middle generation stays small too. The oldest is visited after three million new objects at the earliest."""
 
+Arguments = tuple[
+    Config, Sequence[str], int, int | None, Sequence["InitialTable"], str | None, Observe | None
+]
+"""Those of `open_service`."""
 
 _log = Logger("trinamo.node")
 
@@ -79,6 +83,8 @@ class Service:
     """False if another process creates them. This one still needs them for sandboxes."""
     observe: Observe | None = None
     single: SingleNode | None = None
+    client: Callable[[Cluster], Awaitable[None]] | None = None
+    """Runs while the cluster serves requests. The service stops when it returns."""
 
 
 async def serve(
@@ -100,9 +106,25 @@ async def serve(
     async def report(line: str) -> None:
         ready(line)
 
+    async with open_service(config, hosts, port, tcp_port, tables, control_token, observe) as service:
+        with trio.open_signal_receiver(signal.SIGINT, signal.SIGTERM) as signals:
+            await run(service, signals, report, finish)
+
+
+@asynccontextmanager
+async def open_service(
+    config: Config,
+    hosts: Sequence[str],
+    port: int,
+    tcp_port: int | None,
+    tables: Sequence["InitialTable"],
+    control_token: str | None,
+    observe: Observe | None,
+) -> AsyncIterator[Service]:
+    """Bind the ports of a whole cluster, for `run`. The arguments are those of `serve`. Raises `StartFailed`."""
     async with listening(hosts, port, tcp_port) as (listener, *call_listeners):
         _check_remote(config, listener)
-        service = Service(
+        yield Service(
             config=config,
             listener=listener,
             call_listeners=call_listeners,
@@ -110,8 +132,6 @@ async def serve(
             tables=tables,
             observe=observe,
         )
-        with trio.open_signal_receiver(signal.SIGINT, signal.SIGTERM) as signals:
-            await run(service, signals, report, _finish)
 
 
 async def run(
@@ -216,6 +236,10 @@ async def _run(
             servers.start_soon(server.serve, listener)
             if call_listeners:
                 servers.start_soon(calls.serve, *call_listeners)
+            if service.client is not None:
+                await service.client(cluster)
+                server.stop()
+                calls.stop()
         await stopped(cluster)
         process.cancel_scope.cancel()
 
@@ -237,7 +261,7 @@ def _start_chaos(cluster: Cluster) -> None:
         return max((node.view.version for node in cluster.nodes), default=0)
 
     chaos = RandomChaos(
-        cluster.config.chaos_rate, cluster.random, cluster.wall_clock.now, version, cluster.meter
+        cluster.config.chaos_rate, cluster.chaos_random(), cluster.wall_clock.now, version, cluster.meter
     )
     cluster.layers.set(Place.CHAOS, chaos)
     cluster.triggers.around = chaos.deliver
@@ -249,7 +273,8 @@ async def _load_log_soon(cluster: Cluster) -> None:
     load_structlog()
 
 
-async def _finish(cluster: Cluster) -> None:
+async def finish(cluster: Cluster) -> None:
+    """Let the engine clean up, and print what it has to say."""
     if lines := await cluster.engine.finish():
         from trinamo.server.init.tables import tell
 

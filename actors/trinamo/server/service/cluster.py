@@ -35,7 +35,7 @@ from trinamo.server.service.engine import ServiceEngine
 from trinamo.server.triggers.checkpoints import Checkpoints
 from trinamo.server.triggers.shard_reader import TriggerContext
 from trinamo.server.triggers.triggers import Triggers
-from trinamo.world import Clock, SystemClock, seeded_random, system_random
+from trinamo.world import Clock, Random, SystemClock, seeded_random, system_random
 
 
 class Cluster:
@@ -64,7 +64,7 @@ class Cluster:
         self.usage: ClusterUsage = ClusterUsage(self, self.wall_clock, config.prices)
         self.meter = self.usage.meter
         self.barrier = RequestBarrier()
-        self.injector = FaultInjector(self.clock, self.random, lambda: self.nodes)
+        self.injector = FaultInjector(self.clock, self.chaos_random(), lambda: self.nodes)
         self.faults = ClusterFaults(self, self.injector, lambda id_: id_ in self.sandboxes)
         ask = partial(self.ask, background=True)  # Lambda reads streams for free
         checkpoints = Checkpoints(None if config.data is None and single is None else ask)
@@ -109,6 +109,10 @@ class Cluster:
     def can_perform(self) -> bool:
         """Whether a node of this process is alive and has contact to a quorum."""
         return has_quorum_contact(self)
+
+    def chaos_random(self) -> Random:
+        """Return a source for one part that disturbs requests. With `--seed`, nothing else draws from it."""
+        return self.random if self.config.chaos_seed is None else seeded_random(self.config.chaos_seed)
 
     def require_nodes(self, what: str = "this") -> Nodes:
         """Return `own_nodes`. Raises `NeedsNodes` with an upstream."""

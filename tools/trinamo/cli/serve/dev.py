@@ -1,7 +1,8 @@
 """`trinamo dev`: runs a cluster in this process and serves it on a port of this machine."""
 
 import gc
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -18,6 +19,7 @@ if TYPE_CHECKING:
     from trinamo.cli.serve.request_lines import RequestLines
     from trinamo.server.config import Config
     from trinamo.server.init.tables import InitialTable
+    from trinamo.server.launch.serve import Arguments
 
 
 @click.command(
@@ -58,21 +60,28 @@ class DevServer(NamedTuple):
         import trio
 
         from trinamo.server.launch.serve import serve
+
+        with self.running() as given:
+            arguments, observe = given[:-1], given[-1]
+            if self.config.processes:
+                from trinamo.server.launch.launcher import serve_processes
+
+                trio.run(serve_processes, *arguments, ready, write_warnings_to_stderr, observe)
+            else:
+                trio.run(serve, *arguments, ready, observe)
+
+    @contextmanager
+    def running(self) -> Iterator["Arguments"]:
+        """Prepare the data directory, and yield what `open_service` takes. The block's errors become `click.ClickException`."""
         from trinamo.world.listener import LOOPBACK_HOSTS
 
         config, hosts = self.config, self.hosts or LOOPBACK_HOSTS
         lines = _request_lines() if self.log == "requests" else None
         observe = None if lines is None else lines.add
-        arguments = config, hosts, self.port, self.tcp_port, self.tables, self.control_token, ready
         with report_errors():
             if config.data is not None:
                 upgrade_data(config.data)
-            if config.processes:
-                from trinamo.server.launch.launcher import serve_processes
-
-                trio.run(serve_processes, *arguments, write_warnings_to_stderr, observe)
-            else:
-                trio.run(serve, *arguments, observe)
+            yield config, hosts, self.port, self.tcp_port, self.tables, self.control_token, observe
         if lines is not None:
             lines.write_summary()
 

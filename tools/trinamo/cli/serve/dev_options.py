@@ -102,6 +102,13 @@ _OPTIONS: Final = (
         metavar="SHARE",
         help=f"The share of requests that --chaos tries to disturb, from 0 to 1. [default: {CHAOS_RATE}]",
     ),
+    setting(
+        "--seed",
+        "chaos_seed",
+        type=int,
+        needs_nodes=False,
+        help="Makes the random choices of --chaos and of faults the same for the same requests. [default: random]",
+    ),
     click.option(
         "--advice", is_flag=True, help="Look for mistakes and waste in requests. `trinamo advise` shows them."
     ),

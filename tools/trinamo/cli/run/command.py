@@ -1,0 +1,58 @@
+"""The flags of `trinamo run`."""
+
+import gc
+from typing import Any, Final
+
+import click
+
+from trinamo.cli.common.examples import examples
+from trinamo.cli.serve.dev import read_dev_server
+from trinamo.cli.serve.dev_options import dev_options
+from trinamo.cli.serve.server import write_warnings_to_stderr
+
+_REJECTED: Final = {
+    "processes": "--processes does not work with `trinamo run`, which watches all requests in one process;"
+    " use `trinamo dev --processes`",
+    "chaos_rate": "--chaos-rate belongs to `trinamo dev`; `trinamo run --chaos` chooses the requests itself",
+}
+_HELP: Final = {
+    "port": "The port of the cluster. [default: a free one]",
+    "advice": "Report mistakes and waste in the requests.",
+    "chaos": "Run the command again with what AWS may do, such as short pages and stale reads, and report what fails.",
+    "chaos_seed": "Makes random choices, such as those of faults, the same for the same requests. [default: random]",
+}
+
+
+@click.command(
+    context_settings={"allow_interspersed_args": False},
+    epilog=examples(
+        "trinamo run -- npm test",
+        "trinamo run --init template.yaml -- go test ./...",
+    ),
+)
+@dev_options
+@click.argument("command", nargs=-1, type=click.UNPROCESSED, metavar="-- COMMAND...")
+def run(command: tuple[str, ...], **values: Any) -> int:
+    """Start a cluster, run COMMAND against it, and exit with the status of COMMAND.
+
+    The environment of COMMAND directs AWS's SDKs to the cluster, and has none of your AWS credentials.
+    """
+    if not command:
+        raise click.UsageError("give the command to run, as in: trinamo run -- npm test")
+    for name, reason in _REJECTED.items():
+        if values[name] is not None and values[name] is not False:
+            raise click.UsageError(reason)
+    gc.disable()  # as for `trinamo dev`
+    write_warnings_to_stderr()
+    from trinamo.cli.run.session import Session, Wishes
+
+    wishes = Wishes(command=command, chaos=values["chaos"], advice=values["advice"])
+    return Session(read_dev_server(**values | {"chaos": False}), wishes).run()
+
+
+for _option in run.params:
+    if isinstance(_option, click.Option):
+        _option.hidden = _option.name in _REJECTED
+        _option.help = _HELP.get(_option.name or "", _option.help)
+        if _option.name == "port":
+            _option.default, _option.show_default = 0, False

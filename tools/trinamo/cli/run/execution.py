@@ -1,0 +1,162 @@
+"""Executes the command against the live cluster, and passes signals on to it.
+
+A command whose output is shown stays in our process group, so that it has the terminal and gets Ctrl-C from there. One whose
+output is captured gets a group of its own, so that a timeout ends its workers too.
+"""
+
+import os
+import shutil
+import signal
+import subprocess
+import tempfile
+from collections.abc import Mapping, Sequence
+from contextlib import ExitStack, suppress
+from typing import IO, TYPE_CHECKING, Final
+
+import attrs
+import click
+import trio
+
+from trinamo.gateway.control_routes import Tree
+from trinamo.world import new_secret
+
+if TYPE_CHECKING:
+    from trinamo.server.service.cluster import Cluster
+
+OUTPUT_MAX: Final = 1 << 20  # bytes; the end of the output is kept, where test runners list the failures
+NOT_EXECUTABLE: Final = 126  # these three are the statuses of shells
+NOT_FOUND: Final = 127
+SIGNALED: Final = 128
+
+
+class CannotExecute(click.ClickException):
+    def __init__(self, message: str, status: int) -> None:
+        super().__init__(message)
+        self.exit_code = status  # type: ignore[misc]  # click declares it for the class
+
+
+@attrs.frozen(kw_only=True)
+class Execution:
+    """The result of one execution of the command."""
+
+    status: int
+    """As a shell reports it: 128 + N if the signal N has ended the command."""
+    reports: Sequence[Tree]
+    """One for each sandbox that was reset, deleted or left open, in that order of time."""
+    output: str
+    """The end of stdout and stderr, if they were captured."""
+    seconds: float
+    timed_out: bool
+
+
+class Command:
+    """The command of `trinamo run`. Only one execution may be in progress at a time."""
+
+    def __init__(self, arguments: Sequence[str], cluster: "Cluster", environment: Mapping[str, str]) -> None:
+        self.arguments = arguments
+        self.cluster = cluster
+        self.signal: int | None = None
+        """The first signal that asked the run to end. No further execution should begin then."""
+        self._environment = environment
+        self._process: subprocess.Popen[bytes] | None = None
+        self._has_own_group = False
+
+    def __repr__(self) -> str:
+        return f"<Command {self.arguments[0]}>"
+
+    async def execute(
+        self,
+        *,
+        environment: Mapping[str, str] | None = None,
+        capture: bool = False,
+        timeout_s: float = float("inf"),
+    ) -> Execution:
+        """Execute the command once, and end the sandboxes that it leaves open. Raises `CannotExecute`.
+
+        `environment` has further variables. With `capture`, the command has no input, and its output is not shown.
+        """
+        variables = {**self._environment, "TRINAMO_RUN": new_secret().hex()[:16], **(environment or {})}
+        reports: list[Tree] = []
+        sandboxes, clock = self.cluster.sandboxes, self.cluster.clock
+        with ExitStack() as stack:
+            # Unlike a pipe, a file does not make us wait for a daemon that the command has left behind.
+            output = stack.enter_context(tempfile.TemporaryFile()) if capture else None
+            sandboxes.on_report.append(keep := lambda report: reports.append(report))
+            stack.callback(sandboxes.on_report.remove, keep)
+            began = clock.monotonic()
+            self._has_own_group = capture and hasattr(os, "killpg")
+            process = self._process = self._start(variables, output)
+            try:
+                with clock.cancel_scope(began + timeout_s) as limit:
+                    await trio.to_thread.run_sync(process.wait, abandon_on_cancel=True)
+            finally:
+                self._kill()
+                status, self._process = process.wait(), None
+            seconds = clock.monotonic() - began
+            await self._end_sandboxes()
+            return Execution(
+                status=status if status >= 0 else SIGNALED - status,
+                reports=reports,
+                output="" if output is None else _end_of(output),
+                seconds=seconds,
+                timed_out=limit.cancelled_caught,
+            )
+
+    def pass_on(self, number: int) -> None:
+        """Give the command a signal that this process has received."""
+        self.signal = self.signal or number
+        if self._process is None:
+            return
+        if self._has_own_group:
+            self._kill()  # nobody would see its last words
+        elif number != signal.SIGINT or not _is_in_foreground():  # or else it has got Ctrl-C itself
+            self._process.send_signal(number)
+
+    def _start(self, variables: Mapping[str, str], output: IO[bytes] | None) -> "subprocess.Popen[bytes]":
+        name, *arguments = self.arguments
+        # Windows finds only .exe files by itself, and npx and mvn are .cmd files there.
+        program = shutil.which(name, path=variables.get("PATH")) or name
+        try:
+            return subprocess.Popen(
+                [program, *arguments],
+                env=variables,
+                stdin=None if output is None else subprocess.DEVNULL,
+                stdout=output,
+                stderr=output,
+                start_new_session=self._has_own_group,
+            )
+        except FileNotFoundError:
+            raise CannotExecute(f"{name}: command not found", NOT_FOUND) from None
+        except OSError as error:
+            raise CannotExecute(f"{name}: {error.strerror}", NOT_EXECUTABLE) from None
+
+    def _kill(self) -> None:
+        assert self._process is not None
+        if self._has_own_group:
+            with suppress(OSError):
+                os.killpg(self._process.pid, signal.SIGKILL)
+        self._process.kill()
+
+    async def _end_sandboxes(self) -> None:
+        from trinamo.server.sandboxes.sandboxes import NoSandbox
+
+        sandboxes = self.cluster.sandboxes
+        for each in await sandboxes.show():
+            with suppress(NoSandbox):  # it has expired meanwhile
+                await sandboxes.delete(each["spec"]["id"])
+
+
+def _is_in_foreground() -> bool:
+    """Whether a terminal sends Ctrl-C to our process group. A console of Windows sends it to all its processes."""
+    if not hasattr(os, "getpgrp"):
+        return True
+    try:
+        with open("/dev/tty", "rb", buffering=0) as terminal:
+            return os.tcgetpgrp(terminal.fileno()) == os.getpgrp()
+    except OSError:
+        return False
+
+
+def _end_of(output: IO[bytes]) -> str:
+    output.seek(max(0, output.seek(0, os.SEEK_END) - OUTPUT_MAX))
+    return output.read().decode(errors="replace")

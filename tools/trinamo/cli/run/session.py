@@ -1,0 +1,94 @@
+"""One `trinamo run`. The cluster runs in this process, so it cannot outlive the run, even if that is killed."""
+
+import os
+import signal
+from collections.abc import AsyncIterator, Sequence
+from functools import partial
+from typing import TYPE_CHECKING, Final
+
+import attrs
+import trio
+
+from trinamo.cli.run.environment import environment_of
+from trinamo.cli.run.execution import SIGNALED, CannotExecute, Command
+from trinamo.cli.serve.dev import DevServer
+from trinamo.server.launch import serve
+
+if TYPE_CHECKING:
+    from trinamo.server.service.cluster import Cluster
+
+_SIGNALS: Final = [getattr(signal, name) for name in ("SIGINT", "SIGTERM", "SIGHUP") if hasattr(signal, name)]
+
+
+@attrs.frozen(kw_only=True)
+class Wishes:
+    """The flags that `trinamo dev` lacks, or that mean something else here."""
+
+    command: Sequence[str]
+    chaos: bool = False
+    advice: bool = False
+
+
+class Session:
+    def __init__(self, server: DevServer, wishes: Wishes) -> None:
+        self._server = server
+        self._wishes = wishes
+        self._command: Command | None = None
+        self._status = 0
+        self._error: CannotExecute | None = None
+
+    def run(self) -> int:
+        """Return the exit status. Raises `click.ClickException`."""
+        with self._server.running() as arguments:
+            trio.run(self._serve, arguments)
+        if self._error is not None:
+            raise self._error
+        return self._status
+
+    async def _serve(self, arguments: serve.Arguments) -> None:
+        async def ready(_: str) -> None:
+            """The output is the command's, so there is no line about the cluster."""
+
+        with trio.open_signal_receiver(*_SIGNALS) as signals:
+            async with serve.open_service(*arguments) as service:
+                service = attrs.evolve(service, client=partial(self._use, service))
+                await serve.run(service, _Signals(self, signals), ready, serve.finish)
+
+    def take_signal(self, number: int) -> bool:
+        """Return False if the command has not begun, so that the start is to be cancelled."""
+        if self._command is None:
+            self._status = SIGNALED + number
+            return False
+        self._command.pass_on(number)
+        return True
+
+    async def _use(self, service: serve.Service, cluster: "Cluster") -> None:
+        config, wishes = service.config, self._wishes
+        url = f"http://{service.listener.addresses[0]}"
+        environment = environment_of(os.environ, url, config.region, config.auth)
+        if wishes.chaos or wishes.advice:
+            environment["TRINAMO_CALLERS"] = "1"
+        self._command = Command(wishes.command, cluster, environment)
+        try:
+            self._status = await self._execute(self._command)
+        except CannotExecute as error:
+            self._error = error
+
+    async def _execute(self, command: Command) -> int:
+        return (await command.execute()).status
+
+
+@attrs.frozen
+class _Signals:
+    """The signals that are meant for the server, and not for the command."""
+
+    session: Session
+    received: AsyncIterator[int]
+
+    def __aiter__(self) -> "_Signals":
+        return self
+
+    async def __anext__(self) -> int:
+        while self.session.take_signal(number := await anext(self.received)):
+            pass
+        return number
