@@ -11,7 +11,7 @@ from trinamo.gateway.http.sigv4 import Credentials
 KEY: Final = "test"
 REGIONS: Final = ("AWS_REGION", "AWS_DEFAULT_REGION")
 
-_ENDPOINTS: Final = ("DYNAMODB", "DYNAMODB_STREAMS")
+_ENDPOINTS: Final = ("AWS_ENDPOINT_URL_DYNAMODB", "AWS_ENDPOINT_URL_DYNAMODB_STREAMS")
 _REMOVED: Final = frozenset(
     {
         # Other sources of credentials. Some SDKs prefer them to the keys in the environment.
@@ -48,7 +48,7 @@ def environment_of(
 ) -> dict[str, str]:
     """Return the whole environment for a command that is to use the cluster at `url`."""
     variables = {name: value for name, value in inherited.items() if name not in _REMOVED}
-    variables |= {f"AWS_ENDPOINT_URL_{service}": url for service in _ENDPOINTS}
+    variables |= dict.fromkeys(_ENDPOINTS, url)
     # The user may have an emulator for other services. Without one, their requests fail at the cluster.
     if not inherited.get("AWS_ENDPOINT_URL") or _is_at_aws(inherited["AWS_ENDPOINT_URL"]):
         variables["AWS_ENDPOINT_URL"] = url
