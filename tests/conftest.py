@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 import structlog
 
+import toolchains
 from dynamodb.facts import facts
 from trinamo.base.log import load_structlog
 
@@ -20,7 +21,9 @@ def pytest_configure() -> None:
 
 
 def pytest_runtest_setup(item: Any) -> None:
-    """pytest-trio takes a clock only from the parameters of a test. With a mark or through a fixture, time would stay real."""
+    for mark in item.iter_markers("toolchain"):
+        toolchains.require(*mark.args)
+    # pytest-trio takes a clock only from the parameters of a test. With a mark or through a fixture, time would stay real.
     if "autojump_clock" in getattr(item, "fixturenames", ()):
         assert "autojump_clock" in inspect.signature(item.function).parameters, (
             "make autojump_clock a parameter"
