@@ -12,6 +12,8 @@ from typing import Final
 
 import click
 
+from trinamo.cli.common.repeated import warn_of_repeated
+
 _COMMANDS: Final = {
     "advise": ("trinamo.cli.admin.advise", "advise", "Show mistakes and waste in the requests of a program."),
     "backup": (
@@ -83,6 +85,14 @@ class LazyGroup(click.Group):
         command = getattr(importlib.import_module(module), attribute)
         assert isinstance(command, click.Command)
         return command
+
+    def resolve_command(
+        self, context: click.Context, arguments: list[str]
+    ) -> tuple[str | None, click.Command | None, list[str]]:
+        name, command, rest = super().resolve_command(context, arguments)
+        if command is not None:
+            warn_of_repeated(command, rest, context)
+        return name, command, rest
 
     def format_commands(self, context: click.Context, formatter: click.HelpFormatter) -> None:
         with formatter.section("Commands"):

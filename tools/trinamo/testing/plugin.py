@@ -20,6 +20,7 @@ import pytest
 
 from trinamo.testing.pytest_hooks.detection import FIXTURES, Project
 from trinamo.testing.pytest_hooks.marks import CHAOS_MARK, MARK, has_own_mark, uses_cluster
+from trinamo.testing.pytest_hooks.repeated import Options, warn_of_repeated
 from trinamo.testing.pytest_hooks.settings import (
     asks_for_switch,
     declare_settings,
@@ -43,7 +44,7 @@ _CALLS = pytest.StashKey["Calls"]()
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    group = parser.getgroup("dynamodb", "trinamo")
+    group = Options(parser.getgroup("dynamodb", "trinamo"))
     group.addoption(
         "--trinamo",
         action="store_true",
@@ -104,6 +105,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line("markers", MARK)
     config.addinivalue_line("markers", CHAOS_MARK)
+    warn_of_repeated(config)
     if asks_for_switch(config):  # a plugin that conftest.py loads has missed the first hook
         _switch(config)
     if config.getoption("--dynamodb-usage", default=False):

@@ -4,6 +4,8 @@ from collections.abc import Sequence
 
 import click
 
+from trinamo.cli.common.repeated import warn_of_replaced
+
 parameter_option = click.option(
     "--parameter",
     "parameters",
@@ -15,7 +17,12 @@ parameter_option = click.option(
 
 def assignments(flag: str, texts: Sequence[str]) -> dict[str, str]:
     """Return the values of an option by their names. Raises `click.UsageError`."""
+    values: dict[str, str] = {}
     for text in texts:
         if "=" not in text:
             raise click.UsageError(f"{flag} {text}: write NAME=VALUE")
-    return dict(text.partition("=")[::2] for text in texts)
+        name, _, value = text.partition("=")
+        if values.get(name, value) != value:
+            warn_of_replaced(f"{flag} {name}")
+        values[name] = value
+    return values

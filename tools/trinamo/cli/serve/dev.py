@@ -88,7 +88,7 @@ class DevServer(NamedTuple):
 
 def read_dev_server(
     *,
-    init: Path | None,
+    init: Sequence[Path],
     parameters: Sequence[str],
     functions: Sequence[str],
     triggers: Sequence[str],
@@ -106,7 +106,7 @@ def read_dev_server(
         values |= read_remote(values.pop("upstream"), values.pop("compare"), values.pop("allow_writes"))
         tables: list[InitialTable] = []
         specs = [spec for text in triggers for spec in read_trigger(text)]
-        if init is not None:
+        if init:
             from trinamo.cli.serve.initial import read_init
 
             tables, specs = read_init(init, parameters, functions, specs, shared=values["shared"])

@@ -54,8 +54,9 @@ _OPTIONS: Final = (
     click.option(
         "--init",
         type=click.Path(path_type=Path, exists=True),
+        multiple=True,
         help="A file or directory with tables to create at the start: DynamoDB's JSON, also with items, or that of"
-        " CloudFormation, SAM, CDK, Serverless, Terraform, NoSQL Workbench or dynamodump.",
+        " CloudFormation, SAM, CDK, Serverless, Terraform, NoSQL Workbench or dynamodump. May be repeated.",
     ),
     parameter_option,
     click.option(

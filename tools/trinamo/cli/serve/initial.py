@@ -17,7 +17,7 @@ from trinamo.triggers.members import SCHEMES
 
 
 def read_init(
-    init: Path,
+    init: Sequence[Path],
     parameters: Sequence[str],
     functions: Sequence[str],
     triggers: Sequence[TriggerSpec],
@@ -30,7 +30,7 @@ def read_init(
     for name, url in urls.items():
         if not url.startswith(SCHEMES):
             raise ValueError(f"--function {name}: {url} is not an HTTP URL")
-    initial = read_initial([init], given, shared=shared)
+    initial = read_initial(dict.fromkeys(init), given, shared=shared)
     specs = [*_in_all_regions(triggers, () if shared else initial.tables), *_of_templates(initial, urls)]
     for trigger, _ in initial.triggers:
         if not urls.keys() & trigger.names and all(spec.table != trigger.table for spec in triggers):
