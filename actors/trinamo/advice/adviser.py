@@ -2,59 +2,78 @@
 
 import math
 from collections.abc import Hashable, Iterable
-from typing import Any
+from typing import Any, Final
 
 from trinamo.advice.distribution import HotKeys, IndexUses, unread_indexes
 from trinamo.advice.exchanges import Exchange
 from trinamo.advice.expiry import Expiry
-from trinamo.advice.findings import FINDINGS_MAX, Finding, merged
+from trinamo.advice.findings import FINDINGS_MAX, Finding, Report, merged
 from trinamo.advice.follow_ups import FollowUps
-from trinamo.advice.growth import Growth
+from trinamo.advice.growth import Collections, Growth
 from trinamo.advice.races import Races
 from trinamo.advice.reads import Reads
 from trinamo.advice.repeats import Repeats
 from trinamo.usage.prices import Prices
 
+TESTS_MAX: Final = 256  # that run at once: as many as a server has sandboxes
+
+
+class _Test:
+    """The rules with what they remember of one test."""
+
+    def __init__(self, report: Report, prices: Prices, collections: Collections) -> None:
+        self.follow_ups = FollowUps(report)
+        self.repeats = Repeats(report)
+        self.rules = (
+            self.follow_ups,
+            Races(report),
+            self.repeats,
+            Expiry(report),
+            Growth(collections),
+            Reads(report, prices),
+            HotKeys(report),
+        )
+
 
 class Adviser:
-    """What one test leaves open is not followed up by the next. Only indexes and growth are judged over all of them."""
+    """Keeps the tests apart, so that they may run at once. Only indexes and growth are judged over all of them.
 
-    def __init__(self, prices: Prices) -> None:
+    Of more than `tests_max` tests, the one that has been silent longest counts as ended.
+    """
+
+    def __init__(self, prices: Prices, tests_max: int = TESTS_MAX) -> None:
         self._prices = prices
+        self._tests_max = tests_max
         self._findings: dict[Hashable, Finding] = {}
         self._dropped = 0
         self._requests = 0
         self._indexes = IndexUses()
-        self._growth = Growth()
-        self._begin("")
-
-    def _begin(self, test: str) -> None:
-        self._test = test
-        self._follow_ups = FollowUps(self._add)
-        self._repeats = Repeats(self._add)
-        self._rules = (
-            self._follow_ups,
-            Races(self._add),
-            self._repeats,
-            Expiry(self._add),
-            self._growth,
-            Reads(self._add, self._prices),
-            HotKeys(self._add),
-            self._indexes,
-        )
+        self._collections = Collections()
+        self._tests: dict[tuple[str, str], _Test] = {}  # by sandbox and name, the latest last
 
     def see(self, exchange: Exchange) -> None:
-        if exchange.sender.test != self._test:
-            for finding in self._follow_ups.overdue(math.inf):
-                self._add(finding)
-            self._begin(exchange.sender.test)
+        key = exchange.sender.sandbox, exchange.sender.test
+        if (test := self._tests.pop(key, None)) is None:
+            test = _Test(self._add, self._prices, self._collections)
+        self._tests[key] = test
+        if len(self._tests) > self._tests_max:
+            self._end(next(iter(self._tests)))
         if exchange.error is not None:
-            self._follow_ups.see_failure(exchange)
-            self._repeats.see_failure(exchange)
+            test.follow_ups.see_failure(exchange)
+            test.repeats.see_failure(exchange)
             return
         self._requests += 1
-        for rule in self._rules:
+        for rule in (*test.rules, self._indexes):
             rule.see(exchange)
+
+    def end_tests(self, sandbox: str) -> None:
+        """Expect no more requests of the tests that have used a sandbox so far."""
+        for key in [key for key in self._tests if key[0] == sandbox]:
+            self._end(key)
+
+    def _end(self, key: tuple[str, str]) -> None:
+        for finding in self._tests.pop(key).follow_ups.overdue(math.inf):
+            self._add(finding)
 
     def _add(self, finding: Finding) -> None:
         if finding.is_accepted:
@@ -69,7 +88,8 @@ class Adviser:
 
     def observations(self, now: float = math.inf) -> dict[str, Any]:
         """Return what `conclude` needs, as a JSON tree. Without `now`, no follow-up is expected any more."""
-        findings = *self._findings.values(), *self._follow_ups.overdue(now), *self._growth.findings()
+        overdue = (each for test in self._tests.values() for each in test.follow_ups.overdue(now))
+        findings = *self._findings.values(), *overdue, *self._collections.findings()
         return {
             "requests": self._requests,
             "dropped": self._dropped,

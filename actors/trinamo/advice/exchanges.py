@@ -23,7 +23,7 @@ _SHOWN_MAX: Final = 120  # characters of a user's key or expression
 
 
 class Sender(NamedTuple):
-    """Who sent a request, as far as that is known. Only pytest knows anything."""
+    """Who sent a request, as far as pytest, the caller header or a sandbox tells."""
 
     line: str = ""
     """The line of the user's code, as `shop.py:14`."""
@@ -36,6 +36,12 @@ class Sender(NamedTuple):
     """The rules that comments in the user's code accept."""
     lines: tuple[Location, ...] = ()
     """That line, followed by its callers."""
+    sandbox: str = ""
+
+    @property
+    def scope(self) -> Hashable:
+        """What ties the request to earlier ones of its test: its call, or else the test alone. None if both are unknown."""
+        return self.call if self.call is not None else (self.test or self.sandbox or None)
 
 
 @attrs.frozen

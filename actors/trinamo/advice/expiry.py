@@ -29,7 +29,7 @@ class Expiry:
     def see(self, exchange: Exchange) -> None:
         if not exchange.sender.judged:
             return
-        if exchange.operation == "GetItem" and exchange.sender.call is not None and exchange.items:
+        if exchange.operation == "GetItem" and exchange.sender.scope is not None and exchange.items:
             self._see_get(exchange, exchange.items[0])
         for access in exchange.writes:
             self._check_unit(exchange, access)
@@ -40,14 +40,14 @@ class Expiry:
         ends = (exchange.answer.get("Item") or {}).get(name, {}).get("N")
         if ends is not None and 0 < (age := exchange.now - float(ends)) < EXPIRED_MAX_S:
             evidence = f"GetItem returned {access.shown_key}, whose {name} passed {age:,.0f} seconds ago"
-            self._expired.set(exchange.sender.call, _Expired(access.item_id, exchange.sender, evidence))
+            self._expired.set(exchange.sender.scope, _Expired(access.item_id, exchange.sender, evidence))
 
     def _check_trust(self, exchange: Exchange, access: ItemAccess) -> None:
         """A call that deletes or replaces the item has noticed. Whether it writes another item depends on unknown reasons."""
-        expired = self._expired.get(exchange.sender.call)
+        expired = self._expired.get(exchange.sender.scope)
         if expired is None or expired.item != access.item_id:
             return
-        self._expired.pop(exchange.sender.call)
+        self._expired.pop(exchange.sender.scope)
         if access.action is Action.UPDATE and access.table.expiry not in (item_after(access, None) or ()):
             evidence = f"{expired.evidence}, and {exchange.operation} then changed it without renewing it"
             self._report(Finding(Rule.EXPIRED_ITEM, access.table.address, "", expired.sender, evidence))

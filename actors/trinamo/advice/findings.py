@@ -96,6 +96,23 @@ class Rule(Enum):
         return self.name.lower().replace("_", "-")
 
 
+_RULES_OF_BEHAVIORS: Final = {
+    "lost_answer": Rule.APPLIED_TWICE,
+    "index_lag": Rule.INDEX_AS_GUARD,
+    "race": Rule.READ_THEN_WRITE,
+    "short_pages": Rule.UNREAD_PAGE,
+    "empty_pages": Rule.UNREAD_PAGE,
+    "unprocessed_items": Rule.DROPPED_UNPROCESSED,
+    "unprocessed_keys": Rule.DROPPED_UNPROCESSED,
+    "expired_item": Rule.EXPIRED_ITEM,
+}
+
+
+def accepted_rules(names: Iterable[str]) -> frozenset[str]:
+    """Return the ids of the rules that these names accept. A behavior of chaos stands for the matching rule."""
+    return frozenset(_RULES_OF_BEHAVIORS[each].id if each in _RULES_OF_BEHAVIORS else each for each in names)
+
+
 @attrs.frozen
 class Finding:
     """`subject` tells findings of one rule and table apart, such as two expressions. `times` counts its occurrences."""
@@ -147,7 +164,9 @@ class Finding:
             "times": self.times,
             "line": self.sender.line or None,
             "test": self.sender.test or None,
-            "sources": [each._source() for each in (self, *self.later) if each.sender.test],
+            "sources": [
+                each._source() for each in (self, *self.later) if each.sender.test or each.sender.lines
+            ],
         }
 
 

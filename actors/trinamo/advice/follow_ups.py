@@ -32,7 +32,7 @@ class FollowUps:
         error, table = exchange.error, exchange.table
         if table is None or error is None or error.code != "ValidationException" or not exchange.is_page:
             return
-        if self._pages.get((exchange.sender.call, as_json(exchange.request.get("ExclusiveStartKey")))):
+        if self._pages.get((exchange.sender.scope, as_json(exchange.request.get("ExclusiveStartKey")))):
             self._wrong_page(exchange, table, f"was rejected: {shown(error.message or error.code)}")
 
     def _wrong_page(self, exchange: Exchange, table: TableFacts, what: str) -> None:
@@ -71,7 +71,7 @@ class FollowUps:
             texts = {name: text_of(value) for name, value in key.items()}
             return table.address, request.get("IndexName"), as_json(texts)
 
-        call = exchange.sender.call
+        call = exchange.sender.scope
         if start := request.get("ExclusiveStartKey"):
             self._debts.pop(position(start))
             earlier = self._pages.get((call, as_json(start)))

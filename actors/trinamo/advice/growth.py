@@ -36,29 +36,30 @@ class _Streak(NamedTuple):
     size: int = 0
 
 
-class Growth:
-    """Collects its findings over all tests, since one test may append and another one remove."""
+class Collections:
+    """The findings of all tests, since one test may append and another one remove."""
 
     def __init__(self) -> None:
-        self._found: Recent[Hashable, Finding] = Recent()
-        self._bounded: Recent[Collection, bool] = Recent()
-        self._begin("")
+        self.growing: Recent[Hashable, Finding] = Recent()
+        self.bounded: Recent[Collection, bool] = Recent()
 
-    def _begin(self, test: str) -> None:
-        self._test = test
+    def findings(self) -> Iterator[Finding]:
+        return (
+            each for each in self.growing.entries.values() if not self.bounded.get((each.table, each.subject))
+        )
+
+
+class Growth:
+    """Judges the writes of one test."""
+
+    def __init__(self, collections: Collections) -> None:
+        self._found, self._bounded = collections.growing, collections.bounded
         self._streaks: Recent[ItemId, _Streak] = Recent()
         self._lengths: Recent[tuple[Hashable, ItemId], dict[str, int]] = Recent()  # that a call has read
         self._additions: Recent[tuple[ItemId, str, str], Hashable] = Recent()  # the last one of each line
 
-    def findings(self) -> Iterator[Finding]:
-        return (
-            each for each in self._found.entries.values() if not self._bounded.get((each.table, each.subject))
-        )
-
     def see(self, exchange: Exchange) -> None:
         call = exchange.sender.call
-        if exchange.sender.test != self._test:
-            self._begin(exchange.sender.test)
         if exchange.operation == "GetItem" and call is not None and exchange.items:
             self._lengths.set((call, exchange.items[0].item_id), _lengths(exchange.answer.get("Item") or {}))
         for access in exchange.writes:

@@ -63,25 +63,33 @@ class _Call:
 
 
 class Races:
-    """Judges each write by the reads of its call. If the call is not known, only a GetItem just before it counts."""
+    """Judges each write by the reads of its call. If the call is not known, only a GetItem just before it counts.
+
+    If only the test is known, its assertions look like checks. So a check counts only if it reads a GSI, and is the request
+    before the write.
+    """
 
     def __init__(self, report: Report) -> None:
         self._report = report
         self._reads: Recent[tuple[Hashable, ItemId], _Read] = Recent(ITEMS_MAX)
         self._calls: Recent[Hashable, _Call] = Recent(ITEMS_MAX)
+        self._last = _Call()  # has the check of the last request, if its call is unknown
 
     def see(self, exchange: Exchange) -> None:
         name = exchange.sender.call
+        last, self._last = self._last, _Call()
         if not exchange.sender.judged:
             return
-        call = _Call() if name is None else self._calls.get(name) or self._calls.set(name, _Call())
+        call = last if name is None else self._calls.get(name) or self._calls.set(name, _Call())
         if exchange.writes:
             self._see_writes(exchange, call)
         elif name is not None or exchange.operation == "GetItem":
             self._see_read(exchange, call)
+        elif exchange.sender.scope is not None and _reads_gsi(exchange.table, exchange.request):
+            _note_check(exchange, self._last)
 
     def _see_read(self, exchange: Exchange, call: _Call) -> None:
-        sender, request, table = exchange.sender, exchange.request, exchange.table
+        sender = exchange.sender
         is_consistent = any(part.members.get("ConsistentRead") for part in exchange.accesses)
         read = _Read(exchange.ended, sender, exchange.operation, None, is_consistent)
         if exchange.operation == "GetItem" and exchange.items:
@@ -91,10 +99,7 @@ class Races:
         for facts, item in exchange.returned[: ITEMS_MAX // 4]:
             if (item_id := item_id_of(facts, item)) is not None:
                 self._reads.set((sender.call, item_id), read._replace(item=item))
-        if exchange.is_page and table is not None and (exchange.operation == "Query" or has_filter(request)):
-            is_check = not exchange.answer.get("Items") or request.get("Limit") == 1 or is_consistent
-            if is_check and not request.get("ExclusiveStartKey"):
-                call.ranges.append(_Range(sender, exchange.operation, table, request))
+        _note_check(exchange, call)
 
     def _see_writes(self, exchange: Exchange, call: _Call) -> None:
         writes = [(access, self._take_read(exchange, access)) for access in exchange.writes]
@@ -123,13 +128,13 @@ class Races:
             return
         if not _covers(checked, item_after(access, before)):
             return
-        index = access.table.schema.indexes.get(checked.request.get("IndexName") or "")
         wrote = (
             f"{exchange.operation}{_at(exchange.sender)} then wrote {access.shown_key}, which it would find"
         )
-        if index is not None and index.is_global:
-            evidence = f"{checked.operation} checked the GSI {index.name}, and {wrote}"
-            self._add(Rule.INDEX_AS_GUARD, access, index.name, evidence, checked.sender, exchange.sender)
+        if _reads_gsi(access.table, checked.request):
+            index = checked.request["IndexName"]
+            evidence = f"{checked.operation} checked the GSI {index}, and {wrote}"
+            self._add(Rule.INDEX_AS_GUARD, access, index, evidence, checked.sender, exchange.sender)
         else:
             evidence = f"{checked.operation}{_at(checked.sender)} checked which items exist, and {wrote}"
             self._add(Rule.READ_THEN_WRITE, access, "a range", evidence, exchange.sender, checked.sender)
@@ -139,6 +144,21 @@ class Races:
     ) -> None:
         if rule.id not in other.accepted:
             self._report(Finding(rule, access.table.address, subject, blamed, evidence, related=(other,)))
+
+
+def _note_check(exchange: Exchange, call: _Call) -> None:
+    request, table = exchange.request, exchange.table
+    if exchange.is_page and table is not None and (exchange.operation == "Query" or has_filter(request)):
+        is_check = (
+            not exchange.answer.get("Items") or request.get("Limit") == 1 or request.get("ConsistentRead")
+        )
+        if is_check and not request.get("ExclusiveStartKey"):
+            call.ranges.append(_Range(exchange.sender, exchange.operation, table, request))
+
+
+def _reads_gsi(table: TableFacts | None, request: Tree) -> bool:
+    index = None if table is None else table.schema.indexes.get(request.get("IndexName") or "")
+    return index is not None and index.is_global
 
 
 def _at(sender: Sender) -> str:

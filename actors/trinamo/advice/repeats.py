@@ -40,7 +40,7 @@ class Repeats:
             written = item_after(access, None) or {}
             if access.is_conditional and len(written) > len(access.table.schema.key):
                 self._doubts.set(
-                    (exchange.sender.call, access.item_id), _Doubt(exchange.sender.line, written)
+                    (exchange.sender.scope, access.item_id), _Doubt(exchange.sender.line, written)
                 )
 
     def see(self, exchange: Exchange) -> None:
@@ -51,7 +51,7 @@ class Repeats:
                 self._check_update(exchange, access)
 
     def _check_loop(self, exchange: Exchange, access: ItemAccess) -> None:
-        key = exchange.sender.call, access.item_id
+        key = exchange.sender.scope, access.item_id
         if (doubt := self._doubts.get(key)) is None:
             return
         if access.action is Action.GET:

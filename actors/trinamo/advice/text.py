@@ -1,11 +1,31 @@
 """Turns the adviser's JSON into the findings that reports show."""
 
 from collections.abc import Iterator, Mapping
-from typing import Any
+from pathlib import PurePath
+from typing import Any, Final
 
 from trinamo.findings import text
 from trinamo.findings.model import Finding, Location
 from trinamo.findings.report import Group
+
+_SLASH_COMMENTS: Final = frozenset(
+    {
+        ".js",
+        ".jsx",
+        ".cjs",
+        ".mjs",
+        ".ts",
+        ".tsx",
+        ".cts",
+        ".mts",
+        ".java",
+        ".kt",
+        ".scala",
+        ".go",
+        ".cs",
+        ".rs",
+    }
+)
 
 
 def findings_of(advice: Mapping[str, Any]) -> Iterator[Finding]:
@@ -23,9 +43,14 @@ def findings_of(advice: Mapping[str, Any]) -> Iterator[Finding]:
                 table=each["table"],
                 cost=each["cost"] or "",
                 test=source["test"],
-                accept=f"# advice: accept {each['rule']}" if source["lines"] else "",
+                accept=_comment(source["lines"][0]["path"], each["rule"]) if source["lines"] else "",
                 times=0 if number else each["times"],
             )
+
+
+def _comment(path: str, rule: str) -> str:
+    mark = "//" if PurePath(path).suffix in _SLASH_COMMENTS else "#"
+    return f"{mark} advice: accept {rule}"
 
 
 def lines_of(advice: Mapping[str, Any]) -> Iterator[str]:

@@ -28,7 +28,8 @@ def lines_of(group: Group) -> Iterator[str]:
     if first.lines:
         line, *callers = first.lines
         yield from _listed("code", [line.code] if line.code else [])
-        yield from _listed("in", [line.function, *(f"called from {_named(each)}" for each in callers)])
+        chain = [line.function, *(f"called from {_named(each)}" for each in callers)]
+        yield from _listed("in", list(filter(None, chain)))
     yield from _row("request", first.request)
     yield from _row("seen", first.evidence + (f" ({group.times:,} times)" if group.times > 1 else ""))
     yield from _side_by_side(first.steps)

@@ -101,8 +101,8 @@ class ApiRequest:
     """What layers did to the request, for the request log (`trinamo.server.layers.chain`)."""
     caller_header: bytes = b""
     """Its `Trinamo-Caller` header, which `trinamo.server.layers.callers` reads on demand."""
-    sandbox_name: str = ""
-    """The name of its sandbox, from the layer of sandboxes on."""
+    sandbox_name: str | None = None
+    """The name of its sandbox, from the layer of sandboxes on. None if it has no sandbox."""
     _accesses: Sequence[Access] | None = attrs.field(default=None, init=False, repr=False)
 
     @property

@@ -60,9 +60,11 @@ UNKNOWN: Final = Caller()
 
 def declared_caller(request: ApiRequest) -> Caller:
     """Return the caller of a request. If the header names no test, the test is the name of the request's sandbox."""
-    if not request.caller_header and not request.sandbox_name:
-        return UNKNOWN
-    return _read(request.caller_header[: HEADER_SIZE_MAX + 1], request.sandbox_name)
+    return read_caller(request.caller_header, request.sandbox_name)
+
+
+def read_caller(header: bytes, sandbox_name: str | None) -> Caller:
+    return _read(header[: HEADER_SIZE_MAX + 1], sandbox_name or "") if header or sandbox_name else UNKNOWN
 
 
 @functools.lru_cache(64)  # each layer asks, and a loop sends the same header again

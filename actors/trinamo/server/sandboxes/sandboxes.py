@@ -30,6 +30,7 @@ from trinamo.server.control.live_cluster import LiveCluster, elsewhere
 from trinamo.server.control.snapshots import reset_catalog
 from trinamo.server.control.usage import ClusterUsage
 from trinamo.server.control.wall_clock import WallClock
+from trinamo.server.layers.advice.advising import Advising
 from trinamo.server.layers.authorization.permissions import Permissions
 from trinamo.server.layers.chain import Layers, Place
 from trinamo.server.nodes.cluster_faults import ClusterFaults
@@ -62,6 +63,7 @@ class _Snapshots(Protocol):
 class SandboxedCluster(LiveCluster, Protocol):
     """The part of `Cluster` that sandboxes use."""
 
+    advising: Advising
     config: Config
     faults: ClusterFaults
     layers: Layers
@@ -186,8 +188,10 @@ class Sandboxes:
                 for key, fault in {each["id"]: each for each in faults}.items()
             ],
         }
-        for callback in self.on_report if is_final else ():
-            callback(report)
+        if is_final:
+            self._cluster.advising.end_tests(id_)
+            for callback in self.on_report:
+                callback(report)
         return report
 
     async def checkpoint(self, id_: str) -> int:

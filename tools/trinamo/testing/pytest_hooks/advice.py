@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING, Any, Final
 
 import pytest
 
-from trinamo.advice.adviser import conclude
+from trinamo.advice.adviser import Adviser, conclude
 from trinamo.advice.exchanges import Sender
-from trinamo.advice.findings import FINDINGS_MAX
+from trinamo.advice.findings import FINDINGS_MAX, accepted_rules
 from trinamo.advice.text import findings_of
 from trinamo.findings.model import Finding
 from trinamo.findings.text import counted
@@ -24,17 +24,6 @@ if TYPE_CHECKING:
     from trinamo.server.service.cluster import Cluster
 
 _OUTPUT: Final = "dynamodb_advice"  # of a worker of xdist
-_RULES: Final = {
-    "lost_answer": "applied-twice",
-    "index_lag": "index-as-guard",
-    "race": "read-then-write",
-    "short_pages": "unread-page",
-    "empty_pages": "unread-page",
-    "unprocessed_items": "dropped-unprocessed",
-    "unprocessed_keys": "dropped-unprocessed",
-    "expired_item": "expired-item",
-}
-"""A comment that accepts a behavior of chaos also accepts the matching rule."""
 
 
 class AdviceHooks:
@@ -56,8 +45,7 @@ class AdviceHooks:
     def watch(self, cluster: "Cluster") -> None:
         watcher = Watcher(cluster.layers.engine, cluster.clock, PRICES, self._find_sender)
         watcher.wall = cluster.wall_clock.now
-        if self._watcher is not None:
-            watcher.adviser = self._watcher.adviser
+        watcher.adviser = Adviser(PRICES, tests_max=1) if self._watcher is None else self._watcher.adviser
         self._watcher = watcher
         cluster.layers.set(Place.ADVISER, watcher.layer)
 
@@ -77,9 +65,9 @@ class AdviceHooks:
             self._counts["calls"] += 1
         self._tests.add(self._test)
         self._sites.add(str(call.stack.lines[0]))
-        accepted = {_RULES.get(name, name) for line in call.stack.lines for name in line.accepted}
+        accepted = accepted_rules(name for line in call.stack.lines for name in line.accepted)
         lines = locations(call.stack.lines)
-        return Sender(str(lines[0]), self._test, self._entries, accepted=frozenset(accepted), lines=lines)
+        return Sender(str(lines[0]), self._test, self._entries, accepted=accepted, lines=lines)
 
     def pytest_runtest_logstart(self, nodeid: str) -> None:
         self._test, self._entry = nodeid, None

@@ -56,10 +56,16 @@ class Advising:
             self._watcher.pass_on = self._pass_on
         cluster.layers.set(Place.ADVISER, self._watcher.layer)
 
+    def end_tests(self, sandbox: str) -> None:
+        """Note that a sandbox is reset or ends, and with it its test."""
+        if self._watcher is not None:
+            self._watcher.adviser.end_tests(sandbox)
+
     async def _show(self, request: ControlRequest) -> dict[str, Any]:
         if self._watcher is None:
             return {"watching": False, "requests": 0, "dropped": 0, "findings": []}
-        advice, query = self._watcher.advice(), request.parameters
+        query = request.parameters
+        advice = self._watcher.advice(is_final=str(query.get("final")) == "1")
         if "account" in query:
             advice["findings"] = [each for each in advice["findings"] if each["account"] == query["account"]]
         return {"watching": True, **advice}

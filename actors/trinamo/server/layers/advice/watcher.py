@@ -1,23 +1,27 @@
 """Shows the requests of clients to the adviser (docs/advice.md). It is imported when somebody asks for advice."""
 
+import math
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from typing import Any, Final
 
 import orjson
 
-from trinamo.access.accesses import Call, accesses, tables_of
+from trinamo.access.accesses import Access, Call, accesses, tables_of
 from trinamo.access.operations import Trait, changes_tables, row_of
 from trinamo.access.pages import start_of
 from trinamo.access.schemas import TableSchema
 from trinamo.advice.adviser import Adviser, conclude
 from trinamo.advice.exchanges import Exchange, Sender, TableFacts
-from trinamo.advice.findings import Recent
+from trinamo.advice.findings import Recent, accepted_rules
 from trinamo.base.log import Logger
+from trinamo.faults.verbs import event_names
+from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.specs import TableAddress
 from trinamo.server.calls import call
+from trinamo.server.layers.callers import read_caller
 from trinamo.usage.prices import Prices
 from trinamo.world import Clock
 
@@ -29,11 +33,29 @@ FindSender = Callable[[ApiRequest], Sender | None]
 _log = Logger("trinamo.advice")
 
 
+def declared_sender(request: ApiRequest) -> Sender:
+    """Return the sender that the caller header and the sandbox of a request name."""
+    return _sender(request.caller_header, request.sandbox_name, request.account)
+
+
+def _sender(header: bytes, sandbox_name: str | None, account: str) -> Sender:
+    caller = read_caller(header, sandbox_name)
+    return Sender(
+        line=str(caller.lines[0]) if caller.lines else "",
+        test=caller.test,
+        call=caller.call or None,
+        judged=not caller.test_code,
+        accepted=accepted_rules(each for name in caller.accepted for each in event_names(name)),
+        lines=caller.lines,
+        sandbox="" if sandbox_name is None else account,
+    )
+
+
 class Watcher:
     """The layer, and the adviser of this process. `engine` describes tables."""
 
     def __init__(
-        self, engine: Handle, clock: Clock, prices: Prices, find_sender: FindSender = lambda _: Sender()
+        self, engine: Handle, clock: Clock, prices: Prices, find_sender: FindSender = declared_sender
     ) -> None:
         self.adviser = Adviser(prices)
         self.pass_on: Callable[[dict[str, Any]], Awaitable[bool]] | None = None
@@ -44,7 +66,7 @@ class Watcher:
         self._clock = clock
         self._prices = prices
         self._find_sender = find_sender
-        self._facts: Recent[TableAddress, tuple[float, str, TableFacts]] = Recent()
+        self._facts: Recent[tuple[TableAddress, str], tuple[float, TableFacts]] = Recent()
         self._warned: Recent[TableAddress, bool] = Recent()
 
     async def layer(self, handle: Handle, request: ApiRequest) -> bytes | ApiError:
@@ -68,29 +90,35 @@ class Watcher:
             "request": body,
             "answer": answer if isinstance(answer, bytes) else b"{}",
             "seconds": self._clock.monotonic() - began,
+            "caller": (request.caller_header, request.sandbox_name),
         }
         if isinstance(answer, ApiError):
-            if sender.call is not None and (answer.status >= 500 or is_next_page):
-                await self.observe(seen, sender, answer)
-        elif self.pass_on is None or not await self.pass_on(seen):
+            if sender.scope is None or not (answer.status >= 500 or is_next_page):
+                return answer
+            seen["error"] = {"code": answer.code, "message": answer.message, "status": answer.status}
+        if self.pass_on is None or not await self.pass_on(seen):
             await self.observe(seen, sender)
         return answer
 
-    async def observe(
-        self, seen: dict[str, Any], sender: Sender = Sender(), error: ApiError | None = None
-    ) -> None:
+    async def observe(self, seen: dict[str, Any], sender: Sender | None = None) -> None:
+        """Judge what a layer has seen. Without a `sender`, it comes from another process."""
         if changes_tables(seen["operation"]):
             self._facts = Recent()
             return
         try:
+            header, sandbox_name = seen["caller"]
+            sender = sender or _sender(header, sandbox_name, seen["account"])
+            error = ApiError(**seen["error"]) if "error" in seen else None
             began, request = self._clock.monotonic() - seen["seconds"], orjson.loads(seen["request"])
             tables: dict[str, TableFacts] = {}
             parts = accesses(Call(seen["operation"], request, seen["account"], seen["region"]))
             for name, address in tables_of(parts).items():
                 try:
-                    tables[name] = await self._facts_of(address, sender.test)
+                    tables[name] = await self._facts_of(address, sender)
                 except ApiError as problem:
                     self._warn_once(address, problem)
+            if sender.sandbox:
+                parts = [_outside_of_sandbox(each, sender) for each in parts]
             answer, ended = orjson.loads(seen["answer"]), self._clock.monotonic()
             now = self.wall() if any(each.expiry for each in tables.values()) else 0.0
             self.adviser.see(
@@ -107,19 +135,31 @@ class Watcher:
                 "no advice for a table that cannot be described", table=table.name, reason=str(error)
             )
 
-    async def _facts_of(self, address: TableAddress, test: str) -> TableFacts:
-        now, known = self._clock.monotonic(), self._facts.get(address)
-        if known is not None and now - known[0] < FACTS_S and known[1] == test:
-            return known[2]
+    async def _facts_of(self, address: TableAddress, sender: Sender) -> TableFacts:
+        now, known = self._clock.monotonic(), self._facts.get((address, sender.test))
+        if known is not None and now - known[0] < FACTS_S:
+            return known[1]
         table, time_to_live = (await self._describe("DescribeTable", address))["Table"], {}
         with suppress(ApiError):  # another engine may lack the operation
             time_to_live = (await self._describe("DescribeTimeToLive", address))["TimeToLiveDescription"]
         expires = time_to_live.get("TimeToLiveStatus") in ("ENABLED", "ENABLING")
-        facts = TableFacts(address, TableSchema.of(table), time_to_live["AttributeName"] if expires else None)
-        return self._facts.set(address, (now, test, facts))[2]
+        expiry = time_to_live["AttributeName"] if expires else None
+        facts = TableFacts(_original(address, sender), TableSchema.of(table), expiry)
+        return self._facts.set((address, sender.test), (now, facts))[1]
 
     async def _describe(self, operation: str, table: TableAddress) -> Any:
         return await call(self._engine, operation, {"TableName": table.name}, (table.account, table.region))
 
-    def advice(self) -> dict[str, Any]:
-        return conclude([self.adviser.observations(self._clock.monotonic())], self._prices)
+    def advice(self, *, is_final: bool = False) -> dict[str, Any]:
+        """If it `is_final`, follow-ups that are still missing are findings."""
+        now = math.inf if is_final else self._clock.monotonic()
+        return conclude([self.adviser.observations(now)], self._prices)
+
+
+def _original(table: TableAddress, sender: Sender) -> TableAddress:
+    """The copies of a table in all sandboxes count as one, so that a mistake is one finding."""
+    return table._replace(account=DEFAULT_ACCOUNT) if sender.sandbox else table
+
+
+def _outside_of_sandbox(part: Access, sender: Sender) -> Access:
+    return part if part.table is None else part._replace(table=_original(part.table, sender))
