@@ -108,10 +108,10 @@ def test_triggers_follow_their_table_into_its_regions_and_need_the_url_of_their_
     path = Project(
         tmp_path, {"s.json": {**service, "resources": {"Resources": {"Books": resource("books")}}}}
     ).main
-    assert read_init(path, [], [], [], shared=False)[1] == []
+    assert read_init([path], [], [], [], shared=False)[1] == []
     assert "count gets the changes of books only with --function count=URL" in capsys.readouterr().err
     _, specs = read_init(
-        path, [], ["count=http://127.0.0.1:1/"], read_trigger("books=http://127.0.0.1:2/"), shared=False
+        [path], [], ["count=http://127.0.0.1:1/"], read_trigger("books=http://127.0.0.1:2/"), shared=False
     )
     assert [(spec.url[-2], spec.region, spec.mapping.batch_size) for spec in specs] == [
         ("2", None, 100),
@@ -120,7 +120,7 @@ def test_triggers_follow_their_table_into_its_regions_and_need_the_url_of_their_
         ("1", None, 3),
     ]
     with pytest.raises(ValueError, match=r"--function cuont: no function .* those with one are count$"):
-        read_init(path, [], ["cuont=http://127.0.0.1:1/"], [], shared=False)
+        read_init([path], [], ["cuont=http://127.0.0.1:1/"], [], shared=False)
 
 
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])

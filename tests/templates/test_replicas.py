@@ -182,7 +182,7 @@ def test_a_trigger_gets_each_write_of_a_global_table_once(tmp_path, monkeypatch)
     monkeypatch.setenv("AWS_REGION", EU)
     project = Project(tmp_path, {"t.json": template(EU, US)})
     spec = TriggerSpec("books", "http://127.0.0.1:1/", mapping_of())
-    assert read_init(project.main, (), (), [spec], shared=False)[1] == [spec]
+    assert read_init([project.main], (), (), [spec], shared=False)[1] == [spec]
 
 
 async def test_shared_tables_describe_their_replicas_and_keep_their_own_settings(autojump_clock, capsys):
