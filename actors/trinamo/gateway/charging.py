@@ -111,14 +111,17 @@ def count_index_writes(
     write: Put | Delete | Update,
     written: Written,
     item: Item | None,
-) -> None:
-    """Count what `write_charges` charges to local and global indexes, without building charges."""
+) -> float:
+    """Count what `write_charges` charges to local and global indexes, without building charges. Returns the units."""
+    total = 0.0
     old = None if written.old is None else decode_item(written.old)
     new = item or item_after(write, old)
     for index in indexes.all:
         units = index_write_units(index, old, new, written.old_size, written.new_size)
         if units:
             meter.count_index_write(table, index, operation, units, _charged_key(index, write.key, old, new))
+            total += units
+    return total
 
 
 def item_after(write: Put | Update | Delete, old: Item | None) -> Item | None:

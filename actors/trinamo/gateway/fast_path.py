@@ -37,6 +37,7 @@ from trinamo.gateway.memory_budget import SMALL_SIZE
 from trinamo.gateway.operations.common.pauses import before_decoding
 from trinamo.gateway.operations.common.write_answers import failed_condition, write_answer
 from trinamo.gateway.operations.items import delete_item, get_item, put_item, update_item
+from trinamo.model.requests.capacity import read_units, write_units
 from trinamo.model.requests.errors import ApiError, internal_server_error
 from trinamo.model.requests.shapes import Request, Structure
 from trinamo.model.tables.specs import table_address
@@ -44,6 +45,7 @@ from trinamo.model.values.items import has_many_values
 from trinamo.model.values.sizes import NeedsFullValidation
 from trinamo.partition.messages.requests import Found, Get, ItemWrite, Write, WriteResult, WriteResults
 from trinamo.partition.state.stored import item_of, size_of
+from trinamo.usage.charges import consumed_units
 from trinamo.usage.meter import Meter
 from trinamo.world import Clock
 
@@ -239,8 +241,8 @@ class FastPath:
         )
         found = self._router.answer_now(route, message)
         if found is None:
-            return route, message, partial(self._render_get, request, expressions, table, key), False
-        return self._render_get(request, expressions, table, key, found)
+            return route, message, partial(self._render_get, given, request, expressions, table, key), False
+        return self._render_get(given, request, expressions, table, key, found)
 
     def _write(self, given: ApiRequest) -> _Step | None:
         if given.parameters.get("ReturnValues", "NONE") != "NONE":
@@ -259,12 +261,12 @@ class FastPath:
             request.pop("Item", None)  # the next request reuses its memory, which is in the processor's cache
         # Other writes decode the stored item, which a replica does in steps only for a message with one write.
         may_share = type(write) is Put and write.condition is None and not table.spec.local_indexes
-        render = partial(self._render_write, given.operation, request, table, write)
+        render = partial(self._render_write, given, request, table, write)
         return routes.of(write.key), to_message(write), render, may_share
 
     def _render_write(
         self,
-        operation: str,
+        given: ApiRequest,
         request: Request,
         table: Table,
         write: Put | Delete | Update,
@@ -275,10 +277,10 @@ class FastPath:
         if answer.error is not None:
             return None  # nothing was written
         written = to_written(table, self._view, answer)
-        indexes, meter = table.indexes, self._meter
+        indexes, meter, operation, index_units = table.indexes, self._meter, given.operation, 0.0
         if indexes is not None or not written.condition_met:
             if written.old is not None and has_many_values(written.old):
-                raise _MustWait(written.old, partial(self._charge, operation, request, table, write, written))
+                raise _MustWait(written.old, partial(self._charge, given, request, table, write, written))
             if (
                 indexes is None
                 or not written.condition_met
@@ -286,27 +288,36 @@ class FastPath:
                 or "ReturnConsumedCapacity" in request
                 or meter.has_recordings
             ):
-                return self._charge(operation, request, table, write, written)
+                return self._charge(given, request, table, write, written)
             item = request["Item"].tree if "Item" in request else None
-            count_index_writes(meter, operation, table, indexes, write, written, item)
+            index_units = count_index_writes(meter, operation, table, indexes, write, written, item)
         old_size, new_size = written.old_size, written.new_size
-        meter.count_write(table, operation, old_size if old_size > new_size else new_size, write.key)
+        size = old_size if old_size > new_size else new_size
+        meter.count_write(table, operation, size, write.key)
+        given.receipt = write_units(size) + index_units, table.spec.keys
         return write_answer(request, table, written, None)
 
     def _charge(
-        self, operation: str, request: Request, table: Table, write: Put | Delete | Update, written: Written
+        self,
+        given: ApiRequest,
+        request: Request,
+        table: Table,
+        write: Put | Delete | Update,
+        written: Written,
     ) -> bytes:
         """Count a write by its charges, as the general path does, and return its answer. Raises `ApiError`."""
         item = request["Item"].tree if "Item" in request else None
         consumed, charges = write_charges(table, write, written, item)
         error = None if written.condition_met else failed_condition(request, written)
-        self._meter.count(self._now, operation, table.address, charges, error)
+        self._meter.count(self._now, given.operation, table.address, charges, error)
+        given.receipt = consumed_units(charges), table.spec.keys
         if error is not None:
             raise error
         return write_answer(request, table, written, consumed)
 
     def _render_get(
         self,
+        given: ApiRequest,
         request: Request,
         expressions: Expressions,
         table: Table,
@@ -322,7 +333,9 @@ class FastPath:
             return None  # it may take long to decode and to send
         else:
             item, size = item_of(stored), size_of(stored)
-        self._meter.count_get(table, request.get("ConsistentRead", False), size, key)
+        consistent = request.get("ConsistentRead", False)
+        self._meter.count_get(table, consistent, size, key)
+        given.receipt = read_units(size, consistent=consistent), table.spec.keys
         return get_item.render(request, expressions, item, size)
 
 

@@ -59,13 +59,13 @@ def count_answer(
     caller: tuple[str, str],
     parameters: dict[str, Any],
     answer: bytes | ApiError,
-) -> None:
-    """Count a request of an account and Region. Its indexes are only told apart if it asked for `INDEXES`.
+) -> list[Charge]:
+    """Count a request of an account and Region, and return its charges. Indexes are only told apart with `INDEXES`.
 
     An error has no ConsumedCapacity, so a failed condition counts as one unit, which is the least that it costs.
     """
     if operation not in COUNTED_OPERATIONS:
-        return
+        return []
     parts = accesses(Call(operation, parameters, *caller))
     table = named_table(parts, *caller)
     if isinstance(answer, ApiError):
@@ -81,6 +81,7 @@ def count_answer(
     else:
         charges = list(_charges(operation, table, parts, orjson.loads(answer or b"{}")))
         meter.count(meter.now(), operation, table, charges, None)
+    return charges
 
 
 def _charges(

@@ -56,6 +56,7 @@ COUNTED_OPERATIONS: Final = operations_with(Trait.ITEMS) | {"GetRecords"}
 THROTTLING_CODES: Final = frozenset(
     {"ProvisionedThroughputExceededException", "ThrottlingException", "RequestLimitExceeded"}
 )
+_CAPACITY: Final = frozenset({READ_UNITS, WRITE_UNITS, REPLICATED_WRITE_UNITS})
 _REASON: Final = re.compile(r"(?:Table|Index)(Read|Write)(\w{1,64})")
 
 
@@ -109,6 +110,12 @@ def partition_key(attributes: Sequence[KeyAttribute], key: bytes) -> Item:
     for attribute in attributes:
         decoded[attribute.name], after = decode_value(attribute.type, key, after)
     return decoded
+
+
+def consumed_units(charges: Sequence[Charge]) -> float | None:
+    """Return the read and write units of a request's charges, or None if there are none."""
+    amounts = [each.amount for each in charges if each.measure in _CAPACITY]
+    return float(sum(amounts)) if amounts else None
 
 
 def throttles_of(error: ApiError, table: TableAddress, *, writes: bool) -> Iterator[Charge]:

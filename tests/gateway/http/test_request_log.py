@@ -1,5 +1,7 @@
 """The request log is bounded, and keeps bodies only while somebody reads it."""
 
+import json
+
 import pytest
 
 from gateway.http.raw_client import WALL_START, FixedClock
@@ -11,6 +13,7 @@ from trinamo.gateway.http.request_log import (
     BODIES_SIZE_MAX,
     BODY_SIZE_MAX,
     ENTRIES_MAX,
+    SMALL_REQUEST_MAX,
     WATCHED_S,
     RequestLog,
     Subject,
@@ -71,15 +74,42 @@ def test_bodies_are_kept_while_somebody_reads() -> None:
     add(log)
     assert log.show_one(1) is None
     log.show()
-    add(log, b'{"TableName":"orders"}', b'{"ConsumedCapacity":{"TableName":"orders","CapacityUnits":2.5}}')
+    add(log, b'{"TableName":"orders"}')
     shown = log.show_one(2)
     assert shown is not None
     assert shown["request"] == {"TableName": "orders"}
-    assert log.show(1)["requests"][0]["units"] == 2.5
     clock.now = WATCHED_S + 1
     add(log)
     assert log.show_one(2) is None
     assert log.show_one(3) is None
+
+
+def test_the_key_of_a_large_request_is_known_only_while_somebody_reads() -> None:
+    log = RequestLog(SetClock())
+    large = b'{"TableName":"orders","Key":{"id":{"N":"7"}}}'.ljust(SMALL_REQUEST_MAX + 1)
+    for expected in None, "id = 7":
+        log.add(0.0, Subject("any", "DeleteItem", "orders"), large, b"{}")
+        assert log.show()["requests"][-1]["key"] == expected
+
+
+@pytest.mark.parametrize(
+    ("operation", "parameters", "key"),
+    [
+        ("GetItem", {"Key": {"id": 7, "at": {"S": None}}}, "id = ?, at = ?"),
+        ("GetItem", {"Key": {"id": {"S": "a" * 900 + "z"}}}, f'id = "{"a" * 60}…{"a" * 58}z"'),
+        ("GetItem", {"Key": []}, None),
+        ("PutItem", {"Item": {"secret": {"S": "no key"}}}, None),
+        ("Query", {"KeyConditionExpression": "#a = :b", "ExpressionAttributeNames": 7}, "#a = :b"),
+        ("Query", {"KeyConditionExpression": 7}, None),
+        ("ExecuteStatement", {"Statement": "SELECT FROM"}, None),
+        ("TransactWriteItems", {"TransactItems": [7, {}]}, "2 items"),
+    ],
+)
+def test_the_key_is_read_from_unchecked_parameters(operation, parameters, key):
+    log = RequestLog(SetClock())
+    body = json.dumps({"TableName": "orders", **parameters}).encode()
+    log.add(0.0, Subject("any", operation, "orders"), body, ApiError("ValidationException", "invalid"))
+    assert log.show()["requests"][0]["key"] == key
 
 
 def test_durations_are_counted_in_the_bucket_of_their_upper_bound() -> None:

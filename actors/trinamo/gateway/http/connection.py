@@ -10,6 +10,7 @@ from trinamo.gateway.connections import (
     Phase,
 )
 from trinamo.gateway.http.compression import accepts_gzip
+from trinamo.gateway.http.protocol import ApiRequest, Receipt
 from trinamo.gateway.http.request_log import (
     Subject,
 )
@@ -28,12 +29,14 @@ class HttpConnection(Connection):
     reader: RequestReader = attrs.Factory(RequestReader)
     started: float | None = None
     """When the fast path began the request."""
-    in_flight: Subject | None = None
+    in_flight: tuple[Subject, ApiRequest] | None = None
     """What the request log needs of the request, while the fast path performs it."""
     finished: trio.Event | None = None
     """Set when the request in flight has its result. It exists only if the connection's task was woken before that."""
     result: bytes | ApiError | None = None
     """The result of the fast path, if it was not sent."""
+    receipt: Receipt | None = None
+    """What the request with that result has consumed."""
     unsent: bytes = b""
     """The end of a response that did not fit into the socket's buffer."""
 

@@ -161,7 +161,7 @@ class FastServer:
             admitted = self._admission.admit(request, JSON_1_0)
             if type(admitted) is ApiRequest and self._budget.acquire_nowait(memory):
                 connection.held += memory
-                connection.in_flight = subject_of(admitted)
+                connection.in_flight = subject_of(admitted), admitted
                 return admitted
         return None
 
@@ -169,8 +169,9 @@ class FastServer:
         self, connection: HttpConnection, stream: FeedingStream, result: bytes | ApiError | None
     ) -> None:
         """Send a result of the fast path, or leave the request to the task."""
-        subject, connection.in_flight = connection.in_flight, None
-        assert subject is not None
+        assert connection.in_flight is not None
+        (subject, performed), connection.in_flight = connection.in_flight, None
+        connection.receipt = performed.receipt
         try:
             if connection.finished is not None:
                 connection.result = result
@@ -196,7 +197,7 @@ class FastServer:
             return False
         request, connection.started = requests.pop(), None
         if self._request_log is not None:
-            self._request_log.add(started, subject, request.body, body)
+            self._request_log.add(started, subject, request.body, body, (), connection.receipt)
         self._server.requests += 1
         response = self._renderer.render(200, JSON_1_0, body, True)
         sent = stream.send_nowait(response)

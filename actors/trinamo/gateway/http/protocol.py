@@ -41,6 +41,7 @@ from trinamo.model.requests.errors import ApiError
 from trinamo.model.requests.operations import AUTO_SCALING, AUTO_SCALING_TARGETS, HOST, SERVICES
 from trinamo.model.requests.operations import DYNAMODB as DYNAMODB
 from trinamo.model.requests.operations import STREAMS as STREAMS
+from trinamo.model.tables.keys import KeySchema
 from trinamo.world import Clock
 
 CONTROL_PREFIX: Final = b"/_trinamo/"
@@ -80,6 +81,10 @@ TARGETS: Final = {
 _DESCRIBE_ENDPOINTS: Final = TARGETS[f"{DYNAMODB}.DescribeEndpoints".encode()]
 
 
+Receipt = tuple[float | None, KeySchema | None]
+"""The capacity units that a request has consumed, and the key of its first table. A plain tuple, since each request makes one."""
+
+
 @attrs.define(eq=False)
 class ApiRequest:
     """A request for an operation. Only `background` and the members after it are ever assigned.
@@ -103,6 +108,10 @@ class ApiRequest:
     """Its `Trinamo-Caller` header, which `trinamo.server.layers.callers` reads on demand."""
     sandbox_name: str | None = None
     """The name of its sandbox, from the layer of sandboxes on. None if it has no sandbox."""
+    receipt: Receipt | None = None
+    """Set by the engine that has performed it, for the request log."""
+    advice_id: str = ""
+    """Set by the adviser, whose findings refer to the request by it."""
     _accesses: Sequence[Access] | None = attrs.field(default=None, init=False, repr=False)
 
     @property
@@ -111,6 +120,15 @@ class ApiRequest:
         if self._accesses is None:
             self._accesses = accesses(Call(self.operation, self.parameters, self.account, self.region))
         return self._accesses
+
+    def add_receipt(self, units: float | None, keys: KeySchema | None) -> None:
+        """The units add up, since a layer may perform a request in several parts."""
+        earlier = None if self.receipt is None else self.receipt[0]
+        self.receipt = (units if earlier is None else earlier + (units or 0.0)), keys
+
+    def adopt_results(self, copy: "ApiRequest") -> None:
+        """Take over what later layers and the engine have recorded in a copy of this request."""
+        self.notes, self.receipt, self.advice_id = copy.notes, copy.receipt, copy.advice_id
 
 
 @attrs.define(eq=False)

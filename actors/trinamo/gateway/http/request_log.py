@@ -2,21 +2,23 @@
 
 1. It is bounded: `ENTRIES_MAX` requests, and bodies of `BODIES_SIZE_MAX` bytes together. Older ones are dropped.
 2. It costs little: two clock readings, a tuple and a count for each request. Bodies are only kept while somebody reads the log,
-   that is for `WATCHED_S` after the last reading.
+   that is for `WATCHED_S` after the last reading. A small request is always kept, since its key is read only when it is shown.
 3. Background requests (`background.py`) are not logged, since they would hide those of the user.
 4. With `--auth`, an account sees only its own requests.
 """
 
-import re
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from functools import lru_cache
 from typing import Any, Final, NamedTuple
 
 import orjson
 
+from trinamo.access.accesses import Access, Call, accesses
+from trinamo.access.key_texts import index_text, key_text
+from trinamo.access.operations import Trait, row_of
 from trinamo.gateway.http.durations import Durations
-from trinamo.gateway.http.protocol import TARGETS, ApiRequest, Handle, ReplyDropped
+from trinamo.gateway.http.protocol import TARGETS, ApiRequest, Handle, Receipt, ReplyDropped
 from trinamo.gateway.http.requests import HttpRequest
 from trinamo.model.requests.errors import ApiError, internal_server_error
 from trinamo.model.tables.specs import table_address
@@ -25,11 +27,11 @@ from trinamo.world import Clock
 ENTRIES_MAX: Final = 1_000
 BODIES_SIZE_MAX: Final = 16 * 1024 * 1024
 BODY_SIZE_MAX: Final = 1024 * 1024  # of one request and its answer
+SMALL_REQUEST_MAX: Final = 8 * 1024
 WATCHED_S: Final = 10.0  # the console reads every second
 _NAME_SIZE_MAX: Final = 1_024  # of a table, which may be an ARN
 _MESSAGE_SIZE_MAX: Final = 4_096
 _TABLES_MAX: Final = 3  # that are listed for a batch or a transaction
-_UNITS: Final = re.compile(rb'"ConsumedCapacity":\[?\{"TableName":"[^"]*","CapacityUnits":([0-9.]+)')
 
 Outcome = bytes | ApiError | None
 """The body of an answer, an error, or None if the connection was closed without an answer."""
@@ -57,8 +59,9 @@ class Failure(NamedTuple):
     message: str | None
 
 
-Entry = tuple[float, float, Subject, Failure | None, tuple[str, ...]]
-"""When a request began and ended by the monotonic clock, what it was, and its notes. A plain tuple, since each request makes one."""
+Entry = tuple[float, float, Subject, Failure | None, tuple[str, ...], Receipt | None, str, bytes]
+"""When a request began and ended by the monotonic clock, what it was, how it failed, its notes, its receipt, its id in the adviser,
+and its body if that is small. A plain tuple, since each request makes one."""
 
 
 Observe = Callable[[Subject, float, Failure | None, tuple[str, ...]], None]
@@ -108,15 +111,23 @@ class RequestLog:
             outcome = internal_server_error()
             raise
         finally:
-            self.add(started, subject, body, outcome, request.notes)
+            self.add(started, subject, body, outcome, request.notes, request.receipt, request.advice_id)
 
     def add(
-        self, started: float, subject: Subject, request: bytes, outcome: Outcome, notes: tuple[str, ...] = ()
+        self,
+        started: float,
+        subject: Subject,
+        request: bytes,
+        outcome: Outcome,
+        notes: tuple[str, ...] = (),
+        receipt: Receipt | None = None,
+        advice_id: str = "",
     ) -> None:
         """Record a request that began at `started` and has ended now."""
         ended = self._clock.monotonic()
         failure = None if isinstance(outcome, bytes) else _describe(outcome)
-        self._entries.append((started, ended, subject, failure, notes))
+        small = request if len(request) <= SMALL_REQUEST_MAX else b""
+        self._entries.append((started, ended, subject, failure, notes, receipt, advice_id, small))
         duration = ended - started
         self.durations.add(subject.operation, "OK" if failure is None else failure.error, duration)
         if self._observe is not None:
@@ -168,9 +179,10 @@ class RequestLog:
         return {"id": number, "request": _parse(bodies.request), "answer": _parse(bodies.answer)}
 
     def _tree(self, number: int, entry: Entry, clock_start: float) -> dict[str, Any]:
-        started, ended, subject, failure, notes = entry
+        started, ended, subject, failure, notes, receipt, advice_id, small = entry
         bodies = self._bodies.get(number)
-        units = None if bodies is None else _UNITS.search(bodies.answer)
+        units, keys = receipt or (None, None)
+        parts = _parts_of(subject, small if bodies is None else bodies.request)
         status, error, message = failure or (200, None, None)
         return {
             "id": number,
@@ -178,12 +190,15 @@ class RequestLog:
             "ms": round((ended - started) * 1000, 3),
             "operation": subject.operation,
             "table": subject.table,
+            "index": index_text(parts),
+            "key": key_text(parts, () if keys is None else [each.name for each in keys.attributes]),
             "status": status,
             "error": error,
             "message": message,
-            "units": None if units is None else float(units[1]),
+            "units": units,
             "bodies": bodies is not None,
             **({"notes": list(notes)} if notes else {}),
+            **({"advice_id": advice_id} if advice_id else {}),
         }
 
 
@@ -202,6 +217,14 @@ def refused_subject(request: HttpRequest) -> Subject:
     operation = TARGETS.get(target)
     name = target[:_NAME_SIZE_MAX].decode("latin-1") if operation is None else operation.name
     return Subject("", name, "")
+
+
+def _parts_of(subject: Subject, request: bytes) -> Sequence[Access]:
+    """Return the parts of a request for items. One that was rejected before its parameters were read has none."""
+    if not subject.account or Trait.ITEMS not in row_of(subject.operation).traits:
+        return ()
+    parameters = _parse(request)
+    return accesses(Call(subject.operation, parameters, "", "")) if isinstance(parameters, dict) else ()
 
 
 def _describe(outcome: ApiError | None) -> Failure:

@@ -256,7 +256,7 @@ class HttpServer(ConnectionServer[HttpConnection]):
                         asked.background = is_background(request, asked, self._is_operator)
                     await self._reserve_memory(connection, memory_of(outcome.operation, body_size))
                     if result is not None:
-                        outcome = result
+                        outcome, asked.receipt = result, connection.receipt
                     elif outcome.large:
                         outcome = await perform_large(self._handle, outcome)
                     else:
@@ -299,9 +299,8 @@ class HttpServer(ConnectionServer[HttpConnection]):
         )
         if self._request_log is not None and not is_hidden:
             subject = subject or refused_subject(request)
-            self._request_log.add(
-                started, subject, request.body, outcome, () if asked is None else asked.notes
-            )
+            results = () if asked is None else (asked.notes, asked.receipt, asked.advice_id)
+            self._request_log.add(started, subject, request.body, outcome, *results)
 
     def _refuse_page(self, reason: str) -> ApiError:
         """Return the error for a request of a browser, and log each reason once."""

@@ -7,6 +7,7 @@ from collections.abc import Awaitable, Iterable, Mapping
 from functools import partial
 
 from trinamo.base import NodeId, OperatingError
+from trinamo.cluster.records import TableRecord
 from trinamo.gateway.charging import bill
 from trinamo.gateway.http.protocol import ApiRequest, Done, ReplyDropped
 from trinamo.model.requests.errors import ApiError, internal_server_error, service_unavailable
@@ -17,7 +18,7 @@ from trinamo.server.layers.chain import Layers
 from trinamo.server.nodes.fault_injector import FaultInjector
 from trinamo.server.nodes.node_slot import NodeSlot
 from trinamo.usage.answers import named_table, throttled_parts
-from trinamo.usage.charges import COUNTED_OPERATIONS, Charge
+from trinamo.usage.charges import COUNTED_OPERATIONS, Charge, consumed_units
 from trinamo.usage.meter import Meter
 
 
@@ -103,13 +104,19 @@ class RequestRouter:
         if error is not None and not charges:
             charges = throttled_parts(request.operation, table, request.accesses, error)
         self._meter.count(self._meter.now(), request.operation, table, charges, error)
+        is_single = "TableName" in request.parameters
+        record = self._record(table if is_single else self._named_table(request))
+        request.add_receipt(consumed_units(charges), None if record is None else record.spec.keys)
 
     def _named_table(self, request: ApiRequest) -> TableAddress:
         """Return the table that a request names, without a name if there is no such table."""
         named = named_table(request.accesses, request.account, request.region)
-        node = self._connected_node()
-        record = None if node is None else node.database.records.known(named)
+        record = self._record(named)
         return named._replace(name="") if record is None else record.address
+
+    def _record(self, table: TableAddress) -> TableRecord | None:
+        node = self._connected_node()
+        return None if node is None else node.database.records.known(table)
 
     async def _answer(self, request: ApiRequest, gateway: Node | None) -> bytes | ApiError:
         await self._barrier.enter()

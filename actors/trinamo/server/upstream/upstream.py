@@ -26,6 +26,7 @@ from trinamo.server.upstream.history import Write, WriteLog
 from trinamo.server.upstream.metering import asking_capacity, without_capacity
 from trinamo.server.upstream.names import Tree, effect_of, name_of, tables_in
 from trinamo.usage.answers import count_answer
+from trinamo.usage.charges import consumed_units
 
 HEALTH_S: Final = 0.9  # the health check of a container may take 1 s
 
@@ -84,7 +85,8 @@ class Upstream:
     def _count(self, request: ApiRequest, answer: bytes | ApiError) -> None:
         if not request.background:
             caller = self._cluster.config.shared_account, self._cluster.config.region
-            count_answer(self._cluster.meter, request.operation, caller, request.parameters, answer)
+            charges = count_answer(self._cluster.meter, request.operation, caller, request.parameters, answer)
+            request.add_receipt(consumed_units(charges), None)
 
     async def _send(self, operation: str, parameters: Tree) -> bytes:
         answer = await self._engine.send(operation, parameters)

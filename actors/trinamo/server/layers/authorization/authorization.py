@@ -114,7 +114,7 @@ class Authorization:
         try:
             return await following(judged)
         finally:
-            request.notes = judged.notes
+            request.adopt_results(judged)
 
     async def _answer_batch(
         self,

@@ -43,7 +43,7 @@ class Downstream:
         try:
             return await self._answer(sent)
         finally:
-            request.notes = sent.notes
+            request.adopt_results(sent)
 
     async def perform_part(self, parameters: Tree) -> Tree:
         """Perform a part of the client's request, and return the answer as a tree. Raises `ApiError`."""
