@@ -124,6 +124,7 @@ class ConditionParser(TokenReader):
         self.functions = _CONDITION_FUNCTIONS
         self.error: ApiError | None = None
         self.place: list[str] = []  # of the literal that is parsed, within the whole value
+        self.place_start = 0  # the first step of `place` that errors show
 
     def refuse(self, error: ApiError) -> None:
         """Keep an error that is raised only if the whole statement is well formed. The first one counts."""
@@ -259,7 +260,7 @@ class ConditionParser(TokenReader):
         try:
             return Scalar("N", canonical(text))
         except NumberError as error:
-            self.refuse(validation(f"{error} under root{''.join(self.place)}"))
+            self.refuse(validation(f"{error} under root{''.join(self.place[self.place_start :])}"))
             return Scalar("N", "0")
 
     def collection(self, opening: str) -> ValueLiteral:

@@ -115,6 +115,7 @@ class _Parser(ConditionParser):
         if not self.keyword("VALUE"):
             raise errors.left_over()
         start = self.token
+        self.place_start = 1  # DynamoDB leaves out the name of the top-level attribute
         item = self.literal()
         if not isinstance(item, MapLiteral | Parameter):
             raise self.unexpected_token(start)
@@ -174,6 +175,7 @@ class _Parser(ConditionParser):
         source = self.written_source()
         if source.index is not None:
             self.refuse(errors.index_not_writable())
+        self.refuse_alias()
         return source
 
     def written_source(self) -> Source:

@@ -36,11 +36,14 @@ def tokenize(text: str) -> list[Token]:
 
 
 def _has_bad_exponent(number: str) -> bool:
-    _, marker, exponent = number.lower().partition("e")
+    mantissa, marker, exponent = number.lower().partition("e")
     digits = exponent.lstrip("+-").lstrip("0")
     if not digits:
         return marker != "" and not exponent.endswith("0")
-    return len(digits) > 10 or int(digits) > _EXPONENT_MAX
+    fraction = (
+        mantissa.partition(".")[2] if exponent.startswith("-") else ""
+    )  # each digit lowers the exponent
+    return len(digits) > 10 or int(digits) + len(fraction) > _EXPONENT_MAX
 
 
 def unquoted(token: Token) -> str:
