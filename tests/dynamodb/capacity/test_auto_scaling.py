@@ -169,6 +169,27 @@ def test_new_limits_apply_at_once_and_activities_are_listed_newest_first(client,
     assert wrong[0] == "InvalidNextTokenException"
 
 
+@fact("scaling.32")
+def test_errors_about_targets_have_the_texts_of_aws(scaling, scaled):
+    action = named(scaled) | {"Schedule": "rate(1 day)", "ScalableTargetAction": {"MinCapacity": 2}}
+    code, text = refusal(scaling.put_scheduled_action, **action, ScheduledActionName="day/night")
+    assert (code, "at 'scheduledActionName' failed to satisfy constraint: Member must satisfy" in text) == (
+        VE,
+        True,
+    )
+    [target] = targets(scaling, scaled)
+    scaling.deregister_scalable_target(**named(scaled))
+    gone = refusal(scaling.tag_resource, ResourceARN=target["ScalableTargetARN"], Tags={"a": "b"})
+    assert gone == ("ResourceNotFoundException", "Scalable Target not found")
+    assert refusal(scaling.put_scaling_policy, **policy(scaled)) == (
+        NOT_FOUND,
+        (
+            f"No scalable target registered for service namespace: dynamodb, resource ID: table/{scaled},"
+            " scalable dimension: dynamodb:table:WriteCapacityUnits"
+        ),
+    )
+
+
 @pytest.mark.slow
 def test_targets_need_signatures_and_stay_in_the_data_directory(tmp_path):
     credentials = tmp_path / "credentials"

@@ -98,10 +98,12 @@ async def test_a_long_advance_decides_each_minute_and_a_new_leader_continues(tab
     await table.cluster.faults.crash(node="n1")
     await trio.sleep(5)
     await table.ask("PutItem", {"TableName": TABLE, "Item": {"pk": {"S": "a"}, "v": {"S": "x" * 299 * 1024}}})
-    await table.advance("400d")
+    await table.advance("40d")
     assert [each.split(".")[0] for each in await table.activities()] == [
         f"Successfully set write capacity units to {units}" for units in (10, 2)
     ]
+    await table.advance("400d")
+    assert (await table.units(), await table.activities()) == (2, [])
 
 
 async def test_the_load_still_counts_when_the_usage_was_cleared(table, autojump_clock):
@@ -152,6 +154,7 @@ async def test_scaling_in_waits_for_its_cooldown_and_for_the_end_of_a_suspension
     assert await table.units() == 2
 
 
+@fact("scaling.33")
 async def test_a_schedule_does_nothing_while_it_is_suspended_or_after_its_end(table, autojump_clock):
     async def minimum_after(by, *, suspended):
         state = {"SuspendedState": {"ScheduledScalingSuspended": suspended}}
@@ -282,3 +285,50 @@ async def test_a_table_that_is_removed_while_it_is_scaled_stays_removed(table, a
         await trio.sleep(1)
     assert not node.view.tables
     assert [each for each in events if each["log_level"] in ("warning", "error")] == []
+
+
+@fact("scaling.31")
+async def test_activities_outlive_their_target_for_six_weeks(table, autojump_clock):
+    async def listed(what, member):
+        return (await table.scaling(f"Describe{what}", {"ServiceNamespace": "dynamodb"}))[member]
+
+    await table.scaling("RegisterScalableTarget", named(TABLE) | {"MinCapacity": 8})
+    [first] = await listed("ScalingActivities", "ScalingActivities")
+    await table.scaling("DeregisterScalableTarget", named(TABLE))
+    assert await listed("ScalingActivities", "ScalingActivities") == [first]
+    assert await listed("ScalableTargets", "ScalableTargets") == []
+    await table.advance(41 * 86_400)
+    assert await table.units() == 8
+    await table.scaling("RegisterScalableTarget", named(TABLE) | {"MinCapacity": 9, "MaxCapacity": 9})
+    second, older = await listed("ScalingActivities", "ScalingActivities")
+    assert (older, second["ActivityId"] != first["ActivityId"]) == (first, True)
+    await table.scaling("DeregisterScalableTarget", named(TABLE))
+    await table.advance(86_400)
+    assert await listed("ScalingActivities", "ScalingActivities") == [second]
+    await table.cluster.reset()
+    assert await listed("ScalingActivities", "ScalingActivities") == []
+
+
+async def test_only_the_latest_deregistered_targets_keep_their_activities(table, autojump_clock, monkeypatch):
+    monkeypatch.setattr("trinamo.model.scaling.history.REMNANTS_MAX", 2)
+    for units in (6, 7, 8, 8):  # the last registration has no activity, so it displaces none
+        await table.scaling("RegisterScalableTarget", named(TABLE) | {"MinCapacity": units, "MaxCapacity": 9})
+        await table.scaling("DeregisterScalableTarget", named(TABLE))
+        await table.advance(1)
+    assert [text.partition(".")[0][-1] for text in await table.activities()] == ["7", "8"]
+
+
+@fact("scaling.9")
+async def test_a_page_has_at_most_ten_policies(table, autojump_clock):
+    for name in ("second", "third", "fourth"):
+        await table.ask("CreateTable", creation(name))
+        for target in [(name, index, capacity) for index in (None, "idx") for capacity in ("Read", "Write")]:
+            await table.scaling(
+                "RegisterScalableTarget", named(*target) | {"MinCapacity": 1, "MaxCapacity": 9}
+            )
+            await table.scaling("PutScalingPolicy", policy(*target))
+    request = {"ServiceNamespace": "dynamodb"}
+    first = await table.scaling("DescribeScalingPolicies", request)
+    rest = await table.scaling("DescribeScalingPolicies", request | {"NextToken": first["NextToken"]})
+    assert [len(page["ScalingPolicies"]) for page in (first, rest)] == [10, 3]
+    assert len((await table.scaling("DescribeScalableTargets", request))["ScalableTargets"]) == 13

@@ -173,8 +173,8 @@ ORDERS = (
         {"TableName": TABLE},
         wrong_type("ProvisionedWriteCapacityAutoScalingUpdate.AutoScalingDisabled", "Boolean"),
         constraint("ReplicaUpdates", [], "replicaUpdates", "have length greater than or equal to 1"),
-        missing(),
-        Check("global table", {}, f"Global table with name: {TABLE} does not exist.", code=RNF),
+        Check("table", {"TableName": "absent"}, "Global table with name: 'absent' does not exist.", code=RNF),
+        Check("global table", {}, f"Global table with name: '{TABLE}' does not exist.", code=RNF),
     ),
     order(
         "EnableKinesisStreamingDestination",

@@ -391,7 +391,7 @@ async def test_a_provisioned_table_needs_auto_scaling_and_its_replicas_may_overr
         for index, what in ((None, "Table"), ("idx", "GSI")):
             await scale("RegisterScalableTarget", named(NAME, index) | {"MinCapacity": 5, "MaxCapacity": 50})
             refusal = await table.refusal(US, "UpdateTable", **updates(("Create", EU)))
-            assert refusal == (VE, f"{what} write capacity should either be Pay-Per-Request or AutoScaled")
+            assert refusal == (VE, f"{what} write capacity should either be Pay-Per-Request or AutoScaled.")
             await scale("PutScalingPolicy", policy(NAME, index))
         await table.add(EU, TableClassOverride=INFREQUENT, **reads(7))
         assert await overrides() == ([7, None], {"TableClass": INFREQUENT})

@@ -138,7 +138,7 @@ async def test_only_provisioned_global_tables_scale(shared, autojump_clock):
         for operation in (DESCRIBE, UPDATE):
             assert await table.refusal(US, operation) == (
                 RNF,
-                f"Global table with name: {NAME} does not exist.",
+                f"Global table with name: '{NAME}' does not exist.",
             )
         await table.add(EU)
         assert (await table.refusal(US, UPDATE, **writes(update(1, 5))))[0] == VE

@@ -15,6 +15,7 @@ from trinamo.gateway.clustered.errors import translate_errors
 from trinamo.gateway.clustered.records import DESCRIBE_WAIT_MAX_S, TableRecords
 from trinamo.gateway.database.scaling import Edit
 from trinamo.model.requests.errors import limit_exceeded
+from trinamo.model.scaling.history import as_listed, is_remnant, kept_remnants, remnant_of
 from trinamo.model.scaling.targets import ScalableTarget, TargetKey, units_of
 from trinamo.model.tables.specs import TableAddress, TableStatus
 from trinamo.world import Clock
@@ -35,7 +36,15 @@ class ClusterScaling:
         await self._records.refresh()
         return self._known(self._records.resolve(TableAddress(*caller, "")))
 
+    async def history(self, caller: Caller) -> Sequence[ScalableTarget]:
+        await self._records.refresh()
+        stored = self._stored(self._records.resolve(TableAddress(*caller, "")))
+        return [as_listed(each, self._clock.wall()) for each in stored]
+
     def _known(self, owner: TableAddress) -> list[ScalableTarget]:
+        return [each for each in self._stored(owner) if not is_remnant(each)]
+
+    def _stored(self, owner: TableAddress) -> list[ScalableTarget]:
         return [target for key, target in self._view.targets.items() if key.table[:2] == owner[:2]]
 
     def is_scaling(self, target: ScalableTarget) -> bool:
@@ -51,6 +60,8 @@ class ClusterScaling:
             old = self._view.targets
             new: dict[TargetKey, ScalableTarget | None] = {}
             results[:] = [self._edit(caller, edit, new) for edit in edits]
+            for key in [key for key, target in new.items() if target is None and key in old]:
+                self._keep_activities(old[key], new)
             written = [target for key, target in new.items() if target is not None and target != old.get(key)]
             removed = [target_key(key) for key, target in new.items() if target is None and key in old]
             return CatalogChange([], removed, targets=written) if written or removed else None
@@ -84,6 +95,16 @@ class ClusterScaling:
             for peer in peers_of(table, view.tables):
                 new[key._replace(table=peer.address)] = target and copy_of(target, peer, view, draw_id, now)
         return target
+
+    def _keep_activities(self, removed: ScalableTarget, new: dict[TargetKey, ScalableTarget | None]) -> None:
+        """Add the remnant of a target to `new`, and the removal of the remnants that are too old or too many."""
+        owner, added = removed.key.table, remnant_of(removed)
+        present = {each.key: each for each in self._stored(owner)} | new | {added.key: added}
+        remnants = [
+            each for key, each in present.items() if each and is_remnant(each) and key.table[:2] == owner[:2]
+        ]
+        new |= {each.key: None for each in remnants}
+        new |= {each.key: each for each in kept_remnants(remnants, self._clock.wall())}
 
     def _is_within_limits(self, key: TargetKey) -> bool:
         target = self._view.targets.get(key)

@@ -30,6 +30,10 @@ class Scaling(Protocol):
         """Return the targets of an account and Region."""
         ...
 
+    async def history(self, caller: Caller) -> Sequence[ScalableTarget]:
+        """Return the targets of an account and Region, including deregistered ones, with their recent activities."""
+        ...
+
     def is_scaling(self, target: ScalableTarget) -> bool:
         """Whether an update of the capacity that a target scales is in progress."""
         ...

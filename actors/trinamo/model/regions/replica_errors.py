@@ -44,7 +44,7 @@ def not_a_replica(region: str) -> ApiError:
 
 def not_auto_scaled(index: str | None) -> ApiError:
     return validation(
-        f"{'Table' if index is None else 'GSI'} write capacity should either be Pay-Per-Request or AutoScaled"
+        f"{'Table' if index is None else 'GSI'} write capacity should either be Pay-Per-Request or AutoScaled."
     )
 
 

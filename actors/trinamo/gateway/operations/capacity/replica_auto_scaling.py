@@ -92,9 +92,11 @@ async def _describe(database: Database, caller: Caller, request: Request) -> byt
 async def _find(database: Database, caller: Caller, request: Request) -> tuple[Table, list[RegionalReplica]]:
     """Return a global table and all its replicas, that of the request first."""
     address = table_address(request["TableName"], *caller)
-    table = await database.tables.describe(address)
-    if table.replicas is None:
-        raise ApiError("ResourceNotFoundException", f"Global table with name: {address.name} does not exist.")
+    table = await database.tables.find(address) and await database.tables.describe(address)
+    if table is None or table.replicas is None:
+        raise ApiError(
+            "ResourceNotFoundException", f"Global table with name: '{address.name}' does not exist."
+        )
     return table, [RegionalReplica(address, table.status, table.spec), *table.replicas.others]
 
 

@@ -27,6 +27,7 @@ from trinamo.model.scaling.descriptions import (
 from trinamo.model.scaling.targets import ScalableTarget
 
 PAGE_MAX: Final = 50  # AWS: also the default
+POLICIES_PAGE_MAX: Final = 10  # AWS: its error for a larger MaxResults is not known, so the page is only cut
 
 _Answer = Callable[[Database, Caller, Request], Awaitable[Description]]
 
@@ -55,24 +56,27 @@ async def _forecast(_database: Database, _caller: Caller, _request: Request) -> 
 # --- lists
 
 
-async def _chosen(database: Database, caller: Caller, request: Request) -> list[ScalableTarget]:
+def _chosen(targets: Iterable[ScalableTarget], request: Request) -> list[ScalableTarget]:
     check_namespace(request)
     resources = [request["ResourceId"]] if "ResourceId" in request else request.get("ResourceIds")
     if "ScalableDimension" in request and not resources:
         raise validation("Scalable dimension cannot be provided without a resource ID")
     return [
         target
-        for target in await database.scaling.targets(caller)
+        for target in targets
         if not resources or target.key.resource_id in resources
         if request.get("ScalableDimension") in (None, target.key.dimension)
     ]
 
 
-def _page(member: str, request: Request, entries: Iterable[tuple[str, Description]]) -> Description:
+def _page(
+    member: str, request: Request, entries: Iterable[tuple[str, Description]], size_max: int = PAGE_MAX
+) -> Description:
     """Return the next page of entries, in the order of their keys."""
     size = request.get("MaxResults", PAGE_MAX)
     if not 1 <= size <= PAGE_MAX:
         raise validation(f"MaxResults must be between 1 and {PAGE_MAX}")
+    size = min(size, size_max)
     try:
         after = key_of(request.get("NextToken")) or ""
     except ApiError:
@@ -89,7 +93,7 @@ def _order(target: ScalableTarget) -> str:
 
 
 async def _targets(database: Database, caller: Caller, request: Request) -> Description:
-    targets = await _chosen(database, caller, request)
+    targets = _chosen(await database.scaling.targets(caller), request)
     return _page("ScalableTargets", request, ((_order(each), describe_target(each)) for each in targets))
 
 
@@ -97,17 +101,17 @@ async def _policies(database: Database, caller: Caller, request: Request) -> Des
     names = request.get("PolicyNames")
     entries = [
         (_order(target), describe_policy(target, target.policy))
-        for target in await _chosen(database, caller, request)
+        for target in _chosen(await database.scaling.targets(caller), request)
         if target.policy is not None and (not names or target.policy.name in names)
     ]
-    return _page("ScalingPolicies", request, entries)
+    return _page("ScalingPolicies", request, entries, POLICIES_PAGE_MAX)
 
 
 async def _actions(database: Database, caller: Caller, request: Request) -> Description:
     names = request.get("ScheduledActionNames")
     entries = [
         (f"{_order(target)} {action.name}", describe_action(target, action))
-        for target in await _chosen(database, caller, request)
+        for target in _chosen(await database.scaling.targets(caller), request)
         for action in target.actions
         if not names or action.name in names
     ]
@@ -116,10 +120,12 @@ async def _actions(database: Database, caller: Caller, request: Request) -> Desc
 
 async def _activities(database: Database, caller: Caller, request: Request) -> Description:
     entries = []
-    for target in await _chosen(database, caller, request):
+    for target in _chosen(await database.scaling.history(caller), request):
         is_scaling = database.scaling.is_scaling(target)
+        # A capacity may have been registered several times, and under a frozen clock at the same time.
+        registration = f"{_order(target)} {not target.table_id} {target.target_id}"
         for activity in target.activities:
-            newest_first = f"{1e12 - activity.at:017.3f} {_order(target)} {10**12 - activity.number:013}"
+            newest_first = f"{1e12 - activity.at:017.3f} {registration} {10**12 - activity.number:013}"
             in_progress = is_scaling and activity is target.activities[-1] and activity.units is not None
             entries.append((newest_first, describe_activity(target, activity, in_progress=in_progress)))
     return _page("ScalingActivities", request, entries)
@@ -129,8 +135,7 @@ async def _activities(database: Database, caller: Caller, request: Request) -> D
 
 
 def _no_resource(arn: str) -> ApiError:
-    text = f"No scalable target found for ARN: {arn}"
-    return ApiError("ResourceNotFoundException", text, members={"ResourceName": arn})
+    return ApiError("ResourceNotFoundException", "Scalable Target not found", members={"ResourceName": arn})
 
 
 async def _by_arn(database: Database, caller: Caller, request: Request) -> ScalableTarget:
