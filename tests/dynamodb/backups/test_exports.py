@@ -172,7 +172,7 @@ async def test_a_token_counts_for_eight_hours(autojump_clock):
         await jobs.moment(8 * 3600 - 60)
         assert await jobs.begin_export(ClientToken="t") == first
         assert await jobs.refusal(
-            "ExportTableToPointInTime", export_request(ClientToken="t", S3Prefix="p")
+            "ExportTableToPointInTime", export_request(ClientToken="t", S3Prefix="pre")
         ) == (
             "ExportConflictException",
             "Export conflict: Duplicate request detected with conflicting parameters",
@@ -301,7 +301,14 @@ async def test_wrong_periods_are_refused(autojump_clock):
             ),
             (increment(begin, begin + 3 * DAY_S), "to time cannot be greater than the current time : 20"),
             (increment(begin, begin + 899), "export period to time is less than 15 minutes"),
-            (increment(begin + 1000, begin), "less than 15 minutes"),
+            (
+                increment(begin + 1000, begin),
+                "from time should not be greater or equal to incremental export period to",
+            ),
+            (
+                increment(begin, begin),
+                "from time should not be greater or equal to incremental export period to",
+            ),
             (increment(begin, begin + DAY_S + 1), "more than 24 hours"),
         ]:
             code, message = await jobs.refusal("ExportTableToPointInTime", export_request(**request))
@@ -347,7 +354,7 @@ async def test_an_incremental_export_has_the_net_changes_of_its_period(autojump_
         late = await jobs.moment(900)
         await jobs.put(item(1, v="later"))
 
-        done = await jobs.export(S3Prefix="p", **increment(begin, begin + 900))
+        done = await jobs.export(S3Prefix="pre", **increment(begin, begin + 900))
         times, found = records(done)
         assert found == [
             {"Keys": item(1), "OldImage": item(1, v="old"), "NewImage": item(1, v="new")},
@@ -356,7 +363,7 @@ async def test_an_incremental_export_has_the_net_changes_of_its_period(autojump_
         ]
         assert begin * 1e6 < times[2] <= times[0] <= times[1] < (begin + 5) * 1e6
         assert ("ExportTime" in done, done["ItemCount"], done["BilledSizeBytes"]) == (False, 3, 10_000_000)
-        assert all(file["dataFileS3Key"].startswith("p/AWSDynamoDB/data/") for file in jobs.files(done))
+        assert all(file["dataFileS3Key"].startswith("pre/AWSDynamoDB/data/") for file in jobs.files(done))
         summary = jobs.summary(done)
         assert (summary["version"], [*summary][6:8]) == ("2023-08-01", ["exportFromTime", "exportToTime"])
         assert [*summary.values()][-3:] == ["DYNAMODB_JSON", "NEW_AND_OLD_IMAGES", "INCREMENTAL_EXPORT"]
@@ -396,3 +403,69 @@ async def test_an_incremental_export_reads_all_pages_of_old_images(autojump_cloc
         ]
         assert in_order(each["Keys"] for each in records if "OldImage" in each) == items(12)
         assert in_order(each["OldImage"] for each in records) == old
+
+
+@fact("exports.43")
+async def test_a_prefix_has_3_characters_to_948_bytes(autojump_clock):
+    async with with_bucket() as jobs:
+        await jobs.create()
+
+        def error(prefix, table):
+            return jobs.refusal(
+                "ExportTableToPointInTime", export_request(S3Prefix=prefix, TableArn=ARN + table)
+            )
+
+        for prefix in ("", "a/"):
+            assert await error(prefix, "missing") == (
+                VE,
+                (
+                    f"{INVALID}1 validation error detected: Value '{prefix}' at 's3Prefix' failed to satisfy constraint:"
+                    " Member must have length greater than or equal to 3"
+                ),
+            )
+        longest = "é" * 474
+        assert await error(longest + "x", "tab") == (VE, f"{INVALID}S3 Prefix is too long")
+        assert (await error(longest + "x", "missing"))[0] == "TableNotFoundException"
+        for prefix in ("ab/", longest):
+            assert (await jobs.export(S3Prefix=prefix))["ExportStatus"] == "COMPLETED"
+
+
+@fact("exports.44", "exports.45")
+async def test_an_export_time_is_between_the_start_of_pitr_and_now(autojump_clock):
+    async with with_bucket(mode="realistic") as jobs:
+        before_table = await jobs.moment(2)
+        await jobs.create(items(2), recovery=False)
+        before_pitr = await jobs.moment(3600)
+        enable = {"PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": True}}
+        await jobs.ask("UpdateContinuousBackups", {"TableName": "tab", **enable})
+        await jobs.moment(3600)
+        await jobs.put(item(2))
+        recent = await jobs.moment()
+        await jobs.put(item(3))
+        described = (await jobs.ask("DescribeContinuousBackups", {"TableName": "tab"}))[
+            "ContinuousBackupsDescription"
+        ]
+        assert described["PointInTimeRecoveryDescription"]["LatestRestorableDateTime"] < recent
+        assert jobs.exported(await jobs.export(ExportTime=recent)) == items(3)
+        for time, text in [
+            (before_table, "Export Time is invalid"),
+            (before_pitr, "Point in Time Recovery is not available for specified export time"),
+        ]:
+            assert await jobs.refusal("ExportTableToPointInTime", export_request(ExportTime=time)) == (
+                BAD_TIME,
+                text,
+            )
+
+
+@fact("exports.46")
+async def test_images_have_sorted_attributes_and_sets(autojump_clock):
+    async with with_bucket() as jobs:
+        await jobs.create([item(1, zone="z", area="a")])
+        begin = await jobs.moment()
+        await jobs.put({"tags": {"SS": ["y", "x"]}, **item(1, area="b")})
+        await jobs.moment(900)
+        [line] = jobs.lines(await jobs.export(**increment(begin, begin + 900)))
+    change = json.loads(line)
+    assert [*change["OldImage"]] == ["area", "pk", "sk", "zone"]
+    assert [*change["NewImage"]] == ["area", "pk", "sk", "tags"]
+    assert change["NewImage"]["tags"] == {"SS": ["x", "y"]}

@@ -64,7 +64,7 @@ async def test_an_import_is_complete_at_the_next_request(autojump_clock):
             == "arn:aws:logs:us-east-1:000000000000:log-group:/aws-dynamodb/imports:*"
         )
         assert begun["TableCreationParameters"] == request["TableCreationParameters"]
-        assert "InputFormatOptions" not in begun
+        assert begun.keys().isdisjoint({"InputFormatOptions", "ProcessedSizeBytes", "EndTime"})
         assert await jobs.scan("new") == table
         assert await jobs.scan("new", IndexName="by-g") == [table[250]]
         await jobs.ask("DeleteTable", {"TableName": "new"})
@@ -103,13 +103,15 @@ async def test_a_table_cannot_be_used_while_it_is_imported(autojump_clock):
             ("ImportTable", import_request(name="other", ClientToken="t"), "ImportConflictException"),
         ]:
             assert (await jobs.refusal(operation, request))[0] == code, operation
-        assert await jobs.begin_import(ClientToken="t", prefix="other") == begun
+        source = {"S3Bucket": "another", "S3KeyPrefix": "other"}
+        other = {"S3BucketSource": source, "InputFormat": "CSV", "InputCompressionType": "GZIP"}
+        assert await jobs.begin_import(ClientToken="t", **other) == begun
         await jobs.ended(begun["ImportArn"])
         assert await jobs.scan("new") == []
         assert (await jobs.refusal("ImportTable", import_request(ClientToken="t")))[0] == IN_USE
 
 
-@fact("imports.9")
+@fact("imports.9", "imports.32")
 async def test_wrong_options_are_refused(autojump_clock):
     async with with_bucket() as jobs:
         for given, text in [
@@ -122,6 +124,8 @@ async def test_wrong_options_are_refused(autojump_clock):
                 {"InputFormatOptions": {"Csv": {"HeaderList": ["a,b"]}}},
                 "at 'inputFormatOptions.csv.headerList",
             ),
+            ({"ClientToken": ""}, "at 'clientToken'"),
+            ({"ClientToken": "a$b"}, "at 'clientToken'"),
             ({"InputCompressionType": "ZIP"}, "enum value set: [ZSTD, NONE, GZIP]"),
         ]:
             code, message = await jobs.refusal("ImportTable", import_request(**given))
@@ -156,6 +160,27 @@ async def test_the_objects_are_those_of_a_plain_prefix_in_the_given_compression(
         jobs.objects |= dict.fromkeys((f"many/{number}" for number in range(50_001)), b"")
         assert (await jobs.import_(prefix="many"))["FailureCode"] == "S3ObjectsCountLimitExceeded"
         assert "new" not in (await jobs.ask("ListTables", {}))["TableNames"]
+
+
+@fact("imports.11")
+async def test_an_unknown_import_differs_from_an_invalid_arn(autojump_clock):
+    unknown, invalid = (f"{ARN}{table}/import/01800000000000-ffee0011" for table in ("abc", "ab"))
+    async with with_bucket() as jobs:
+        assert await jobs.refusal("DescribeImport", {"ImportArn": unknown}) == (
+            "ImportNotFoundException",
+            f"Import not found: Import with arn: {unknown} doesn't exist",
+        )
+        assert await jobs.refusal("DescribeImport", {"ImportArn": invalid}) == (VE, "Invalid Import ARN")
+
+
+@fact("imports.23", "imports.35")
+@pytest.mark.parametrize(("compression", "pack"), [("NONE", bytes), ("GZIP", gzip.compress)])
+async def test_blank_lines_and_empty_objects_are_no_items_and_no_errors(autojump_clock, compression, pack):
+    content = b"\n" + json_lines(items(1)) + b" \t\r\n\n" + json_lines([item(1)])
+    async with with_bucket() as jobs:
+        jobs.objects |= {"empty": b"", "spaced": pack(content)}
+        done = await jobs.import_(InputCompressionType=compression)
+    assert (counts(done), done["ProcessedSizeBytes"]) == (("COMPLETED", 2, 2, 0), len(content))
 
 
 @fact("imports.14", "imports.16")

@@ -224,7 +224,7 @@ def test_the_oldest_exports_are_forgotten(client: Any, table: str, export: dict[
         arn: str = client.export_table_to_point_in_time(**request)["ExportDescription"]["ExportArn"]
         return arn
 
-    arns = [begun(number, 1024) for number in range(100)]
+    arns = [begun(number, 948) for number in range(100)]
     kept = [each["ExportArn"] for page in pages(client, table) for each in page["ExportSummaries"]]
     assert 50 < len(kept) < 100
     assert kept == arns[-len(kept) :][::-1]
@@ -273,7 +273,7 @@ def test_an_import_fails_because_its_bucket_is_missing(client: Any, name: str) -
     assert answer["ImportArn"].startswith(f"{ARN}{name}/import/")
     found = call(client, "DescribeImport", {"ImportArn": answer["ImportArn"]})["ImportTableDescription"]
     assert found.pop("EndTime") >= answer["StartTime"]
-    assert found == {**answer, "ImportStatus": "FAILED", **NO_BUCKET}
+    assert found == {**answer, "ImportStatus": "FAILED", "ProcessedSizeBytes": 0, **NO_BUCKET}
     [listed] = call(client, "ListImports", {"TableArn": ARN + name})["ImportSummaryList"]
     assert (listed["ImportArn"], listed["ImportStatus"]) == (answer["ImportArn"], "FAILED")
     assert name not in client.list_tables()["TableNames"]

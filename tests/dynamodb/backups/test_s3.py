@@ -35,7 +35,7 @@ def export_and_import(url, read):
         TableName="tab", PointInTimeRecoverySpecification={"PointInTimeRecoveryEnabled": True}
     )
     clients.load(db, "tab", items(30))
-    done = export(db, S3Prefix="p/")
+    done = export(db, S3Prefix="pre/")
     listed = read(json.loads(read(done["ExportManifest"]))["manifestFilesS3Key"]).splitlines()
     content = b"".join(gzip.decompress(read(json.loads(line)["dataFileS3Key"])) for line in listed)
     assert in_order(json.loads(line)["Item"] for line in content.splitlines()) == items(30)

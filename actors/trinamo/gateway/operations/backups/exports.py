@@ -31,7 +31,8 @@ from trinamo.model.tables.specs import TableAddress
 
 INCREMENT_MIN_S: Final = 15 * 60  # DynamoDB: the period of an incremental export
 INCREMENT_MAX_S: Final = 24 * 3600
-JUST_BEFORE_S: Final = 60  # DynamoDB has another text for a time just before recovery was enabled
+PREFIX_SIZE_MAX: Final = 948  # DynamoDB: bytes, although the API model allows 1,024 characters
+_PREFIX: Final = String(3)  # DynamoDB: the API model has no minimum
 
 _TABLE: Final = String(1, 1024)
 _INCREMENT: Final = Member(
@@ -83,6 +84,8 @@ async def _export(database: Database, caller: Caller, request: Request) -> bytes
         raise invalid_parameters("tableArn is not a valid ARN")
     if not re.fullmatch("table/[^/]+", parts[2]):
         raise invalid_request("Table ARN is invalid.")
+    if "S3Prefix" in request:
+        jobs.check_constraints(request["S3Prefix"], "s3Prefix", _PREFIX)
     jobs.check_encryption(request)
     _check_type(request)
     given = _with_plain_filter(request)
@@ -132,6 +135,8 @@ def _with_plain_filter(request: Request) -> dict[str, Any]:
 def _plan(
     given: dict[str, Any], table: Table, window: Window | None
 ) -> tuple[dict[str, object], float | None]:
+    if len(given.get("S3Prefix", "").encode()) > PREFIX_SIZE_MAX:
+        raise invalid_request("S3 Prefix is too long")
     increment = given.get(_INCREMENT.name)
     # If the clock has gone back, the window begins before the creation time.
     created_at = table.created_at if window is None else min(table.created_at, window.earliest)
@@ -147,7 +152,7 @@ def _plan(
     if increment is None:
         moment = given.get("ExportTime")
         if moment is not None:
-            _check_time(moment, window)
+            _check_time(moment, window, created_at)
         return {"ExportTime": table.as_of if moment is None else moment}, moment
     increment = {"ExportToTime": math.floor(table.as_of), "ExportViewType": "NEW_AND_OLD_IMAGES", **increment}
     begin, end = increment["ExportFromTime"], increment["ExportToTime"]
@@ -155,17 +160,21 @@ def _plan(
         raise _invalid_time(
             f"Incremental export period to time cannot be greater than the current time : {_shown(end)}"
         )
+    if begin >= end:
+        raise _invalid_time(
+            "Incremental export period from time should not be greater or equal to incremental export period to time"
+        )
     if not INCREMENT_MIN_S <= round(end - begin, 3) <= INCREMENT_MAX_S:
         bound = "less than 15 minutes" if end - begin < INCREMENT_MIN_S else "more than 24 hours"
         raise _invalid_time(
             f"Difference between export period from time and export period to time is {bound}"
         )
-    _check_time(begin, window)
+    _check_time(begin, window, created_at)
     return {_INCREMENT.name: increment}, begin - 1e-6
 
 
-def _check_time(moment: float, window: Window) -> None:
-    if window.earliest - JUST_BEFORE_S < moment < window.earliest:
+def _check_time(moment: float, window: Window, created_at: float) -> None:
+    if math.floor(created_at) <= moment < window.earliest:
         raise _invalid_time("Point in Time Recovery is not available for specified export time")
     if not window.earliest <= moment <= window.latest:
         raise _invalid_time("Export Time is invalid")

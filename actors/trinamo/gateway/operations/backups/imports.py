@@ -88,10 +88,14 @@ async def _import(database: Database, caller: Caller, request: Request) -> bytes
         "CloudWatchLogGroupArn": make_arn("logs", region, account, "log-group:/aws-dynamodb/imports:*"),
         **_NO_COUNTS,
     }
-    compared = {**request, "S3BucketSource": source["S3Bucket"]}  # DynamoDB: another prefix is no conflict
+    # DynamoDB: only another table name conflicts with a token.
+    compared = {"ClientToken": request.get("ClientToken"), "TableName": spec.name}
     new = NewJob("import", compared, described)
     job = await database.jobs.begin_import(TableAddress(*caller, spec.name), new, spec)
-    return orjson.dumps({"ImportTableDescription": job.describe()})
+    answer = job.describe()
+    if job.is_running:
+        del answer["ProcessedSizeBytes"]
+    return orjson.dumps({"ImportTableDescription": answer})
 
 
 async def _describe(database: Database, caller: Caller, request: Request) -> bytes:

@@ -8,13 +8,13 @@ from trinamo.gateway.caller import Caller
 from trinamo.gateway.database import Database
 from trinamo.gateway.operations.common.page_tokens import page_token
 from trinamo.model.backups.jobs import NAMES, Job, Kind
-from trinamo.model.requests.errors import ApiError, validation
+from trinamo.model.requests.errors import VALIDATION_PREFIX, ApiError, validation
 from trinamo.model.requests.scalar_shapes import String
 from trinamo.model.requests.shapes import Member, Request
 from trinamo.model.tables.specs import TableAddress
 
 PAGE_MAX: Final = 25  # API model: of all three lists
-CLIENT_TOKEN: Final = Member("ClientToken", String(pattern=r"^[^\$]+$"))
+CLIENT_TOKEN: Final = Member("ClientToken", String(1, pattern=r"^[^\$]+$"))
 _BUCKET_PATTERN: Final = r"^[a-z0-9A-Z]+[\.\-\w]*[a-z0-9A-Z]+$"
 # The pattern as it is shown takes cubic time to refuse a long name.
 BUCKET_NAME: Final = String(0, 255, _BUCKET_PATTERN, matched_by=r"[a-z0-9A-Z][.\-a-z0-9A-Z_]*[a-z0-9A-Z]")
@@ -38,12 +38,10 @@ def invalid_request(text: str) -> ApiError:
     return validation(f"Invalid Request: {text}")
 
 
-def _check_pattern(value: str, path: str, pattern: str) -> None:
-    if not re.fullmatch(pattern, value):
-        raise invalid_request(
-            f"1 validation error detected: Value '{value}' at '{path}' failed to satisfy constraint:"
-            f" Member must satisfy regular expression pattern: {pattern}"
-        )
+def check_constraints(value: str, path: str, shape: String) -> None:
+    """Check constraints that the API model lacks. Their error has another prefix than that of a shape."""
+    for violation in shape.violations(value, path):
+        raise invalid_request(VALIDATION_PREFIX + violation.text)
 
 
 def check_encryption(given: Request) -> None:
@@ -51,7 +49,7 @@ def check_encryption(given: Request) -> None:
     if "S3SseKmsKeyId" in given:
         if given.get("S3SseAlgorithm") != "KMS":
             raise invalid_request("KMS Key Id is not supported for this encryption type")
-        _check_pattern(given["S3SseKmsKeyId"], "s3SseKmsKeyId", _KMS_KEY)
+        check_constraints(given["S3SseKmsKeyId"], "s3SseKmsKeyId", String(pattern=_KMS_KEY))
 
 
 def split_arn(arn: str) -> tuple[str, str, str] | None:
@@ -79,15 +77,14 @@ async def find_job(
 async def describe_table_job(database: Database, caller: Caller, kind: Kind, arn: str) -> dict[str, Any]:
     """Return the description of an export or import. Raises `ApiError`."""
     name, parts = NAMES[kind], split_arn(arn)
-    if parts is None or not re.fullmatch(f"table/[^/]+/{kind}/[^/]+", parts[2]):
+    if parts is None or not re.fullmatch(f"table/[^/]{{3,255}}/{kind}/[^/]+", parts[2]):
         raise validation(f"Invalid {name} ARN")
     if not is_in_region(database, caller, *parts[:2]):
         raise ApiError(f"{name}NotFoundException", f"{name} not found: Invalid {kind} arn")
     job = await find_job(database, caller, kind, arn)
     if job is None:
-        raise ApiError(
-            f"{name}NotFoundException", f"{name} not found: " * (2 if kind == "export" else 1) + arn
-        )
+        text = f"Export not found: {arn}" if kind == "export" else f"Import with arn: {arn} doesn't exist"
+        raise ApiError(f"{name}NotFoundException", f"{name} not found: {text}")
     return job.describe()
 
 
@@ -118,7 +115,7 @@ async def list_jobs(
 
 
 def _arn_of(token: str, kind: Kind) -> str:
-    _check_pattern(token, "nextToken", _TOKEN_PATTERN)
+    check_constraints(token, "nextToken", String(pattern=_TOKEN_PATTERN))
     arn = bytes.fromhex(token).rstrip(b"\0").decode(errors="replace")
     if split_arn(arn) is None or f"{kind}/" not in arn:
         raise invalid_request(f"Provided nextToken is invalid: {token}")
