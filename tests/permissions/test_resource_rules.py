@@ -117,3 +117,56 @@ def test_a_policy_must_suit_its_resource(cluster, of_stream, statement, text):
         new = DOCS | {"TableName": "other", "ResourcePolicy": json.dumps(policy(statement))}
         with pytest.raises(ApiError, match=text):
             cluster.request("CreateTable", new)
+
+
+@fact("access.67")
+def test_a_denial_across_accounts_names_the_resource_policy_if_neither_policy_allows():
+    with cluster_in_thread(nodes=1) as cluster:
+        cluster.request("CreateTable", DOCS)
+        guest = caller_with(cluster, allow("Scan"), account=OTHER)
+        assert (
+            "because no resource-based policy allows"
+            in guest.ask("GetItem", get("ann", ARN + "docs"))["Message"]
+        )
+        attach(cluster, allow(Principal={"AWS": OTHER}))
+        assert (
+            "because no identity-based policy allows"
+            in guest.ask("GetItem", get("ann", ARN + "docs"))["Message"]
+        )
+
+
+@fact("access.53")
+@pytest.mark.parametrize(
+    ("operator", "expected"),
+    [("StringEquals", DENIED), ("StringLike", DENIED), ("StringNotEquals", ""), ("StringNotLike", "")],
+)
+def test_a_variable_without_a_value_satisfies_only_negated_operators(cluster, operator, expected):
+    condition = {operator: {"aws:RequestedRegion": "${aws:PrincipalTag/home}"}}
+    assert caller_with(cluster, allow(Condition=condition)).code("GetItem", get("ann")) == expected
+
+
+@fact("access.39")
+def test_a_backup_does_not_have_the_tags_of_its_table(cluster):
+    cluster.request("TagResource", {"ResourceArn": ARN + "docs", "Tags": [{"Key": "team", "Value": "red"}]})
+    backup = cluster.request("CreateBackup", {"TableName": "docs", "BackupName": "nightly"})["BackupDetails"]
+    caller = caller_with(cluster, allow(Condition={"StringEquals": {"aws:ResourceTag/team": "red"}}))
+    assert caller.code("Query", query("note", "kind", IndexName="kinds")) == ""
+    assert caller.code("DescribeBackup", {"BackupArn": backup["BackupArn"]}) == DENIED
+
+
+@fact("access.17")
+@pytest.mark.parametrize("operation", ["ListExports", "ListImports"])
+def test_lists_of_jobs_are_authorized_on_their_table(cluster, operation):
+    caller = caller_with(cluster, allow(operation, ARN + "docs"))
+    assert [caller.code(operation, {"TableArn": ARN + name}) for name in ("docs", "other")] == ["", DENIED]
+
+
+@fact("access.18")
+def test_tag_operations_are_authorized_on_the_arn_as_it_is_sent():
+    elsewhere = {"ResourceArn": ARN.replace("us-east-1", "eu-north-1") + "docs"}
+    with cluster_in_thread(nodes=1) as cluster:
+        callers = [caller_with(cluster, allow("*", arn)) for arn in (ARN + "docs", elsewhere["ResourceArn"])]
+        assert [each.code("ListTagsOfResource", elsewhere) for each in callers] == [
+            DENIED,
+            "ValidationException",
+        ]

@@ -32,7 +32,7 @@ from trinamo.gateway.fast_path import FastPath
 from trinamo.gateway.http.protocol import ApiRequest
 from trinamo.gateway.isolation import isolated
 from trinamo.gateway.operations import perform
-from trinamo.gateway.other_regions import other_region_error
+from trinamo.gateway.other_regions import mixed_accounts_error, other_region_error
 from trinamo.lsm import GroupCommit, Store
 from trinamo.node.lag_faults import NO_LAGS, LagFaults
 from trinamo.node.network_faults import NodeClock
@@ -226,7 +226,8 @@ class Node:
                 request.region,
                 request.parameters,
                 large=request.large,
-                refusal=other_region_error(request, self._namespace),
+                refusal=other_region_error(request, self._namespace)
+                or mixed_accounts_error(request, self._namespace),
             )
         finally:
             self._requests -= 1

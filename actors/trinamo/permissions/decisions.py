@@ -13,7 +13,7 @@ import attrs
 
 from trinamo.access.namespaces import SEPARATE, Namespace
 from trinamo.base import frozen
-from trinamo.model.requests.errors import ApiError, foreign_resource, validation
+from trinamo.model.requests.errors import ApiError, foreign_resource, owner_only
 from trinamo.permissions.condition_keys import PARTITION_KEYS
 from trinamo.permissions.conditions import FOR_ALL, Condition
 from trinamo.permissions.errors import Undecided
@@ -32,7 +32,9 @@ _ACROSS_ACCOUNTS: Final = frozenset(
     TransactWriteItems DescribeTable UpdateTable DeleteTable TagResource UntagResource ListTagsOfResource DescribeStream
     GetShardIterator GetRecords""".split()  # noqa: SIM905 - a list would take twenty lines
 )
-_OWNER_ONLY: Final = "This action is only supported by accounts that match the resource owner\u2019s account."
+_ALWAYS_OWNER_ONLY: Final = frozenset(
+    f"dynamodb:{name}" for name in (*ON_POLICIES, "RestoreTableToPointInTime")
+)
 _SHOWN_MAX: Final = 120  # characters of the values of a key
 
 
@@ -90,10 +92,10 @@ class Case:
                 ending = f"with an explicit deny in {article} {each.kind}"
                 return self._refusal(ending, f" by {each.deny.label} in the {each.kind}")
         required = []  # of each list, one policy must allow
+        if self.is_foreign:  # first, because AWS names this policy if neither allows
+            required.append([resource])
         if principal.policy is not None:
             required.append([identity] if self.is_foreign else [identity, resource])
-        if self.is_foreign:
-            required.append([resource])
         if principal.boundary is not None:
             required.append([boundary, self._findings(_RESOURCE, self._direct_grants(), values)])
         return self._without_deny(required, [identity, resource, boundary], values)
@@ -124,13 +126,13 @@ class Case:
                     if kind == _RESOURCE
                     else refusal
                 )
+        if self.is_foreign and self.call.operation not in _ACROSS_ACCOUNTS:
+            why = f"{self.call.operation} is not supported across accounts, whatever the policies allow"
+            return Decision(owner_only(), f"{action} denied: {why}")
         doubts = [(each.kind, each.allow_doubt) for either in unmet for each in either]
         for kind, doubt in [*doubts, *((each.kind, each.deny_doubt) for each in found)]:
             if doubt is not None:
                 return self._undecided(kind, *doubt)
-        if self.is_foreign and self.call.operation not in _ACROSS_ACCOUNTS:
-            why = f"{self.call.operation} is not supported across accounts, whatever the policies allow"
-            return Decision(validation(_OWNER_ONLY), f"{action} denied: {why}")
         if self.is_foreign and self.resource.has_managed_key:
             ending = "because its table is encrypted with an AWS managed key"
             return self._refusal(ending, ": other accounts cannot use the key aws/dynamodb")
@@ -257,7 +259,7 @@ def foreign_refusal(principal: Principal, need: Need) -> ApiError:
     """Return the error for a resource of another account that no policy of its own allows."""
     if need.is_on_data:
         return _not_authorized(principal, need, _not_allowed(_RESOURCE, need.action))
-    return foreign_resource()
+    return owner_only() if need.action in _ALWAYS_OWNER_ONLY else foreign_resource()
 
 
 def _not_allowed(kind: str, action: str) -> str:

@@ -128,7 +128,10 @@ async def test_backups_are_listed_in_the_order_of_their_creation(autojump_clock)
         assert await db.listed(ExclusiveStartBackupArn=arns[1], Limit=2) == arns[2:4]
         assert await db.listed(TableName="no.such") == []
         _, text = await refused(db.listed(TimeRangeLowerBound=2, TimeRangeUpperBound=1))
-        assert text.endswith("Time range lower bound must be less than or equal to upper bound")
+        assert (
+            text
+            == "One or more parameter values were invalid: Time range lower bound must be less than or equal to upper bound"
+        )
         _, text = await refused(db.listed(ExclusiveStartBackupArn=arns[0].replace("us-east-1", "eu-west-1")))
         assert "does not match the region" in text
 

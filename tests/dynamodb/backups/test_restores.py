@@ -326,7 +326,7 @@ async def test_an_invalid_restore_is_refused_and_leaves_no_table(autojump_clock)
             ({"SourceTableArn": "tab"}, "sourceTableArn is not a valid ARN"),
             (
                 {"SourceTableArn": f"{ARN}tab".replace("0" * 12, "1" * 12)},
-                "accounts that match the resource owner's account",
+                "accounts that match the resource owner\u2019s account",
             ),
             (
                 {"UseLatestRestorableTime": False},

@@ -10,7 +10,7 @@ from botocore.exceptions import ClientError
 
 from dynamodb.facts import fact
 from dynamodb.support import clients, server, statements
-from dynamodb.support.calls import RNF, VE, call, code_and_text, item, refusal
+from dynamodb.support.calls import OWNER_ONLY, RNF, VE, P, call, code_and_text, item, refusal
 from dynamodb.support.clients import create_table
 
 PNF, DENIED = "PolicyNotFoundException", "AccessDeniedException"
@@ -150,23 +150,65 @@ def test_a_policy_is_kept_in_its_canonical_form(client: Any, arns: list[str]) ->
     assert put(shown) != revision
 
 
-@fact("integrations.72")
-def test_a_refused_policy_has_its_fault_in_the_error(client: Any, arns: list[str]) -> None:
-    def put(document: str, arn: str = arns[0]) -> str:
-        code, text = code_and_text(
-            refusal(client, "PutResourcePolicy", {"ResourceArn": arn, "Policy": document})
-        )
-        assert code == VE
-        return text
+def changed(**members: Any) -> str:
+    """Return a valid policy with other members in its statement. None removes one."""
+    statement = json.loads(policy("dynamodb:Scan"))["Statement"][0] | members
+    return json.dumps({"Statement": {name: value for name, value in statement.items() if value is not None}})
 
-    twice = json.loads(policy("dynamodb:Scan", Sid="same"))
-    assert "Sid same" in put(json.dumps({"Statement": twice["Statement"] * 2}))
-    assert "principal somebody" in put(policy("dynamodb:Scan", principal={"AWS": "somebody"}))
-    assert "cannot have Actions" in put(policy("dynamodb:Scan", Actions="dynamodb:Query"))
-    for everybody in ("*", {"AWS": [TWO, "*"]}):
-        assert "public access" in put(policy("dynamodb:Scan", principal=everybody))
-    for arn in (f"{arns[0]}/index/idx", arns[0].replace("us-east-1", "eu-west-1")):
-        assert arn in put(policy("dynamodb:Scan"), arn)
+
+@fact("integrations.72", "integrations.73", "integrations.74")
+def test_a_rejected_policy_has_the_text_of_aws_and_changes_nothing(client: Any, arns: list[str]) -> None:
+    resource, invalid = {"ResourceArn": arns[0]}, f"{P}Invalid policy document: "
+    call(client, "PutResourcePolicy", {**resource, "Policy": changed().ljust(20_480)})
+    before = call(client, "GetResourcePolicy", resource)
+    twice = json.dumps({"Statement": [json.loads(changed(Sid="same"))["Statement"]] * 2})
+    unbounded = (
+        "Resource-based policy grants unbounded access in one or more elements."
+        " Please revise the policy to ensure least-privilege form of access"
+    )
+    for document, text in [
+        (changed().ljust(20_481), f"{P}Maximum policy size of 20480 bytes exceeded"),
+        ("", f"{invalid}This policy contains invalid Json"),
+        (changed()[:-1], f"{invalid}This policy contains invalid Json"),
+        ('{"Statement": []}', f"{invalid}Could not parse the policy: Statement is empty!"),
+        ('{"Statement": [{}]}', f"{invalid}Missing required field Effect"),
+        (changed(Resource=None), f"{invalid}Missing required field Resource"),
+        (f'{{"Statement": {{\n  "Principal": "{TWO}"}}}}', f"{invalid}Syntax error at position (2,16)"),
+        (twice, f"{invalid}The Statement Ids in the policy are not unique"),
+        (changed(Actions="dynamodb:Query"), f"{invalid}a statement cannot have Actions"),
+        (changed(Principal={"AWS": "somebody"}), f"{P}Invalid principal in policy document."),
+        (changed(Principal="*"), unbounded),
+        (changed(Principal={"AWS": [TWO, "*"]}), unbounded),
+    ]:
+        error = refusal(client, "PutResourcePolicy", {**resource, "Policy": document})
+        assert code_and_text(error) == (VE, text)
+    assert call(client, "GetResourcePolicy", resource) == before
+
+
+@fact("integrations.75", "integrations.76")
+@pytest.mark.parametrize("verb", ["Put", "Get", "Delete"])
+def test_only_an_own_table_or_stream_has_a_policy(client: Any, name: str, arns: list[str], verb: str) -> None:
+    def error(arn: str) -> tuple[str, str]:
+        more = {"Policy": policy("dynamodb:*")} if verb == "Put" else {}
+        return code_and_text(refusal(client, f"{verb}ResourcePolicy", {"ResourceArn": arn, **more}))
+
+    table, label = arns[0], "2020-02-02T00:00:00.000"
+    for arn, text in [
+        (name, "ARNs must start with 'arn:': "),
+        (
+            f"{table}/index/idx",
+            "Invalid resource arn provided, only table or stream is accepted. Provided resource arn: ",
+        ),
+        (f"{table}/backup/01700000000000-0a0b0c0d", "Provided Arn is not a DynamoDB resource arn: "),
+        (table.replace("us-east-1", "eu-west-1"), "Invalid resource Arn: "),
+        (table.replace(":aws:", ":aws-cn:"), "Invalid resource Arn: "),
+    ]:
+        assert error(arn) == (VE, P + text + arn)
+    assert error(table.replace(table.split(":")[4], TWO)) == (VE, OWNER_ONLY)
+    assert error(f"{table}/stream/{label}") == (
+        RNF,
+        f"Requested resource not found: Stream: {label} not found for Table: {name}",
+    )
 
 
 # --- with --auth
@@ -233,7 +275,7 @@ def test_a_policy_allows_another_account_some_operations(
     one.put_resource_policy(ResourceArn=shared, Policy=document)
     assert result(lambda: two.get_item(**asked, Key=item(1))) == get
     assert result(lambda: two.put_item(**asked, Item=item(1))) == put
-    assert result(lambda: two.delete_resource_policy(ResourceArn=shared)) in (DENIED, VE)
+    assert result(lambda: two.delete_resource_policy(ResourceArn=shared)) == VE
     assert result(lambda: one.put_item(**asked, Item=item(1))) == ""
 
 
@@ -323,3 +365,15 @@ def test_a_stream_has_a_policy_of_its_own(
     assert result(lambda: other.describe_stream(StreamArn=stream)) == DENIED
     one.put_resource_policy(ResourceArn=stream, Policy=policy("dynamodb:DescribeStream"))
     assert result(lambda: other.describe_stream(StreamArn=stream)) == ""
+
+
+@fact("integrations.76", "access.79")
+def test_without_a_grant_some_operations_are_only_for_the_owner(
+    accounts: tuple[Any, Any], shared: str
+) -> None:
+    restore = {"SourceTableArn": shared, "TargetTableName": "copy", "UseLatestRestorableTime": True}
+    for operation, request in [
+        ("GetResourcePolicy", {"ResourceArn": shared}),
+        ("RestoreTableToPointInTime", restore),
+    ]:
+        assert code_and_text(refusal(accounts[1], operation, request)) == (VE, OWNER_ONLY)

@@ -165,6 +165,7 @@ def test_violations_in_a_batch_name_the_table(url: str) -> None:
 
 
 @fact("protocol.102")
+@fact("protocol.219")
 def test_at_most_ten_violations_are_listed(client: Any) -> None:
     definitions = [{"AttributeName": "", "AttributeType": "X"} for _ in range(20)]
     request = {**DECLARED, "TableName": "none", "AttributeDefinitions": definitions}
@@ -172,8 +173,8 @@ def test_at_most_ten_violations_are_listed(client: Any) -> None:
         violation
         for position in range(1, 6)
         for violation in (
-            violated(f"attributeDefinitions.{position}.member.attributeName", "", longer(1)),
             violated(f"attributeDefinitions.{position}.member.attributeType", "X", ATTRIBUTE_TYPE),
+            violated(f"attributeDefinitions.{position}.member.attributeName", "", longer(1)),
         )
     ]
     assert code_and_text(refusal(client, "CreateTable", request)) == (VE, envelope(*listed))

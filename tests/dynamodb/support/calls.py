@@ -25,6 +25,7 @@ EMPTY_KEY = (
     "One or more parameter values are not valid."
     " The AttributeValue for a key attribute cannot contain an empty string value. Key: pk"
 )
+OWNER_ONLY = "This action is only supported by accounts that match the resource owner\u2019s account."
 MISMATCH = "The provided key element does not match the schema"
 MIXED = (
     "Can not use both expression and non-expression parameters in the same request:"

@@ -503,6 +503,12 @@ async def test_with_throttling_capacity_has_quotas(autojump_clock):
             ),
         )
         await update(db, {"ProvisionedThroughput": units(5, 39_990)})
+        assert await refused(
+            db.create("free", **ON_DEMAND, OnDemandThroughput={"MaxWriteRequestUnits": 40_001})
+        ) == (
+            LIMIT,
+            exceeds.format("MaxWriteRequestUnits for OnDemandThroughput for table", "Write"),
+        )
         await db.create("free", **ON_DEMAND)
         assert await refused_update(db, {"OnDemandThroughput": {"MaxReadRequestUnits": 40_001}}, "free") == (
             LIMIT,

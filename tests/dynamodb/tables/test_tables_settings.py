@@ -134,10 +134,15 @@ async def test_control_operations_take_only_the_arn_of_a_table_of_their_region(a
             for arn, part in (
                 (ARN.replace("us-east-1", "eu-west-1"), "AWS region"),
                 (ARN.replace("arn:aws:", "arn:aws-cn:"), "AWS partition"),
-                (f"{ARN}/index/idx", "resource type"),
-                (f"{ARN}/stream/2026-01-01T00:00:00.000", "resource type"),
+                (ARN.replace(":dynamodb:", ":kinesis:"), "vendor code"),
             ):
                 assert await error(arn) == (VE, f"{E}Invalid {part} in '{arn}'")
+            for arn in (f"{ARN}/index/idx", f"{ARN}/stream/2026-01-01T00:00:00.000"):
+                code, text = await error(arn)
+                assert code == VE
+                assert text.startswith(
+                    f"{E}Value '{arn}' at 'tableName' failed to satisfy constraint: Valid ARN format"
+                )
             assert await error(f"{ARN}s") == (RNF, "Requested resource not found: Table: tabs not found")
             assert (await error(table["TableId"]))[0] == RNF
             with pytest.raises(ApiError) as caught:

@@ -214,6 +214,13 @@ def foreign_resource() -> ApiError:
     return ApiError("AccessDeniedException", members={"Message": "Access is denied"})
 
 
+def owner_only() -> ApiError:
+    """An operation that no policy can allow to another account. The curly apostrophe is AWS's."""
+    return validation(
+        "This action is only supported by accounts that match the resource owner\u2019s account."
+    )
+
+
 def table_exists(name: str) -> ApiError:
     """CreateTable of a table that exists, in any status."""
     return ApiError("ResourceInUseException", f"Table already exists: {name}")

@@ -16,6 +16,15 @@ Accept = Callable[[Any], Any]
 NAME_PATTERN: Final = "[a-zA-Z0-9_.-]+"
 _NAME = re.compile(NAME_PATTERN)
 _TABLE_ARN = re.compile(r"arn:aws[a-z-]*:dynamodb:[a-z0-9-]+:[0-9]{12}:table/([a-zA-Z0-9_.-]{3,255})")
+_ANY_TABLE_ARN = re.compile(r"arn:aws[a-z-]*:([^:]*):([^:]*):([^:]*):table/([^/]{3,255})")
+_ARN_FORMAT: Final = (
+    "Valid ARN format is 'arn:<awsPartition>:<vendor>:<region>:<subscriber>:resourceType/resourceName',"
+    f" where Resource name must have length less than or equal to {TABLE_NAME_LENGTH_MAX},"
+    f" Resource name must have length greater than or equal to {TABLE_NAME_LENGTH_MIN},"
+    f" Resource name must satisfy regular expression pattern: {NAME_PATTERN}"
+)
+INVALID_VENDOR: Final = "Invalid vendor code"
+INVALID_REGION: Final = "Invalid AWS region"
 
 
 class String:
@@ -93,12 +102,34 @@ class TableName(String):
     def violations(self, value: str, path: str) -> Iterator[Violation]:
         if not value:
             return self._empty.violations(value, path)
-        return iter(()) if is_table_arn(value) else super().violations(value, path)
+        if not is_like_arn(value):
+            return super().violations(value, path)
+        return iter(() if is_table_arn(value) else [Violation(value, path, _arn_constraint(value))])
+
+
+def _arn_constraint(arn: str) -> str:
+    """Return the first constraint that an invalid ARN of a table violates."""
+    found = _ANY_TABLE_ARN.fullmatch(arn)
+    if found is None:
+        return _ARN_FORMAT
+    vendor, region, _, name = found.groups()
+    if vendor != "dynamodb":
+        return INVALID_VENDOR
+    if not re.fullmatch("[a-z0-9-]+", region):
+        return INVALID_REGION
+    if not _NAME.fullmatch(name):
+        return f"Table name of ARN must satisfy regular expression pattern: {NAME_PATTERN}"
+    return "Invalid subscriber ID"
 
 
 @lru_cache(1_024)  # most requests name one of a few tables
 def _is_name(text: str) -> bool:
     return _NAME.fullmatch(text) is not None
+
+
+def is_like_arn(text: str) -> bool:
+    """Whether a TableName is checked as an ARN, and not as a name."""
+    return text.startswith("arn:") and len(text) <= TABLE_ARN_LENGTH_MAX
 
 
 def is_table_arn(text: str) -> bool:

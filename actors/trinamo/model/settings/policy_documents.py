@@ -1,7 +1,7 @@
 """Documents of resource-based policies: their checks, and the canonical form in which the service keeps them.
 
 Documents that differ in blanks, in the order of members, in a list of one against its element, or in an account's number
-against the ARN of its root have the same canonical form. The texts of the errors are ours.
+against the ARN of its root have the same canonical form. The errors have AWS's texts where these are known.
 """
 
 import json
@@ -12,7 +12,7 @@ from typing import Any, Final
 
 import orjson
 
-from trinamo.model.requests.errors import ApiError, invalid_parameters
+from trinamo.model.requests.errors import ApiError, invalid_parameters, validation
 from trinamo.model.requests.limits import RESOURCE_POLICY_SIZE_MAX
 
 _DEFAULT_VERSION: Final = "2008-10-17"
@@ -25,6 +25,11 @@ _OF_STATEMENT: Final = (
 _KINDS_OF_PRINCIPALS: Final = ("AWS", "Service", "Federated", "CanonicalUser")
 _ACCOUNT: Final = re.compile(r"[0-9]{12}")
 _PRINCIPAL: Final = re.compile(r"\*|[0-9]{12}|arn:aws[a-z-]*:(iam|sts)::[0-9]{12}:\S+")
+_BARE_PRINCIPAL: Final = re.compile(r'"(?:Not)?Principal"\s*:\s*(?P<value>"[0-9]{12}"|"arn:|[0-9])')
+_UNBOUNDED: Final = (
+    "Resource-based policy grants unbounded access in one or more elements."
+    " Please revise the policy to ensure least-privilege form of access"
+)
 
 Tree = dict[str, Any]
 
@@ -32,11 +37,12 @@ Tree = dict[str, Any]
 def canonical_document(document: str, partition: str = "aws") -> str:
     """Return a policy as it is stored. `partition` is that of its resource's ARN. Raises `ApiError`."""
     if len(document.encode()) > RESOURCE_POLICY_SIZE_MAX:
-        raise _invalid(f"it has more than {RESOURCE_POLICY_SIZE_MAX} bytes")
+        raise invalid_parameters(f"Maximum policy size of {RESOURCE_POLICY_SIZE_MAX} bytes exceeded")
     try:
         tree = orjson.loads(document)
-    except orjson.JSONDecodeError as error:
-        raise _invalid(str(error)) from None
+    except orjson.JSONDecodeError:
+        raise _invalid("This policy contains invalid Json") from None
+    _check_bare_principals(document)
     _check_document(tree)
     if (reason := repetition_in(document)) is not None:
         raise _invalid(reason)
@@ -72,20 +78,29 @@ def _invalid(reason: str) -> ApiError:
     return invalid_parameters(f"Invalid policy document: {reason}")
 
 
+def _check_bare_principals(document: str) -> None:
+    """Reject an account or an ARN that is not inside `{"AWS": …}`. Only the text has the position that the error shows."""
+    if found := _BARE_PRINCIPAL.search(document):
+        lines = document[: found.start("value")].split("\n")
+        raise _invalid(f"Syntax error at position ({len(lines)},{len(lines[-1]) + 1})")
+
+
 def _check_document(tree: Any) -> None:
     _check_members(tree, OF_DOCUMENT, "a policy")
     if tree.get("Version", _DEFAULT_VERSION) not in VERSIONS:
         raise _invalid(f"its Version must be {' or '.join(VERSIONS)}")
     if not isinstance(tree.get("Id", ""), str):
         raise _invalid("its Id must be a string")
-    if not tree.get("Statement"):
-        raise _invalid("it has no Statement")
+    if "Statement" not in tree:
+        raise _invalid("Missing required field Statement")
+    if tree["Statement"] == []:
+        raise _invalid("Could not parse the policy: Statement is empty!")
     sids: set[str] = set()
     for statement in listed(tree["Statement"]):
         _check_statement(statement)
         if sid := statement.get("Sid"):
             if sid in sids:
-                raise _invalid(f"two statements have the Sid {sid}")
+                raise _invalid("The Statement Ids in the policy are not unique")
             sids.add(sid)
 
 
@@ -101,7 +116,9 @@ def _check_statement(statement: Any) -> None:
     _check_members(statement, _OF_STATEMENT, "a statement")
     if not isinstance(statement.get("Sid", ""), str):
         raise _invalid("a Sid must be a string")
-    if statement.get("Effect") not in ("Allow", "Deny"):
+    if "Effect" not in statement:
+        raise _invalid("Missing required field Effect")
+    if statement["Effect"] not in ("Allow", "Deny"):
         raise _invalid("the Effect of a statement must be Allow or Deny")
     for name in ("Action", "Resource"):
         if not _is_text(_either(statement, name)):
@@ -113,13 +130,15 @@ def _check_statement(statement: Any) -> None:
     principal = statement.get("Principal", {})
     is_public = principal == "*" or "*" in listed(principal.get("AWS"))
     if is_public and statement["Effect"] == "Allow" and not condition:
-        raise _invalid("it grants public access: an Allow for the principal * needs a Condition")
+        raise validation(_UNBOUNDED)
 
 
 def _either(statement: Tree, name: str) -> Any:
     """Return the value of a member or of its negation, of which a statement has exactly one."""
     given = [each for each in (name, f"Not{name}") if each in statement]
-    if len(given) != 1:
+    if not given:
+        raise _invalid(f"Missing required field {name}")
+    if len(given) > 1:
         raise _invalid(f"a statement needs either {name} or Not{name}")
     return statement[given[0]]
 
@@ -132,7 +151,7 @@ def _check_principal(principal: Any) -> None:
         raise _invalid("a principal must be named by a string or a list of strings")
     for name in listed(principal.get("AWS", [])):
         if not _PRINCIPAL.fullmatch(name):
-            raise _invalid(f"the principal {name} is neither an account nor the ARN of a user or role")
+            raise invalid_parameters("Invalid principal in policy document.")
 
 
 def _is_text(value: Any) -> bool:

@@ -16,7 +16,12 @@ from trinamo.model.requests.errors import (
     validation,
 )
 from trinamo.model.requests.limits import TABLE_ARN_LENGTH_MAX, TABLE_NAME_LENGTH_MIN
-from trinamo.model.requests.scalar_shapes import String, TableName, is_table_arn
+from trinamo.model.requests.scalar_shapes import (
+    INVALID_REGION,
+    INVALID_VENDOR,
+    String,
+    TableName,
+)
 from trinamo.model.requests.shapes import List, Member, Request, Structure
 from trinamo.model.requests.violations import violations_error
 from trinamo.model.settings.encryption import read_encryption
@@ -67,13 +72,12 @@ def table_name_guard(value: Any) -> ApiError | None:
     """Return the error of the TableName of CreateTable, DescribeTable, UpdateTable or DeleteTable."""
     if value is None:
         return validation(TABLE_NAME_MISSING)
-    table, _, rest = value.rpartition("/index/" if "/index/" in value else "/stream/")
-    if rest and is_table_arn(table):
-        return validation(f"{VALIDATION_PREFIX}Invalid resource type in '{value}'")
     code_units = "".join(
         each if each <= "\uffff" else "??" for each in value[: TABLE_ARN_LENGTH_MAX + 1]
     )  # UTF-16
     violations = [each._replace(value=value) for each in _TABLE_NAME.violations(code_units, "tableName")]
+    if violations and violations[0].constraint in (INVALID_VENDOR, INVALID_REGION):
+        return validation(f"{VALIDATION_PREFIX}{violations[0].constraint} in '{value}'")
     return violations_error(violations) if violations else None
 
 

@@ -29,8 +29,8 @@ KEY_ELEMENT: Final = Structure(
 DEFINITIONS: Final = List(
     Structure(
         "AttributeDefinition",
-        Member("AttributeName", KEY_NAME, required=True),
         Member("AttributeType", String(one_of=("B", "N", "S")), required=True),
+        Member("AttributeName", KEY_NAME, required=True),
     )
 )
 BILLING_MODE: Final = Member("BillingMode", String(one_of=("PROVISIONED", "PAY_PER_REQUEST")))

@@ -10,12 +10,12 @@ from trinamo.gateway.caller import Caller
 from trinamo.gateway.database import Database
 from trinamo.gateway.database.backups import KnownBackup
 from trinamo.gateway.operations.common.operation import Operation
-from trinamo.gateway.operations.common.table_names import EXISTING_TABLE_NAME
+from trinamo.gateway.operations.common.table_names import EXISTING_TABLE_NAME, is_own
 from trinamo.model.backups.backup_description import backup_description, backup_details, backup_summary
 from trinamo.model.backups.backup_errors import foreign_backup
 from trinamo.model.backups.backups import BackupAddress
 from trinamo.model.requests.arns import aws_partition
-from trinamo.model.requests.errors import validation
+from trinamo.model.requests.errors import invalid_parameters, validation
 from trinamo.model.requests.scalar_shapes import NAME_PATTERN, Integer, String, TableName, Timestamp
 from trinamo.model.requests.shapes import Member, Request, Structure
 from trinamo.model.tables.specs import TableAddress, table_address
@@ -63,11 +63,6 @@ def backup_address(database: Database, caller: Caller, arn: str) -> BackupAddres
     return BackupAddress(account, region, table, id_, arn)
 
 
-def is_own(database: Database, caller: Caller, account: str) -> bool:
-    """Whether the tables of an account are those of the caller."""
-    return database.backups.namespace(account, caller.region) == database.backups.namespace(*caller)
-
-
 def is_local(database: Database, caller: Caller, region: str) -> bool:
     """Whether the caller's tables in a Region are those of the request's Region."""
     return database.backups.namespace(caller.account, region) == database.backups.namespace(*caller)
@@ -109,7 +104,7 @@ def _description(known: KnownBackup, request: Request) -> bytes:
 async def _list(database: Database, caller: Caller, request: Request) -> bytes:
     lower, upper = request.get("TimeRangeLowerBound", -math.inf), request.get("TimeRangeUpperBound", math.inf)
     if lower > upper:
-        raise validation("Invalid Request: Time range lower bound must be less than or equal to upper bound")
+        raise invalid_parameters("Time range lower bound must be less than or equal to upper bound")
     after = _position(database, caller, request.get("ExclusiveStartBackupArn"))
     table = _own_table(database, caller, request["TableName"]) if "TableName" in request else None
     found = {

@@ -7,11 +7,12 @@ import orjson
 
 from trinamo.gateway.caller import Caller
 from trinamo.gateway.database import Database, Table
-from trinamo.gateway.operations.backups.on_demand import BACKUP_ARN, backup_address, is_local, is_own
+from trinamo.gateway.operations.backups.on_demand import BACKUP_ARN, backup_address, is_local
 from trinamo.gateway.operations.common.operation import Operation
+from trinamo.gateway.operations.common.table_names import is_own
 from trinamo.gateway.operations.tables.describe_table import describe
 from trinamo.model.backups.restores import OVERRIDES, TARGET_NAME, check_encryption_override, restored_spec
-from trinamo.model.requests.errors import validation
+from trinamo.model.requests.errors import owner_only, validation
 from trinamo.model.requests.limits import TABLE_ARN_LENGTH_MAX
 from trinamo.model.requests.scalar_shapes import Boolean, String, Timestamp, is_table_arn
 from trinamo.model.requests.shapes import Member, Request, Structure
@@ -58,9 +59,7 @@ def _source(database: Database, caller: Caller, request: Request) -> TableAddres
         raise validation("Invalid Request: sourceTableArn is not a valid ARN")
     source = table_address(arn or name, *caller)
     if not is_own(database, caller, source.account):
-        raise validation(
-            "Invalid Request: This action is only supported by accounts that match the resource owner's account."
-        )
+        raise owner_only()
     return source
 
 

@@ -11,7 +11,7 @@ from trinamo.gateway.database import Database
 from trinamo.model.requests.arns import aws_partition
 from trinamo.model.requests.errors import VALIDATION_PREFIX, ApiError, foreign_resource, validation
 from trinamo.model.requests.limits import TABLE_NAME_LENGTH_MAX, TABLE_NAME_LENGTH_MIN
-from trinamo.model.requests.scalar_shapes import NAME_PATTERN, TableName, is_table_arn
+from trinamo.model.requests.scalar_shapes import NAME_PATTERN, TableName, is_like_arn
 from trinamo.model.requests.shapes import Member
 from trinamo.model.requests.violations import Violation, violations_error
 from trinamo.model.tables.create_table import table_name_guard
@@ -28,7 +28,7 @@ def _error_of_definition(name: Any) -> ApiError | None:
 
 
 def _error_of_setting(name: Any) -> ApiError | None:
-    if name is None or is_table_arn(name) or TABLE_NAME_LENGTH_MIN <= len(name) <= TABLE_NAME_LENGTH_MAX:
+    if name is None or is_like_arn(name) or TABLE_NAME_LENGTH_MIN <= len(name) <= TABLE_NAME_LENGTH_MAX:
         return table_name_guard(name)
     return validation(
         f"TableName must be at least {TABLE_NAME_LENGTH_MIN} characters long"
@@ -61,6 +61,11 @@ def foreign_part(database: Database, caller: Caller, arn: str) -> str | None:
     if partition != aws_partition(region if is_here else caller.region):
         return "partition"
     return None if is_here else "region"
+
+
+def is_own(database: Database, caller: Caller, account: str) -> bool:
+    """Whether the tables of an account are those of the caller."""
+    return database.backups.namespace(account, caller.region) == database.backups.namespace(*caller)
 
 
 async def check_not_hidden(database: Database, caller: Caller, address: TableAddress) -> None:

@@ -1,21 +1,21 @@
 """PutResourcePolicy, GetResourcePolicy and DeleteResourcePolicy: the policy of a table or stream, given by its ARN."""
 
-from typing import Final, NamedTuple
+from typing import Final
 
 import orjson
 
 from trinamo.gateway.caller import Caller
 from trinamo.gateway.database import Database
 from trinamo.gateway.operations.common.operation import Operation
-from trinamo.gateway.operations.common.table_names import foreign_part
+from trinamo.gateway.operations.common.table_names import is_own
+from trinamo.gateway.operations.settings.resource_arns import NamedResource, named_resource
 from trinamo.model.requests.arns import aws_partition
-from trinamo.model.requests.errors import stream_not_found, table_not_found, validation
-from trinamo.model.requests.scalar_shapes import Boolean, String, is_table_arn
+from trinamo.model.requests.errors import ApiError, invalid_parameters, owner_only, table_not_found
+from trinamo.model.requests.scalar_shapes import Boolean, String
 from trinamo.model.requests.shapes import Member, Request, Structure
 from trinamo.model.settings.policy_documents import canonical_document, shown_document
 from trinamo.model.settings.resource_policies import policy_not_found, policy_of, with_policy
-from trinamo.model.streams.streams import read_stream_arn
-from trinamo.model.tables.specs import ResourcePolicy, TableAddress, TableSpec, table_address
+from trinamo.model.tables.specs import ResourcePolicy, TableSpec
 from trinamo.permissions.resource_policies import check_resource_policy
 
 _ARN: Final = Member("ResourceArn", String(1, 1283), required=True)  # API model
@@ -31,14 +31,6 @@ PUT_SHAPE: Final = Structure(
 )
 GET_SHAPE: Final = Structure("GetResourcePolicyInput", _ARN)
 DELETE_SHAPE: Final = Structure("DeleteResourcePolicyInput", _ARN, _EXPECTED)
-
-
-class _Resource(NamedTuple):
-    """A table, or its stream with this label."""
-
-    table: TableAddress
-    stream: str | None
-    arn: str
 
 
 async def _put(database: Database, caller: Caller, request: Request) -> bytes:
@@ -67,23 +59,25 @@ async def _delete(database: Database, caller: Caller, request: Request) -> bytes
     return _revision(old)
 
 
-def _resource(database: Database, caller: Caller, request: Request) -> _Resource:
-    """Return the resource that a request names. Raises `ApiError` unless it is a table or stream of the request's Region."""
-    arn: str = request["ResourceArn"]
-    stream = read_stream_arn(arn)
-    if (stream is None and not is_table_arn(arn)) or foreign_part(database, caller, arn):
-        raise validation(f"Invalid ResourceArn: {arn}")
-    return _Resource(table_address(arn, *caller), None, arn) if stream is None else _Resource(*stream, arn)
+def _resource(database: Database, caller: Caller, request: Request) -> NamedResource:
+    """Return the resource that a request names. Raises `ApiError` unless it is a table or stream of the caller."""
+    resource = named_resource(database, caller, request["ResourceArn"])
+    if resource is None:
+        raise invalid_parameters(f"Invalid resource Arn: {request['ResourceArn']}")
+    if not is_own(database, caller, resource.table.account):
+        raise owner_only()
+    return resource
 
 
-def _check_stream(spec: TableSpec, resource: _Resource) -> None:
+def _check_stream(spec: TableSpec, resource: NamedResource) -> None:
     """Check that a stream is the latest one of its table. Raises `ApiError`."""
     if resource.stream not in (None, spec.stream_label):
-        raise stream_not_found(resource.arn)
+        text = f"Requested resource not found: Stream: {resource.stream} not found for Table: {spec.name}"
+        raise ApiError("ResourceNotFoundException", text)
 
 
 async def _change(
-    database: Database, resource: _Resource, request: Request, document: str | None
+    database: Database, resource: NamedResource, request: Request, document: str | None
 ) -> tuple[ResourcePolicy | None, ResourcePolicy | None]:
     """Replace the policy of a resource, or remove it. Returns the old and the new one."""
     expected, old = request.get("ExpectedRevisionId"), None

@@ -3,6 +3,7 @@
 from typing import Final
 
 from trinamo.gateway.database import Database
+from trinamo.model.requests.arns import aws_partition
 from trinamo.model.requests.errors import stream_not_found, validation
 from trinamo.model.requests.scalar_shapes import String
 from trinamo.model.requests.shapes import Member
@@ -29,5 +30,7 @@ async def find_stream(database: Database, arn: str) -> Stream:
 
 def check_stream_arn(arn: str) -> None:
     """Check that a string is the ARN of a stream. Raises `ApiError`."""
-    if read_stream_arn(arn) is None:
+    name = read_stream_arn(arn)
+    # Streams of earlier releases have the partition `aws` in every Region.
+    if name is None or arn.split(":")[1] not in ("aws", aws_partition(name.address.region)):
         raise validation(f"Invalid StreamArn: {arn}")
