@@ -1,0 +1,121 @@
+/** Reads the project's lines from the stack, as they are in the source and not in the compiled code. */
+
+import { dirname, isAbsolute, relative, sep } from "node:path";
+import { fileURLToPath } from "node:url";
+
+export interface Frame {
+  /** Relative to the project's root, with slashes. */
+  path: string;
+  line: number;
+  column: number;
+  name: string;
+  isTestCode: boolean;
+  /** Whether the function is waiting in an `await`, and not running. */
+  isWaiting: boolean;
+  /** Whether it has made its call through a method such as `Array.map`. */
+  iterates: boolean;
+  /** The position of its call in the `Promise.all` that it waits for. */
+  branch: number | null;
+}
+
+const DEPTH = 100; // the middleware of the SDK alone has 20 frames
+const OWN = dirname(__dirname) + sep;
+const TEST_FOLDER = /(^|\/)(tests?|specs?|__tests__|__mocks__|__fixtures__|test-?(utils|helpers))\//i;
+const TEST_NAME = /(^|[/.-])(test|spec|fixtures|factories|test-?(utils?|helpers?)|(jest|vitest)\.setup)\.\w+$/i;
+
+export function projectPath(file: string): string {
+  return relative(root(), file).replaceAll(sep, "/");
+}
+
+function root(): string {
+  firstRoot ??= process.env.TRINAMO_ROOT || process.cwd(); // a test may change the directory later
+  return firstRoot;
+}
+let firstRoot: string | undefined;
+
+type Format = typeof Error.prepareStackTrace;
+
+/** Reads the stacks of one test file. */
+export class Stacks {
+  /** The positions in the source, by those in the compiled code. */
+  readonly #positions = new Map<string, { line: number; column: number; file: string }>();
+
+  constructor(private readonly testFile: string) {}
+
+  /** Returns the project's frames, the innermost first. They include those that await the running function. */
+  read(): Frame[] {
+    const { prepareStackTrace: format, stackTraceLimit } = Error;
+    let sites: NodeJS.CallSite[];
+    try {
+      Error.prepareStackTrace = (_, found) => found;
+      Error.stackTraceLimit = DEPTH;
+      sites = new Error().stack as unknown as NodeJS.CallSite[];
+    } finally {
+      Error.prepareStackTrace = format;
+      Error.stackTraceLimit = stackTraceLimit;
+    }
+    const frames: Frame[] = [];
+    let iterates = false;
+    let branch: number | null = null;
+    for (const [site, name] of withoutHelpers(sites)) {
+      iterates ||= !site.getFileName() && site.getTypeName() === "Array";
+      branch = site.getPromiseIndex() ?? branch;
+      if (!isProject(fileOf(site))) continue;
+      const { file, line, column } = this.#position(site, format);
+      const path = projectPath(file);
+      const isTestCode = file === this.testFile || TEST_FOLDER.test(path) || TEST_NAME.test(path);
+      frames.push({ path, line, column, name, isTestCode, isWaiting: site.isAsync(), iterates, branch });
+      iterates = false;
+      branch = null;
+    }
+    return frames;
+  }
+
+  /** Only the runner has the source maps. It applies them when it formats a stack. */
+  #position(site: NodeJS.CallSite, format: Format | undefined) {
+    const compiled = { file: fileOf(site), line: site.getLineNumber() ?? 1, column: site.getColumnNumber() ?? 1 };
+    const key = Object.values(compiled).join();
+    let position = this.#positions.get(key);
+    if (!position) {
+      const text = String(format?.(new Error(), [site]));
+      const [, file, line, column] =
+        /(?:at (?:async )?|\()((?:file:|[A-Za-z]:)?[\\/].*):(\d+):(\d+)\)?$/.exec(text) ?? [];
+      position = file ? { file: pathOf(file), line: Number(line), column: Number(column) } : compiled;
+      this.#positions.set(key, position);
+    }
+    return position;
+  }
+}
+
+/**
+ * Yields each frame with the name of its function. For targets before ES2017, compilers turn an async function into a
+ * generator, and add helpers to the file that drive it. The frames of these helpers have no line in the source.
+ *
+ *     first step:   body ◀ Generator.next ◀ helpers ◀ new Promise ◀ helper ◀ the named function ◀ its caller
+ *     later steps:  body ◀ Generator.next ◀ helpers
+ */
+function* withoutHelpers(sites: NodeJS.CallSite[]): Generator<[NodeJS.CallSite, string]> {
+  for (let index = 0; index < sites.length; index++) {
+    const site = sites[index] as NodeJS.CallSite;
+    const [next, driver] = sites.slice(index + 1, index + 3);
+    let named: NodeJS.CallSite | undefined = site;
+    if (next?.getTypeName() === "Generator" && !next.getFileName() && driver?.getFileName() === site.getFileName()) {
+      const promise = sites.findIndex((each, at) => at > index && each.isConstructor() && !each.getFileName());
+      index = promise < 0 ? sites.length : promise + 2;
+      named = sites[index];
+    }
+    yield [site, named?.getFunctionName() ?? ""];
+  }
+}
+
+function fileOf(site: NodeJS.CallSite): string {
+  return pathOf(site.getFileName() ?? "");
+}
+
+function pathOf(file: string): string {
+  return file.startsWith("file:") ? fileURLToPath(file) : file;
+}
+
+function isProject(file: string): boolean {
+  return isAbsolute(file) && !/[\\/](node_modules|\.yarn)[\\/]/.test(file) && !file.startsWith(OWN);
+}

@@ -1,0 +1,117 @@
+/**
+ * The setup file for Jest: `setupFilesAfterEnv: ["trinamo/jest"]`.
+ *
+ * Jest's public hooks tell neither the outcome of a test nor its `describe` blocks. So this adds hooks to the tree of
+ * jest-circus, the runner of Jest 27 and later.
+ */
+
+import { readSelection, type Suite, type Test } from "./plan.js";
+import { TIMEOUT_MS } from "./server/control.js";
+import { TestFile } from "./test-file.js";
+
+type HookType = "beforeAll" | "afterAll" | "beforeEach" | "afterEach";
+
+interface Block {
+  type: "describeBlock";
+  name: string;
+  children: (Block | Entry)[];
+  hooks: { type: HookType }[];
+}
+
+interface Entry {
+  type: "test";
+  name: string;
+  parent: Block;
+  mode?: string;
+  concurrent?: boolean;
+  failing?: boolean;
+  errors: unknown[];
+  fn: () => unknown;
+}
+
+interface Circus {
+  rootDescribeBlock: Block;
+  currentlyRunningTest: Entry;
+  parentProcess: NodeJS.Process;
+}
+
+const circus = findCircus();
+const { expect } = require("@jest/globals") as { expect: { getState(): { testPath: string; suppressedErrors: [] } } };
+const isWorker = /jest-worker[\\/].*processChild/.test(process.argv[1] ?? "");
+const file = new TestFile(expect.getState().testPath, isWorker ? process.ppid : process.pid);
+const tests = new Map<Entry, Test>();
+const isSelected = readSelection();
+const root = circus.rootDescribeBlock;
+let isInBody = false;
+
+root.hooks.unshift(
+  hook(root, "beforeAll", async () => {
+    plan(root, file.suite);
+    root.hooks.unshift(hook(root, "beforeEach", () => file.begin(runningTest(), () => isInBody)));
+    root.hooks.push(hook(root, "afterEach", endTest));
+    await file.isolation.enter(file.suite);
+  }),
+);
+
+// Jest runs `afterAll` hooks in the order of their definition, and lists them before any hook runs. Ours must stay last.
+root.hooks.push(hook(root, "afterAll", () => file.isolation.close()));
+root.hooks.push = (...added) => {
+  root.hooks.splice(-1, 0, ...added);
+  return root.hooks.length;
+};
+
+function findCircus(): Circus {
+  const key = Object.getOwnPropertySymbols(globalThis).find((each) => each.description === "JEST_STATE_SYMBOL");
+  if (!key) throw new Error('trinamo: list "trinamo/jest" in setupFilesAfterEnv, and use the default test runner');
+  return Reflect.get(globalThis, key);
+}
+
+function hook(parent: Block, type: HookType, fn: () => unknown) {
+  return { type, fn, parent, timeout: TIMEOUT_MS, asyncError: new Error(), seenDone: false };
+}
+
+function runningTest(): Test {
+  return tests.get(circus.currentlyRunningTest) as Test;
+}
+
+function endTest(): Promise<void> {
+  const hasFailed = circus.currentlyRunningTest.errors.length || expect.getState().suppressedErrors.length;
+  return file.end(runningTest(), hasFailed ? "failed" : "passed");
+}
+
+function plan(block: Block, suite: Suite): void {
+  if (block !== root && block.hooks.some(({ type }) => type.endsWith("All"))) {
+    block.hooks.unshift(hook(block, "beforeAll", () => file.isolation.enter(suite)));
+  }
+  // The hooks of a test's own block are the last before its function, and the first after it.
+  const markBody = (value: boolean) => () => {
+    isInBody = value && circus.currentlyRunningTest.parent === block;
+  };
+  block.hooks.push(hook(block, "beforeEach", markBody(true)));
+  block.hooks.unshift(hook(block, "afterEach", markBody(false)));
+  for (const child of block.children) {
+    if (child.type === "describeBlock") {
+      plan(child, suite.suite(child.name));
+      continue;
+    }
+    const test = suite.test(child.name, child.concurrent);
+    tests.set(child, test);
+    if (child.mode !== "todo" && !isSelected(test)) child.mode = "skip";
+    if (child.concurrent) wrapConcurrent(child, test);
+  }
+}
+
+/** Jest runs no hooks around a concurrent test. */
+function wrapConcurrent(entry: Entry, test: Test): void {
+  const { fn, failing = false } = entry;
+  entry.fn = async () => {
+    let hasThrown = true;
+    try {
+      await file.begin(test, () => true);
+      await fn();
+      hasThrown = false;
+    } finally {
+      await file.end(test, hasThrown === failing ? "passed" : "failed");
+    }
+  };
+}

@@ -1,0 +1,55 @@
+/** Names the tests of a file, and selects those that `trinamo run --chaos` wants to repeat. */
+
+import { readFileSync } from "node:fs";
+
+const NAME_MAX = 900; // the server takes 1,000 characters
+
+/** A test file or a `describe` block. */
+export class Suite {
+  readonly #counts = new Map<string, number>();
+
+  constructor(
+    readonly name: string,
+    readonly parent?: Suite,
+    readonly isConcurrent = false,
+  ) {}
+
+  /** The suites from the file down to this one. */
+  get path(): Suite[] {
+    return [...(this.parent?.path ?? []), this];
+  }
+
+  suite(title: string, isConcurrent = false): Suite {
+    return new Suite(`${this.name} > ${title}`, this, this.isConcurrent || isConcurrent);
+  }
+
+  /** Call this in the order of the source, which gives tests with the same title their numbers. */
+  test(title: string, isConcurrent = false): Test {
+    const file = this.path[0] as Suite;
+    if (this.isConcurrent || isConcurrent) {
+      return { name: `${file.name} > concurrent tests`, suite: this, isConcurrent: true };
+    }
+    const name = [...`${this.name} > ${title}`]
+      .slice(0, NAME_MAX)
+      .join("")
+      .replace(/\p{Cc}|\p{Cs}/gu, " ");
+    const count = (file.#counts.get(name) ?? 0) + 1;
+    file.#counts.set(name, count);
+    return { name: count === 1 ? name : `${name} (${count})`, suite: this, isConcurrent: false };
+  }
+}
+
+export interface Test {
+  /** The same in every run. Concurrent tests have one name, since they count as one test. */
+  name: string;
+  suite: Suite;
+  isConcurrent: boolean;
+}
+
+/** Returns a function that says whether a test is to run. */
+export function readSelection(): (test: Test) => boolean {
+  const path = process.env.TRINAMO_TESTS;
+  if (!path) return () => true;
+  const names = new Set<string>(JSON.parse(readFileSync(path, "utf8")));
+  return (test) => names.has(test.name);
+}

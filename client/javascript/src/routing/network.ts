@@ -1,0 +1,55 @@
+/** Redirects the DynamoDB requests that `sdk.ts` has not seen, and blocks all connections to AWS. */
+
+import http from "node:http";
+import https from "node:https";
+import { syncBuiltinESMExports } from "node:module";
+import net from "node:net";
+import { CALLER_HEADER } from "../callers/header.js";
+import { patch, shared } from "./shared.js";
+
+const AWS_HOST = /\.(amazonaws\.com(\.cn)?|amazonaws\.eu|api\.aws|on\.aws|api\.amazonwebservices\.com\.cn)\.?$/i;
+const TARGET = /^DynamoDB(Streams)?_\d+\./;
+
+export function patchNetwork(): void {
+  patch(http, "request", redirected);
+  patch(https, "request", redirected);
+  patch(net.Socket.prototype, "connect", guarded);
+  syncBuiltinESMExports();
+}
+
+/** AWS's SDKs call `request` with options and a callback. */
+function redirected(request: typeof http.request): typeof http.request {
+  return function (this: unknown, ...args: unknown[]) {
+    const options = args[0] as http.RequestOptions | undefined;
+    const headers = Object.fromEntries(
+      Object.entries(options?.headers ?? {}).map(([name, value]) => [name.toLowerCase(), String(value)]),
+    );
+    const { file } = shared;
+    const isOurs = TARGET.test(headers["x-amz-target"] ?? "") && !(CALLER_HEADER in headers);
+    if (!file || !options || !isOurs || file.passesThrough(options.hostname ?? options.host ?? "", options.port)) {
+      return Reflect.apply(request, this, args);
+    }
+    const changed = { method: "POST", agent: shared.agent, headers: file.headers(headers, file.caller()) };
+    return Reflect.apply(shared.request, http, [file.server.origin, changed, args[1]]);
+  };
+}
+
+/** All clients end here, also `fetch` and HTTP/2. Libraries that mock HTTP do not, so they keep working. */
+function guarded(connect: net.Socket["connect"]): net.Socket["connect"] {
+  return function (this: net.Socket, ...args: unknown[]) {
+    const [first, second] = args.flat(); // `net.connect` passes its arguments as one list
+    const { host, port } = (typeof first === "object" ? (first ?? {}) : { port: first, host: second }) as {
+      host?: unknown;
+      port?: number;
+    };
+    if (typeof host !== "string" || !AWS_HOST.test(host) || shared.file?.passesThrough(host, port) !== false) {
+      return Reflect.apply(connect, this, args);
+    }
+    const error = new Error(
+      `trinamo: a test may not connect to ${host}. Mock that service, or add the host to "trinamo.passThrough" in package.json.`,
+    );
+    // The socket fails as after a failed lookup of the name, for which every client is prepared.
+    const lookup: net.LookupFunction = (_host, _options, done) => void Promise.resolve().then(() => done(error, ""));
+    return Reflect.apply(connect, this, [{ host, port, lookup }]);
+  };
+}

@@ -1,0 +1,85 @@
+/** Hooks into `send` of the AWS SDK, where the line that sends a request is still on the stack. */
+
+import { createRequire } from "node:module";
+import type { TestFile } from "../test-file.js";
+import { patch, shared } from "./shared.js";
+
+interface Request {
+  hostname: string;
+  port?: number | undefined;
+  headers: Record<string, string>;
+}
+type Handler = (args: { request: Request }) => Promise<unknown>;
+
+interface Command {
+  middlewareStack?: {
+    add(middleware: (next: Handler) => Handler, options: object): void;
+    remove(name: string): void;
+  };
+}
+
+interface Client {
+  config?: { serviceId?: string; credentials?: () => Promise<object> };
+  send(this: Client, command: Command, ...rest: unknown[]): unknown;
+}
+
+// Each package may have its own copy of the base class.
+const CLIENTS = {
+  "@aws-sdk/client-dynamodb": "DynamoDBClient",
+  "@aws-sdk/lib-dynamodb": "DynamoDBDocumentClient",
+  "@aws-sdk/client-dynamodb-streams": "DynamoDBStreamsClient",
+};
+const MIDDLEWARE = "trinamo";
+const PLACEHOLDER = { accessKeyId: "trinamo", secretAccessKey: "trinamo" };
+const placeholder = async () => PLACEHOLDER;
+
+/** Patches the SDK that a test file imports. `network.ts` catches the requests of any other copy. */
+export function patchSdk(testFile: string): void {
+  const load = createRequire(testFile);
+  for (const [name, client] of Object.entries(CLIENTS)) {
+    try {
+      load.resolve(name);
+    } catch {
+      continue;
+    }
+    const prototype = load(name)[client]?.prototype;
+    const base: Client | undefined = prototype && Object.getPrototypeOf(prototype);
+    if (base?.send) patch(base, "send", routed); // a mock of the SDK has none
+  }
+}
+
+function routed(send: Client["send"]): Client["send"] {
+  return function (command, ...rest) {
+    const { file } = shared;
+    const stack = command?.middlewareStack;
+    if (!file || !stack || !this.config?.serviceId?.startsWith("DynamoDB")) return send.call(this, command, ...rest);
+    // A provider might ask SSO or STS. A client of a host that passes through needs its own keys.
+    if (!file.settings.passThrough?.length) this.config.credentials = placeholder;
+    const caller = file.caller();
+    const middleware = (next: Handler): Handler => {
+      return async (args) => next({ ...args, request: await redirect(args.request, file, caller) });
+    };
+    // This step comes after signing, and is repeated for each retry. A document command adds its stack twice.
+    stack.add(middleware, { name: MIDDLEWARE, step: "deserialize", priority: "low", override: true });
+    try {
+      // With options, a client does not use the middleware that it has cached for an earlier command.
+      const [options, callback] = typeof rest[0] === "function" ? [{}, rest[0]] : [rest[0] ?? {}, rest[1]];
+      return send.call(this, command, options, callback);
+    } finally {
+      stack.remove(MIDDLEWARE);
+    }
+  };
+}
+
+async function redirect(request: Request, file: TestFile, caller: string): Promise<Request> {
+  if (file.passesThrough(request.hostname, request.port)) return request;
+  await file.sandbox.open();
+  const { protocol, hostname, port } = file.server;
+  return Object.assign(Object.create(Object.getPrototypeOf(request)), request, {
+    protocol,
+    hostname,
+    port: Number(port) || undefined,
+    path: "/",
+    headers: file.headers(request.headers, caller),
+  });
+}

@@ -1,0 +1,33 @@
+/**
+ * The state that all copies of this package in a worker share. Jest loads the package again for each test file and after
+ * `resetModules`, with new globals. Only Node's own modules stay the same, so the state is kept in one of them.
+ */
+
+import http from "node:http";
+import type { TestFile } from "../test-file.js";
+
+interface Shared {
+  /** The running test file. It stays after its end, so that a late request does not reach AWS. */
+  file?: TestFile;
+  /** `http.request`, before this package or a mocking library replaced it. */
+  request: typeof http.request;
+  agent: http.Agent;
+}
+
+const KEY = Symbol.for("trinamo.shared");
+const holder = http as { [KEY]?: Shared };
+holder[KEY] ??= { request: http.request, agent: new http.Agent({ keepAlive: true }) };
+
+export const shared: Shared = holder[KEY];
+
+/** Replaces a method, unless a copy of this package has done so. */
+export function patch<T extends object, K extends keyof T & string>(
+  owner: T,
+  name: K,
+  wrap: (original: T[K]) => T[K],
+): void {
+  const mark = Symbol.for(`trinamo.patched.${name}`);
+  if (Object.hasOwn(owner, mark)) return;
+  Object.defineProperty(owner, mark, { value: true });
+  owner[name] = wrap(owner[name]);
+}

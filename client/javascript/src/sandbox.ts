@@ -1,0 +1,58 @@
+/** The sandbox of a test file on the server. */
+
+import { control } from "./server/control.js";
+import { setVariables } from "./server/start.js";
+
+export type Outcome = "passed" | "failed" | "skipped";
+
+export interface Ending {
+  test: string;
+  outcome: Outcome;
+}
+
+export interface Keys {
+  id: string;
+  AccessKeyId: string;
+  SecretAccessKey: string;
+}
+
+export class Sandbox {
+  /** Undefined until the sandbox is open. */
+  keys: Keys | undefined;
+  #opening: Promise<Keys> | undefined;
+
+  constructor(
+    private readonly server: URL,
+    private readonly options: { name: string; region: string; advice: boolean },
+  ) {}
+
+  /** Creates the sandbox on first use. A file whose tests are all skipped runs no hooks, and could not delete it. */
+  open(): Promise<Keys> {
+    this.#opening ??= control<Keys>(this.server, "POST", "sandboxes", this.options).then((keys) => {
+      setVariables({ AWS_ACCESS_KEY_ID: keys.AccessKeyId, AWS_SECRET_ACCESS_KEY: keys.SecretAccessKey });
+      this.keys = keys;
+      return keys;
+    });
+    return this.#opening;
+  }
+
+  async checkpoint(): Promise<number> {
+    return (await this.#send<{ checkpoint: number }>("POST", "/checkpoint", {})).checkpoint;
+  }
+
+  async reset(checkpoint: number, ending?: Ending): Promise<void> {
+    await this.#send("POST", "/reset", { checkpoint, ...ending });
+  }
+
+  report<T>(): Promise<T> {
+    return this.#send("GET", "");
+  }
+
+  async delete(): Promise<void> {
+    if (this.keys) await this.#send("DELETE", "");
+  }
+
+  async #send<T>(method: string, path: string, body?: object): Promise<T> {
+    return control(this.server, method, `sandboxes/${(await this.open()).id}${path}`, body);
+  }
+}

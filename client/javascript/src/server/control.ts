@@ -1,0 +1,37 @@
+/** Sends requests to the control API. It uses no timers and no `fetch`, because tests replace them. */
+
+import { shared } from "../routing/shared.js";
+
+export const TIMEOUT_MS = 60_000;
+
+export function control<T>(server: URL, method: string, path: string, body?: object): Promise<T> {
+  const token = process.env.TRINAMO_CONTROL_TOKEN;
+  const headers = { "Content-Type": "application/json", ...(token && { Authorization: `Bearer ${token}` }) };
+  return new Promise((resolve, reject) => {
+    const unreachable = (error: Error) =>
+      reject(new Error(`trinamo: the server at ${server.origin} does not answer: ${error.message}`));
+    const options = { method, headers, agent: shared.agent, timeout: TIMEOUT_MS };
+    const request = shared.request(`${server.origin}/_trinamo/${path}`, options, (response) => {
+      let text = "";
+      response.setEncoding("utf8").on("error", unreachable);
+      response.on("data", (part) => {
+        text += part;
+      });
+      response.on("end", () => {
+        const answer = parse(text);
+        if (answer && response.statusCode && response.statusCode < 300) resolve(answer as T);
+        else reject(new Error(`trinamo: ${answer?.error ?? `${server.origin} is not a Trinamo server`}`));
+      });
+    });
+    request.on("timeout", () => request.destroy(new Error("timeout"))).on("error", unreachable);
+    request.end(body && JSON.stringify(body));
+  });
+}
+
+function parse(text: string): { error?: string } | undefined {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,105 @@
+/**
+ * Starts one server for all workers of a runner. The first worker that creates the runner's folder starts the keeper.
+ *
+ * This blocks, because Jest 29 does not wait for a setup file, and tests read their table names at import.
+ */
+
+import { spawn } from "node:child_process";
+import { createHash } from "node:crypto";
+import { lstatSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir, uptime } from "node:os";
+import { join } from "node:path";
+import type { Settings } from "../settings.js";
+import type { Order, Result } from "./keeper.js";
+import { findProgram, isRunning, readIfPresent } from "./processes.js";
+
+const POLL_MS = 10;
+const START_MAX_S = 300; // uvx may have to download Python and the server first
+const INSTALL =
+  "Install the server with `pip install path/to/trinamo`, so that `trinamo` is on the PATH. " +
+  'Or install uv, and name the source of the server in package.json: {"trinamo": {"from": "path/to/trinamo"}}.';
+
+/** Starts the server of the process `runner` unless it is running, and sets the variables of `trinamo run`. */
+export function startServer(settings: Settings, runner: number): void {
+  const command = commandOf(settings);
+  const digest = createHash("sha256").update(JSON.stringify(settings)).digest("hex").slice(0, 16);
+  const folder = join(tmpdir(), `trinamo-${runner}-${digest}`);
+  const deadline = uptime() + START_MAX_S; // fake timers replace the other clocks
+  let isStarter = false;
+  while (uptime() < deadline) {
+    if (claim(folder)) {
+      if (isStarter) break; // the keeper has died
+      startKeeper({ runner, command, folder }, settings.folder);
+      isStarter = true;
+    }
+    const text = readIfPresent(join(folder, "result"));
+    if (text !== undefined) {
+      const result: Result = JSON.parse(text);
+      if (!("variables" in result)) throw failure(command, result.output.trim());
+      if (isStarter) process.stderr.write(result.output.replace(/^trinamo: created table .*\n/gm, ""));
+      setVariables(result.variables);
+      return;
+    }
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, POLL_MS);
+  }
+  rmSync(folder, { recursive: true, force: true });
+  throw failure(command, "it did not become ready");
+}
+
+function commandOf({ init, parameters = {}, flags = [], from }: Settings): Order["command"] {
+  const run = [
+    "run",
+    ...(init === undefined ? [] : [`--init=${init}`]),
+    ...Object.entries(parameters).map(([name, value]) => `--parameter=${name}=${value}`),
+    ...flags,
+  ];
+  const installed = findProgram("trinamo");
+  if (installed) return [installed, ...run];
+  const uvx = findProgram("uvx");
+  if (!uvx) throw new Error(`trinamo: neither \`trinamo\` nor \`uvx\` is on the PATH. ${INSTALL}`);
+  const { version } = JSON.parse(readFileSync(join(__dirname, "../../package.json"), "utf8"));
+  return [uvx, "--quiet", "--from", from || `trinamo==${version}`, "trinamo", ...run];
+}
+
+function failure(command: Order["command"], reason: string): Error {
+  const advice = command.includes("--from") ? `\n${INSTALL}` : "";
+  return new Error(`trinamo: the server did not start (${command.join(" ")}):\n${reason}${advice}`);
+}
+
+/** Returns whether this worker has created the folder. */
+function claim(folder: string): boolean {
+  const keeper = readIfPresent(join(folder, "keeper"));
+  if (keeper && !isRunning(Number(keeper))) rmSync(folder, { recursive: true, force: true });
+  try {
+    mkdirSync(folder, { mode: 0o700 });
+    return true;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== "EEXIST") throw error;
+  }
+  // Its result becomes the environment of the tests.
+  const owner = lstatSync(folder, { throwIfNoEntry: false })?.uid;
+  if (owner !== undefined && process.getuid && owner !== process.getuid()) {
+    throw new Error(`trinamo: ${folder} belongs to another user; set TMPDIR to a folder of your own`);
+  }
+  return false;
+}
+
+function startKeeper(order: Order, cwd: string): void {
+  const keeper = spawn(process.execPath, [join(__dirname, "keeper.js"), JSON.stringify(order)], {
+    cwd,
+    env: { ...process.env, NODE_OPTIONS: undefined }, // a debugger would wait in each process
+    detached: true,
+    stdio: "ignore",
+    windowsHide: true,
+  });
+  keeper.unref();
+  writeFileSync(join(order.folder, "keeper"), String(keeper.pid));
+}
+
+/** Sets variables of the environment, and removes those whose value is null. */
+export function setVariables(variables: Record<string, string | null>): void {
+  for (const [name, value] of Object.entries(variables)) {
+    if (value === null) delete process.env[name];
+    else process.env[name] = value;
+  }
+}

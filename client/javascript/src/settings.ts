@@ -1,0 +1,52 @@
+/** Reads the field "trinamo" of package.json. */
+
+import { existsSync, readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+
+export interface Settings {
+  /** The folder of the package.json. Relative paths start there. */
+  folder: string;
+  init?: string;
+  parameters?: Record<string, string>;
+  flags?: string[];
+  from?: string;
+  regions?: boolean;
+  passThrough?: string[];
+}
+
+const isString = (value: unknown) => typeof value === "string";
+const isStrings = (value: unknown) => Array.isArray(value) && value.every(isString);
+const isObject = (value: unknown): value is object => typeof value === "object" && !!value && !Array.isArray(value);
+
+const FIELDS = new Map<string, [isValid: (value: unknown) => boolean, expected: string]>([
+  ["init", [isString, "the path of a template or a directory"]],
+  ["parameters", [(value) => isObject(value) && isStrings(Object.values(value)), "an object with strings"]],
+  ["flags", [isStrings, "a list of strings"]],
+  ["from", [isString, "a string"]],
+  ["regions", [(value) => typeof value === "boolean", "true or false"]],
+  ["passThrough", [isStrings, "a list of host names"]],
+]);
+
+/** Returns the settings of the nearest package.json above a test file that has any. */
+export function readSettings(testFile: string): Settings {
+  for (let folder = dirname(testFile); ; folder = dirname(folder)) {
+    const path = join(folder, "package.json");
+    const field: unknown = existsSync(path) ? JSON.parse(readFileSync(path, "utf8").trim()).trinamo : undefined;
+    if (field !== undefined) {
+      check(field, path);
+      return { ...field, folder };
+    }
+    if (dirname(folder) === folder) return { folder: process.cwd() };
+  }
+}
+
+function check(field: unknown, path: string): asserts field is Omit<Settings, "folder"> {
+  if (!isObject(field)) {
+    throw new Error(`trinamo: ${path}: "trinamo" must be an object, such as {"init": "template.yaml"}`);
+  }
+  for (const [name, value] of Object.entries(field)) {
+    const rule = FIELDS.get(name);
+    if (!rule) throw new Error(`trinamo: ${path}: "trinamo" takes ${[...FIELDS.keys()].join(", ")}, not "${name}"`);
+    if (!rule[0](value)) throw new Error(`trinamo: ${path}: "trinamo.${name}" must be ${rule[1]}`);
+  }
+}

@@ -1,0 +1,98 @@
+/** The running test file: its server, its sandbox and its present test. The adapters of the runners drive it. */
+
+import { Calls } from "./callers/calls.js";
+import { projectPath, Stacks } from "./callers/frames.js";
+import { CALLER_HEADER, callerHeader } from "./callers/header.js";
+import { Isolation } from "./isolation.js";
+import { Suite, type Test } from "./plan.js";
+import { patchNetwork } from "./routing/network.js";
+import { patchSdk } from "./routing/sdk.js";
+import { shared } from "./routing/shared.js";
+import { type Outcome, Sandbox } from "./sandbox.js";
+import { setVariables, startServer } from "./server/start.js";
+import { readSettings, type Settings } from "./settings.js";
+
+const NO_SANDBOX = "TRINAMOBOXNOTOPENYET"; // the server rejects it, like the key of a sandbox that has ended
+
+export class TestFile {
+  readonly settings: Settings;
+  readonly server: URL;
+  readonly sandbox: Sandbox;
+  readonly isolation: Isolation;
+  readonly suite: Suite;
+  /** The test that is running, from its first `beforeEach` to its last `afterEach`. */
+  running: { test: Test; calls: Calls; isInBody: () => boolean } | undefined;
+  #runningCount = 0;
+  readonly #region: string;
+  readonly #stacks: Stacks | undefined;
+
+  /** Directs all DynamoDB requests to this file's sandbox. `runner` is the process with which a new server is to end. */
+  constructor(path: string, runner: number) {
+    this.settings = readSettings(path);
+    if (!process.env.TRINAMO_URL) startServer(this.settings, runner);
+    this.server = serverUrl(process.env.TRINAMO_URL ?? "");
+    this.#region = process.env.AWS_REGION || process.env.AWS_DEFAULT_REGION || "us-east-1";
+    setVariables({
+      AWS_ENDPOINT_URL_DYNAMODB: this.server.origin,
+      AWS_ENDPOINT_URL_DYNAMODB_STREAMS: this.server.origin,
+      AWS_REGION: this.#region,
+      AWS_ACCESS_KEY_ID: NO_SANDBOX,
+      AWS_SECRET_ACCESS_KEY: NO_SANDBOX,
+      AWS_SESSION_TOKEN: null,
+      AWS_PROFILE: null,
+      AWS_EC2_METADATA_DISABLED: "true",
+    });
+    const wantsLines = process.env.TRINAMO_CALLERS === "1";
+    this.#stacks = wantsLines ? new Stacks(path) : undefined;
+    this.suite = new Suite(projectPath(path));
+    this.sandbox = new Sandbox(this.server, { name: this.suite.name, region: this.#region, advice: wantsLines });
+    this.isolation = new Isolation(this.sandbox);
+    shared.file = this;
+    patchNetwork();
+    patchSdk(path);
+  }
+
+  /** `isInBody` says whether the test's own function is running, and not one of its hooks. */
+  async begin(test: Test, isInBody: () => boolean): Promise<void> {
+    this.#runningCount += 1;
+    this.running = { test, calls: this.running?.calls ?? new Calls(), isInBody };
+    await this.isolation.begin(test);
+  }
+
+  end(test: Test, outcome: Outcome): Promise<void> {
+    this.#runningCount -= 1;
+    if (!this.#runningCount) this.running = undefined;
+    return this.isolation.end(test, outcome);
+  }
+
+  /** Returns the value of the caller header for a request that is being sent now. */
+  caller(): string {
+    const { test, calls, isInBody } = this.running ?? {};
+    return callerHeader((test ?? this.suite).name, isInBody?.() ? calls : undefined, this.#stacks?.read());
+  }
+
+  passesThrough(host: string, port: unknown): boolean {
+    return this.settings.passThrough?.some((each) => each === host || each === `${host}:${port}`) ?? false;
+  }
+
+  /** Returns the headers of a request for the sandbox. The signature becomes invalid, which the server does not check. */
+  headers(original: Record<string, string>, caller: string): Record<string, string> {
+    const { authorization = "", "x-amz-security-token": _, ...others } = original;
+    const [, date = "19700101", signedRegion] = /Credential=[^/]*\/(\d+)\/([^/]+)/.exec(authorization) ?? [];
+    const region = (this.settings.regions && signedRegion) || this.#region;
+    const scope = `${this.sandbox.keys?.AccessKeyId ?? NO_SANDBOX}/${date}/${region}/dynamodb/aws4_request`;
+    return {
+      ...others,
+      host: this.server.host,
+      authorization: `AWS4-HMAC-SHA256 Credential=${scope}, SignedHeaders=host, Signature=${"0".repeat(64)}`,
+      [CALLER_HEADER]: caller,
+    };
+  }
+}
+
+function serverUrl(text: string): URL {
+  if (!text.startsWith("http://") || !URL.canParse(text)) {
+    throw new Error(`trinamo: TRINAMO_URL must have the form http://HOST:PORT, not ${JSON.stringify(text)}`);
+  }
+  return new URL(text);
+}

@@ -1,0 +1,24 @@
+/** The parts of Vitest 3 to 5 that the adapter uses. */
+
+declare module "vitest" {
+  interface Task {
+    name: string;
+    mode: string;
+    concurrent?: boolean;
+    fails?: boolean;
+    /** Only suites have tasks. */
+    tasks?: Task[];
+    result?: { state: string; pending?: boolean; hooks?: { beforeEach?: string } };
+  }
+  interface Context {
+    task: Task;
+    onTestFinished(hook: () => Promise<void>, timeout: number): void;
+  }
+  type GetHooks = (suite: Task) => { beforeAll: unknown[]; afterAll: unknown[] };
+
+  const TestRunner: { getSuiteHooks: GetHooks } | undefined;
+  const expect: { getState(): { testPath: string } };
+  function beforeEach(hook: (context: Context) => Promise<void>, timeout: number): void;
+  function beforeAll(hook: (context: object, suite: Task) => Promise<unknown>, timeout: number): void;
+  function afterAll(hook: () => Promise<void>, timeout: number): void;
+}

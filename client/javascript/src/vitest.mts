@@ -1,0 +1,58 @@
+/** The setup file for Vitest: `setupFiles: ["trinamo/vitest"]`. */
+
+import { isMainThread } from "node:worker_threads";
+import type { GetHooks, Task } from "vitest";
+import * as vitest from "vitest";
+import { readSelection, type Suite, type Test } from "./plan.js";
+import type { Outcome } from "./sandbox.js";
+import { TIMEOUT_MS } from "./server/control.js";
+import { TestFile } from "./test-file.js";
+
+const BEFORE_4_1 = "vitest/suite"; // in a variable, since Vite would fail to resolve it in later versions
+const getHooks: GetHooks = vitest.TestRunner?.getSuiteHooks ?? (await import(/* @vite-ignore */ BEFORE_4_1)).getHooks;
+
+// Tests run in a child process of the runner, or in one of its threads.
+const file = new TestFile(vitest.expect.getState().testPath, isMainThread ? process.ppid : process.pid);
+const tests = new Map<Task, Test>();
+const isSelected = readSelection();
+let root: Task | undefined;
+
+// Vitest 4.1 passes fixtures before the suite, and rejects a hook whose first parameter does not name fixtures.
+vitest.beforeAll(async function () {
+  // biome-ignore lint/complexity/noArguments: see above
+  root = (arguments[1] ?? arguments[0]) as Task;
+  plan(root, file.suite);
+  await file.isolation.enter(file.suite);
+  return () => file.isolation.close(); // this runs after all `afterAll` hooks, in any order of hooks
+}, TIMEOUT_MS);
+
+vitest.afterAll(async () => {
+  if (root?.result?.state === "fail") await file.isolation.close(); // a failed `beforeAll` cancels the cleanup above
+}, TIMEOUT_MS);
+
+vitest.beforeEach(async ({ task, onTestFinished }) => {
+  const test = tests.get(task) as Test;
+  onTestFinished(() => file.end(test, outcomeOf(task)), TIMEOUT_MS);
+  const isInBody = () => task.result?.state === "run" && task.result.hooks?.beforeEach !== "run";
+  await file.begin(test, test.isConcurrent ? () => true : isInBody);
+}, TIMEOUT_MS);
+
+function plan(parent: Task, suite: Suite): void {
+  for (const task of parent.tasks ?? []) {
+    if (task.tasks) {
+      const inner = suite.suite(task.name, task.concurrent);
+      const { beforeAll, afterAll } = getHooks(task);
+      if (beforeAll.length || afterAll.length) beforeAll.unshift(() => file.isolation.enter(inner));
+      plan(task, inner);
+    } else {
+      const test = suite.test(task.name, task.concurrent);
+      tests.set(task, test);
+      if (task.mode === "run" && !isSelected(test)) task.mode = "skip";
+    }
+  }
+}
+
+function outcomeOf({ result, fails = false }: Task): Outcome {
+  if (result?.pending || result?.state === "skip") return "skipped";
+  return (result?.state === "fail") === fails ? "passed" : "failed";
+}
