@@ -6,7 +6,7 @@
 3. A global table has its declared replicas. Only if the default Region is not one of them, it gets such a separate table.
 """
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Any
 
@@ -24,7 +24,7 @@ from trinamo.templates import (
     read_declaration,
 )
 from trinamo.templates.initial_replicas import replicas_of
-from trinamo.templates.reading import REGION_VARIABLES, DeclaredItems, DeclaredReplica, Request
+from trinamo.templates.reading import REGION_VARIABLES, DeclaredItems, DeclaredReplica, Environment, Request
 from trinamo.templates.scaling import is_for, scaling_updates
 from trinamo.templates.settings import split_request
 
@@ -36,6 +36,7 @@ class Initial:
     tables: list[InitialTable]
     triggers: list[tuple[DeclaredTrigger, str | None]]
     notes: list[str]
+    environments: Sequence[Environment] = ()
 
 
 @attrs.frozen(eq=False)
@@ -91,7 +92,9 @@ def _read_shared(declared: list[Declared], given: Given) -> Initial:
             )
         is_global = table.replicas.others and not table.replicas.strong  # its first Region is described too
         tables.append(table if is_global else attrs.evolve(table, region=None, replicas=InitialReplicas()))
-    return Initial(tables, [(trigger, None) for trigger, _ in found.triggers], found.notes)
+    return Initial(
+        tables, [(trigger, None) for trigger, _ in found.triggers], found.notes, found.environments
+    )
 
 
 def _read_for_regions(declared: list[Declared], given: Given) -> Initial:
@@ -150,7 +153,7 @@ def _read(declared: list[Declared], given: Given, *, may_repeat: bool = False) -
         for trigger in found.triggers
         for region in [table.region for table in tables if table.name == trigger.table] or [None]
     ]
-    return Initial(tables, triggers, list(dict.fromkeys(notes)))
+    return Initial(tables, triggers, list(dict.fromkeys(notes)), found.environments)
 
 
 def _tables(found: Declaration, may_repeat: bool) -> list[InitialTable]:

@@ -5,7 +5,7 @@
 3. Evaluation ends: it has `STEPS_MAX` steps, and nothing may depend on itself.
 """
 
-from collections.abc import Hashable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, Final, NamedTuple
@@ -20,6 +20,8 @@ from trinamo.server.init.source import Source, Unbounded, Unresolved
 from trinamo.templates.documents import parse, read_source
 
 Request = dict[str, Any]
+Environment = Callable[[], Iterable[tuple[str, Callable[[], Any]]]]
+"""Lists the environment variables of a function, each with what evaluates it."""
 
 STEPS_MAX: Final = 100_000  # a table takes about 100
 TABLES_MAX: Final = 2_500  # DynamoDB: the quota of a Region
@@ -90,6 +92,7 @@ class Declaration:
     skipped: list[str] = attrs.field(factory=list)
     stacks: list[Any] = attrs.field(factory=list, eq=False, repr=False)
     """The `Template` of each stack, from which roles can be read."""
+    environments: list[Environment] = attrs.field(factory=list, eq=False, repr=False)
 
     def extend(self, other: "Declaration") -> None:
         """Add all that another one has."""

@@ -20,6 +20,7 @@ if TYPE_CHECKING:
     from trinamo.server.config import Config
     from trinamo.server.init.tables import InitialTable
     from trinamo.server.launch.serve import Arguments
+    from trinamo.templates.reading import Environment
 
 
 @click.command(
@@ -54,6 +55,8 @@ class DevServer(NamedTuple):
     tcp_port: int | None
     log: str | None
     control_token: str | None
+    environments: Sequence["Environment"] = ()
+    """Those of the functions in the files of `--init`."""
 
     def run(self, ready: Callable[[str], None]) -> None:
         """Serve until a signal. `ready` gets the line with the URL. Raises `click.ClickException`."""
@@ -109,7 +112,8 @@ def read_dev_server(
         if init:
             from trinamo.cli.serve.initial import read_init
 
-            tables, specs = read_init(init, parameters, functions, specs, shared=values["shared"])
+            initial, specs = read_init(init, parameters, functions, specs, shared=values["shared"])
+            tables, own["environments"] = initial.tables, initial.environments
         elif functions:
             raise ValueError("--function names a function of --init; without that, give --trigger TABLE=URL")
         if chaos:

@@ -23,8 +23,8 @@ def read_init(
     triggers: Sequence[TriggerSpec],
     *,
     shared: bool,
-) -> tuple[list[InitialTable], list[TriggerSpec]]:
-    """Return the tables to create and all triggers, and write to stderr what is left out. Raises `ValueError`."""
+) -> tuple[Initial, list[TriggerSpec]]:
+    """Return what the files declare and all triggers, and write to stderr what is left out. Raises `ValueError`."""
     given = Given(assignments("--parameter", parameters), os.environ, wants_triggers=True)
     urls = assignments("--function", functions)
     for name, url in urls.items():
@@ -39,7 +39,7 @@ def read_init(
                 f"{trigger.source}: {name} gets the changes of {trigger.table} only with --function {name}=URL"
             )
     tell(dict.fromkeys(initial.notes))
-    return initial.tables, specs
+    return initial, specs
 
 
 def _in_all_regions(triggers: Sequence[TriggerSpec], tables: Sequence[InitialTable]) -> Iterator[TriggerSpec]:

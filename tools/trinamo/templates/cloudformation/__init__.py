@@ -4,8 +4,9 @@ Of its sibling packages it may import none.
 """
 
 import re
-from collections.abc import Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import nullcontext
+from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
@@ -31,9 +32,10 @@ from trinamo.templates.settings import (
     table_of_stream,
 )
 
-__all__ = ["Node", "Template", "read_stack"]
+__all__ = ["Node", "Template", "read_stack", "variables_of"]
 
 
+_FUNCTIONS: Final = ("AWS::Lambda::Function", "AWS::Serverless::Function")
 _EVALUATED_MACROS: Final = ("AWS::Serverless", "AWS::LanguageExtensions", "AWS::SecretsManager")
 _MAY_MAKE_TABLES: Final = re.compile(
     r".*::MODULE|Custom::.*DynamoDBTable|(?i:AWS::DynamoDB::.*)|\{.*", re.DOTALL
@@ -44,6 +46,7 @@ def read_stack(template: Template) -> None:
     """Read the resources of a stack, and of the stacks in it. Raises `ValueError`."""
     reading = template.reading
     reading.found.stacks.append(template)
+    reading.found.environments.append(lambda: _environment(template.root["Globals"], "Function"))
     for logical_id, member in template.resources.items():
         found: list[tuple[Node, Any]] = []
         with reading.part():  # in a service, a variable may stand for a resource
@@ -65,6 +68,10 @@ def _read_resource(logical_id: str, kind: str, resource: Node) -> None:
     template, reading = resource.template, resource.template.reading
     if resource.value is not None and not isinstance(resource.value, Mapping):
         raise ValueError(f"{resource.source}: a resource is an object")
+    if kind in _FUNCTIONS:
+        reading.found.environments.append(
+            lambda: _environment(resource, "Properties") if _exists(resource) else ()
+        )
     if kind in TABLES:
         is_included = template.resource is not None or resource.source.name != template.source.name
         with reading.part() if is_included else nullcontext():
@@ -89,6 +96,16 @@ def _read_resource(logical_id: str, kind: str, resource: Node) -> None:
 def _exists(resource: Node) -> bool:
     condition = resource["Condition"]
     return condition.value is None or resource.template.holds(condition)
+
+
+def _environment(owner: Node, member: str) -> Iterator[tuple[str, Callable[[], Any]]]:
+    return variables_of(owner[member]["Environment"]["Variables"])
+
+
+def variables_of(written: Node) -> Iterator[tuple[str, Callable[[], Any]]]:
+    """Yield the members of an object as an `Environment` does."""
+    for name, member in written.entries():
+        yield name, partial(lambda node: node().evaluate(), member)
 
 
 def _read_table(logical_id: str, kind: str, resource: Node) -> None:

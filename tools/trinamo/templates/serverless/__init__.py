@@ -4,6 +4,7 @@ Of its sibling packages it may import `cloudformation`.
 """
 
 from collections.abc import Callable, Iterator, Mapping
+from contextlib import suppress
 from functools import partial
 from typing import Any, Final
 
@@ -11,7 +12,7 @@ import attrs
 import orjson
 
 from trinamo.server.init.source import Source
-from trinamo.templates.cloudformation import Node, Template, read_stack
+from trinamo.templates.cloudformation import Node, Template, read_stack, variables_of
 from trinamo.templates.reading import Reading, Request, members
 from trinamo.templates.serverless.variables import LazyList, LazyObject, Variables
 from trinamo.templates.settings import add_trigger, table_of_stream
@@ -83,6 +84,10 @@ def read_service(reading: Reading, source: Source, tree: Request, resources: Any
     template = Template(reading, place, merged, region, stack_name)
     template.functions = partial(_functions, template, variables, source, tree)
     read_stack(template)
+    reading.found.environments += [
+        lambda: variables_of(Node(template, variables.lookup("provider", "environment"), source)),
+        partial(_variables_of_functions, template, variables, source, tree),
+    ]
     for name in merged["extensions"]:
         if name in template.resources:  # the others are resources that the framework makes
             reading.note(f"{place}: the extension of {name} is left out")
@@ -114,6 +119,15 @@ def _functions(
         for functions in parts
         for name in functions
     }
+
+
+def _variables_of_functions(
+    template: Template, variables: Variables, source: Source, tree: Request
+) -> Iterator[tuple[str, Callable[[], Any]]]:
+    for functions in _objects(variables, tree.get("functions"), source.at("functions"), of_tables=False):
+        for name in functions:
+            with suppress(ValueError):
+                yield from variables_of(Node(template, functions[name], source)["environment"])
 
 
 def _objects(

@@ -8,7 +8,8 @@ Of its sibling packages it may import none.
 """
 
 import re
-from collections.abc import Mapping
+from collections.abc import Callable, Iterator, Mapping
+from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
@@ -21,7 +22,7 @@ from trinamo.templates.terraform.files import (
     read_configuration,
     read_module,
 )
-from trinamo.templates.terraform.modules import Body, Module, is_table_module, reference
+from trinamo.templates.terraform.modules import FUNCTION, Body, Module, is_table_module, reference
 from trinamo.templates.terraform.replicas import REPLICA, read_replica, read_replica_blocks
 from trinamo.templates.terraform.resources import (
     ITEM,
@@ -33,6 +34,7 @@ from trinamo.templates.terraform.resources import (
     read_mapping,
     table_of_module,
     table_request,
+    variables_of,
 )
 from trinamo.templates.terraform.scaling import SCALING, read_scaling, read_scaling_of_module
 from trinamo.templates.terraform.syntax import Block
@@ -69,6 +71,8 @@ def _read_blocks(module: Module, blocks: list[Block]) -> None:
     reading = module.reading
     for block in blocks:
         kind = block.labels[0] if block.kind == "resource" and block.labels else None
+        if kind == FUNCTION or (block.kind == "module" and "environment_variables" in block.arguments):
+            reading.found.environments.append(partial(_variables, module, block))
         if kind == TABLE:
             for body in _instances(module, block):
                 _read_table(module, body, body)
@@ -99,6 +103,11 @@ def _read_blocks(module: Module, blocks: list[Block]) -> None:
                     read_replica(reading, block.source, region, body, _default_tags(module, body))
         elif is_without_effect(kind):
             reading.note(f"{block.source}: this has no effect here; {'.'.join(block.labels)} is left out")
+
+
+def _variables(module: Module, block: Block) -> Iterator[tuple[str, Callable[[], Any]]]:
+    for body in module.instances(block).values():
+        yield from variables_of(body)
 
 
 def _instances(module: Module, block: Block) -> list[Body]:

@@ -1,6 +1,7 @@
 """Terraform's tables, items and event source mappings as requests. Configurations, states and plans are read alike."""
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from functools import partial
 from typing import Any, Final
 
 import orjson
@@ -274,6 +275,15 @@ def read_item(reading: Reading, source: Source, arguments: Arguments) -> None:
     if not isinstance(table, str):
         raise ValueError(f"{source}: this item has no table_name")
     add_items(reading, source, table, [item], optional=True)
+
+
+def variables_of(function: Arguments) -> Iterator[tuple[str, Callable[[], Any]]]:
+    """Yield the environment variables of an `aws_lambda_function`, or of the registry's usual module for functions."""
+    variables = (
+        _get(function, "environment_variables") or _get(_first(function, "environment"), "variables") or {}
+    )
+    for name in variables:
+        yield name, partial(_get, variables, name)
 
 
 def read_mapping(reading: Reading, source: Source, mapping: Arguments, names: Iterable[str] = ()) -> None:

@@ -1,6 +1,7 @@
 """Tables in what Terraform has computed: a state file, and the output of `terraform show -json`, of a state or a plan."""
 
 from collections.abc import Iterator, Mapping
+from functools import partial
 from typing import Any
 
 from trinamo.server.init.source import Source
@@ -15,6 +16,7 @@ from trinamo.templates.terraform.resources import (
     read_item,
     read_mapping,
     table_request,
+    variables_of,
 )
 from trinamo.templates.terraform.scaling import SCALING, read_scaling
 
@@ -51,6 +53,8 @@ def read_state(reading: Reading, source: Source, tree: Request) -> None:
         elif kind == MAPPING and reading.given.wants_triggers:
             with reading.optional("this event source mapping"):
                 read_mapping(reading, place, values)
+        elif kind == "aws_lambda_function":
+            reading.found.environments.append(partial(variables_of, values))
         elif kind == ITEM:
             with reading.optional("this item"):
                 read_item(reading, place, values)
