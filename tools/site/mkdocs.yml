@@ -45,6 +45,7 @@ nav:
   - Guides:
       - Testing: testing.md
       - Coming from moto or DynamoDB Local: moto.md
+      - Running any test suite: run.md
       - Containers and CI: ci.md
       - Chaos: chaos.md
       - Permissions: permissions.md

@@ -4,7 +4,7 @@ It is always on. So most requests only look up their *form*: the operation, and 
 new form are the needs found, by the code that judges requests.
 """
 
-from collections.abc import Hashable, Sequence
+from collections.abc import Callable, Hashable, Sequence
 from typing import Any, Final, Protocol
 
 from trinamo.access.accesses import Access, Call
@@ -39,6 +39,7 @@ class SeenActions:
         self.actions: set[tuple[str, str, str]] = set()
         self.is_complete = True
         """False if there were more than `ACTIONS_MAX`."""
+        self.before_clear: Callable[[], None] | None = None
 
     def __repr__(self) -> str:
         return f"<SeenActions {len(self.actions)}>"
@@ -76,6 +77,8 @@ class SeenActions:
 
     def clear(self, account: str | None = None) -> None:
         """Forget the requests of all accounts, or of one."""
+        if self.before_clear is not None:
+            self.before_clear()
         self.forms.clear()
         self.actions = {each for each in list(self.actions) if account not in (None, each[0])}
         self.is_complete = self.is_complete or account is None

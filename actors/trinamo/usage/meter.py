@@ -79,6 +79,8 @@ class Meter:
     def __init__(self, now: Callable[[], float], partitions: Partitions = lambda _: ((), ())) -> None:
         self.now = now
         self._partitions = partitions
+        self.on_clear: Callable[[Snapshot], None] | None = None
+        """Gets the counts and minutes that `clear` is about to forget."""
         self._tally = Tally()
         self._recordings: dict[str, Tally] = {}
         self._second = 0
@@ -290,6 +292,8 @@ class Meter:
     def clear(self, account: str | None = None, region: str | None = None) -> None:
         """Forget all tables, or those of an account or Region."""
         self.fold()
+        if self.on_clear is not None:
+            self.on_clear(self.snapshot(("counts", "minutes"), account=account, region=region))
         if account is None and region is None:
             self._tally = Tally()
         else:

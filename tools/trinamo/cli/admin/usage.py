@@ -71,14 +71,14 @@ def usage(
     if given is not None:
         report["cost"] = estimate(report, given, runs)
     if is_interactive(as_json):
-        _print_report(report)
+        print_report(report)
     else:
         print_json(report)
     if clear:
         control_request(url, token, "DELETE", "usage")
 
 
-def _print_report(report: dict[str, Any]) -> None:
+def print_report(report: dict[str, Any]) -> None:
     totals = report["totals"]
     if not totals["requests"]:
         click.echo("No item was read or written since the start or the last reset.")

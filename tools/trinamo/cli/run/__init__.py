@@ -1,9 +1,12 @@
 """`trinamo run`: a cluster that lasts as long as one command (docs/run.md).
 
-command        the flags
-session        serves the cluster in this process, and runs the command beside it
-execution      executes the command once, and passes signals on to it
-environment    the variables that direct the command's SDKs to the cluster
+    command        the flags
+    wishes         the values of those that `trinamo dev` lacks
+    session        serves the cluster in this process, and runs the command beside it
+    execution      executes the command once, and passes signals on to it
+    environment    the variables that direct the command's SDKs to the cluster
+    totals         usage and IAM actions, added up over resets and sandboxes
+    summary        what is printed and written at the end
 
-Of its sibling packages it may import `common` and `serve`.
+Of its sibling packages it may import `admin`, `common` and `serve`.
 """

@@ -1,6 +1,7 @@
 """The flags of `trinamo run`."""
 
 import gc
+from pathlib import Path
 from typing import Any, Final
 
 import click
@@ -10,6 +11,7 @@ from trinamo.cli.serve.dev import read_dev_server
 from trinamo.cli.serve.dev_options import dev_options
 from trinamo.cli.serve.server import write_warnings_to_stderr
 
+_FILE: Final = click.Path(path_type=Path, dir_okay=False)
 _REJECTED: Final = {
     "processes": "--processes does not work with `trinamo run`, which watches all requests in one process;"
     " use `trinamo dev --processes`",
@@ -28,8 +30,22 @@ _HELP: Final = {
     epilog=examples(
         "trinamo run -- npm test",
         "trinamo run --init template.yaml -- go test ./...",
+        "trinamo run --advice --usage --policy -- mvn test",
+        "trinamo run --chaos --sarif findings.sarif -- npx vitest run",
     ),
 )
+@click.option(
+    "--usage", is_flag=True, help="Report the capacity units of all requests, and their cost on AWS."
+)
+@click.option("--policy", is_flag=True, help="Report the smallest IAM policy that allows all requests.")
+@click.option("--policy-file", type=_FILE, help="Write that policy to a file.")
+@click.option(
+    "--sarif",
+    type=_FILE,
+    help="Write the findings to a file, as SARIF. Without --chaos, it implies --advice.",
+)
+@click.option("--baseline", type=_FILE, help="Report only findings that are not in this file.")
+@click.option("--update-baseline", is_flag=True, help="Write all findings to the file of --baseline.")
 @dev_options
 @click.argument("command", nargs=-1, type=click.UNPROCESSED, metavar="-- COMMAND...")
 def run(command: tuple[str, ...], **values: Any) -> int:
@@ -44,10 +60,15 @@ def run(command: tuple[str, ...], **values: Any) -> int:
             raise click.UsageError(reason)
     gc.disable()  # as for `trinamo dev`
     write_warnings_to_stderr()
-    from trinamo.cli.run.session import Session, Wishes
+    import attrs
 
-    wishes = Wishes(command=command, chaos=values["chaos"], advice=values["advice"])
-    return Session(read_dev_server(**values | {"chaos": False}), wishes).run()
+    from trinamo.cli.run.session import Session
+    from trinamo.cli.run.wishes import Wishes
+
+    values["advice"] |= values["sarif"] is not None and not values["chaos"]
+    own = {name: values.pop(name) for name in attrs.fields_dict(Wishes) if name in values}
+    wishes = Wishes(command=command, **own)
+    return Session(read_dev_server(**values, chaos=False, advice=wishes.advice), wishes).run()
 
 
 for _option in run.params:

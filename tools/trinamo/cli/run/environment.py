@@ -1,12 +1,17 @@
 """The environment of the command: its SDKs reach the cluster, and find no credentials for AWS."""
 
 import os
-from collections.abc import Mapping
-from typing import Final
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Final
 from urllib.parse import urlsplit
 
-from trinamo.gateway.http.keyring import Keyring, initial_account
+from trinamo.gateway.http.keyring import Keyring, caller_of, initial_account
+from trinamo.gateway.http.protocol import DEFAULT_REGION
 from trinamo.gateway.http.sigv4 import Credentials
+from trinamo.server.init.tables import InitialTable, tell
+
+if TYPE_CHECKING:
+    from trinamo.templates.reading import Environment
 
 KEY: Final = "test"
 REGIONS: Final = ("AWS_REGION", "AWS_DEFAULT_REGION")
@@ -54,12 +59,51 @@ def environment_of(
         variables["AWS_ENDPOINT_URL"] = url
     return variables | {
         "TRINAMO_URL": url,
+        "TRINAMO_ROOT": os.getcwd(),  # findings have paths relative to it
         **dict.fromkeys(REGIONS, region),
         **_keys(auth),
         **dict.fromkeys(("AWS_CONFIG_FILE", "AWS_SHARED_CREDENTIALS_FILE"), os.devnull),
         "AWS_EC2_METADATA_DISABLED": "true",
         **_without_proxy(inherited, urlsplit(url).hostname or ""),
     }
+
+
+def region_of(inherited: Mapping[str, str], tables: Sequence[InitialTable]) -> str:
+    """Return the user's Region, unless the tables of `--init` are only in others."""
+    homes = [table.region or DEFAULT_REGION for table in tables]
+    regions = {*homes, *(region for table in tables for region in table.replicas.regions)}
+    for region in filter(None, map(inherited.get, REGIONS)):
+        if region in regions or (not tables and caller_of("", region)):
+            return region
+    return homes[0] if homes else DEFAULT_REGION
+
+
+def variables_of_tables(
+    environments: Sequence["Environment"], tables: Sequence[InitialTable], inherited: Mapping[str, str]
+) -> dict[str, str]:
+    """Return the variables by which the template's functions find their tables. Prints why any is not set."""
+    if not environments:
+        return {}
+    from trinamo.templates.environments import table_variables
+
+    variables = {}
+    for name, values in table_variables(environments, tables).items():
+        if name in inherited:
+            if inherited[name] not in values:
+                tell(
+                    [
+                        f"{name} stays {inherited[name]!r}, although the template gives it {' or '.join(values)}"
+                    ]
+                )
+        elif values[1:]:
+            tell(
+                [
+                    f"{name} is not set, because the template's functions have different values: {', '.join(values)}"
+                ]
+            )
+        else:
+            variables[name] = values[0]
+    return variables
 
 
 def _is_at_aws(url: str) -> bool:

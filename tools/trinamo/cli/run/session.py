@@ -2,15 +2,17 @@
 
 import os
 import signal
-from collections.abc import AsyncIterator, Sequence
+from collections.abc import AsyncIterator
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
 import attrs
 import trio
 
-from trinamo.cli.run.environment import environment_of
+from trinamo.cli.run.environment import environment_of, region_of, variables_of_tables
 from trinamo.cli.run.execution import SIGNALED, CannotExecute, Command
+from trinamo.cli.run.summary import Summary
+from trinamo.cli.run.wishes import Wishes
 from trinamo.cli.serve.dev import DevServer
 from trinamo.server.launch import serve
 
@@ -20,20 +22,12 @@ if TYPE_CHECKING:
 _SIGNALS: Final = [getattr(signal, name) for name in ("SIGINT", "SIGTERM", "SIGHUP") if hasattr(signal, name)]
 
 
-@attrs.frozen(kw_only=True)
-class Wishes:
-    """The flags that `trinamo dev` lacks, or that mean something else here."""
-
-    command: Sequence[str]
-    chaos: bool = False
-    advice: bool = False
-
-
 class Session:
     def __init__(self, server: DevServer, wishes: Wishes) -> None:
         self._server = server
         self._wishes = wishes
         self._command: Command | None = None
+        self._summary: Summary | None = None
         self._status = 0
         self._error: CannotExecute | None = None
 
@@ -43,7 +37,7 @@ class Session:
             trio.run(self._serve, arguments)
         if self._error is not None:
             raise self._error
-        return self._status
+        return self._status if self._summary is None else self._summary.conclude(self._status)
 
     async def _serve(self, arguments: serve.Arguments) -> None:
         async def ready(_: str) -> None:
@@ -63,19 +57,23 @@ class Session:
         return True
 
     async def _use(self, service: serve.Service, cluster: "Cluster") -> None:
-        config, wishes = service.config, self._wishes
+        server, wishes = self._server, self._wishes
         url = f"http://{service.listener.addresses[0]}"
-        environment = environment_of(os.environ, url, config.region, config.auth)
+        inherited = variables_of_tables(server.environments, server.tables, os.environ) | os.environ
+        environment = environment_of(inherited, url, region_of(os.environ, server.tables), server.config.auth)
         if wishes.chaos or wishes.advice:
             environment["TRINAMO_CALLERS"] = "1"
         self._command = Command(wishes.command, cluster, environment)
+        self._summary = Summary(cluster, wishes)
         try:
-            self._status = await self._execute(self._command)
+            self._status = await self._execute(self._command, self._summary)
         except CannotExecute as error:
             self._error = error
 
-    async def _execute(self, command: Command) -> int:
-        return (await command.execute()).status
+    async def _execute(self, command: Command, summary: Summary) -> int:
+        execution = await command.execute()
+        await summary.close(execution)
+        return execution.status
 
 
 @attrs.frozen

@@ -61,6 +61,10 @@ class Advising:
         if self._watcher is not None:
             self._watcher.adviser.end_tests(sandbox)
 
+    def final_advice(self) -> dict[str, Any] | None:
+        """Return the advice of this process once its clients have ended. None if the adviser is off."""
+        return None if self._watcher is None else self._watcher.advice(is_final=True)
+
     async def _show(self, request: ControlRequest) -> dict[str, Any]:
         if self._watcher is None:
             return {"watching": False, "requests": 0, "dropped": 0, "findings": []}

@@ -1,0 +1,252 @@
+"""`trinamo run` as a process, with commands that are small Python programs."""
+
+import json
+import os
+import signal
+import socket
+import subprocess
+import sys
+from contextlib import contextmanager
+from urllib.parse import urlsplit
+
+import pytest
+
+from trinamo.cli.main import run
+
+TRINAMO = [sys.executable, "-m", "trinamo.cli.main", "run"]
+
+PRELUDE = """
+import json, os, signal, sys, urllib.request
+
+URL = os.environ["AWS_ENDPOINT_URL_DYNAMODB"]
+
+def send(path, body, method="POST", **headers):
+    request = urllib.request.Request(URL + path, json.dumps(body).encode(), headers, method=method)
+    return json.load(urllib.request.urlopen(request))
+
+def control(path, method="POST", **body):
+    return send("/_trinamo/" + path, body, method, **{"Content-Type": "application/json"})
+
+def call(operation, box=None, **body):
+    key = box["AccessKeyId"] if box else os.environ["AWS_ACCESS_KEY_ID"]
+    scope = f"{key}/20260101/{os.environ['AWS_REGION']}/dynamodb/aws4_request"
+    return send("/", body, **{
+        "Content-Type": "application/x-amz-json-1.0",
+        "X-Amz-Target": "DynamoDB_20120810." + operation,
+        "X-Amz-Date": "20260101T000000Z",
+        "Authorization": f"AWS4-HMAC-SHA256 Credential={scope}, SignedHeaders=host, Signature=0",
+    })
+
+def add(box=None, name="a"):
+    call("UpdateItem", box, TableName="Orders", Key={"id": {"S": name}}, UpdateExpression="ADD n :one",
+         ExpressionAttributeValues={":one": {"N": "1"}})
+"""
+
+TEMPLATE = """
+Resources:
+  Orders: {Type: AWS::Serverless::SimpleTable}
+  Api:
+    Type: AWS::Serverless::Function
+    Properties: {Environment: {Variables: {ORDERS_TABLE: !Ref Orders}}}
+"""
+
+
+@pytest.fixture(autouse=True)
+def project(tmp_path, monkeypatch):
+    (tmp_path / "template.yaml").write_text(TEMPLATE)
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("COLUMNS", "120")
+    for name in [name for name in os.environ if name.startswith(("AWS_", "TRINAMO_"))]:
+        monkeypatch.delenv(name)
+
+
+def arguments(program, flags):
+    return [*TRINAMO, *flags, "--", sys.executable, "-c", PRELUDE + program]
+
+
+def ended(program, *flags, **more):
+    command = arguments(program, ["--init", "template.yaml", *flags])
+    return subprocess.run(command, capture_output=True, text=True, timeout=120, check=False, **more)
+
+
+@contextmanager
+def started(program, *flags, **more):
+    """Yield the process, once the command has printed its first line, and that line."""
+    options = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "start_new_session": True} | more
+    with subprocess.Popen(arguments(program, flags), text=True, **options) as process:
+        try:
+            yield process, process.stdout.readline().strip()
+        finally:
+            process.kill()
+
+
+@pytest.mark.slow
+def test_the_command_has_the_tables_and_the_streams_and_decides_the_status():
+    program = """
+print(call("Scan", TableName=os.environ["ORDERS_TABLE"])["Count"], input(), sys.argv[1:])
+sys.exit(7)
+"""
+    command = [*arguments(program, ["--init", "template.yaml"]), "--usage", "a b"]
+    result = subprocess.run(command, input="typed\n", capture_output=True, text=True, check=False)
+    assert (result.returncode, result.stdout) == (7, "0 typed ['--usage', 'a b']\n")
+    assert result.stderr == "trinamo: created table Orders in us-east-1\n"
+
+
+@pytest.mark.slow
+def test_one_summary_covers_resets_and_sandboxes_that_are_left_open(tmp_path):
+    program = """
+first = control("sandboxes", name="first test")
+add(first)
+control(f"sandboxes/{first['id']}/reset", name="second test")
+add(first)
+control(f"sandboxes/{first['id']}", "DELETE")
+call("GetItem", TableName="Orders", Key={"id": {"S": "a"}}, ConsistentRead=True)
+add(name="x"), add(name="y")
+call("Scan", TableName="Orders", FilterExpression="attribute_exists(nothing)", Limit=1)
+control("reset")
+add(control("sandboxes", name="open test"))
+"""
+    flags = "--usage", "--policy", "--policy-file", "out/policy.json", "--sarif", "out/found.sarif"
+    result = ended(program, *flags)
+    assert (result.returncode, result.stdout) == (0, ""), result.stderr
+    rows = [line.split() for line in result.stderr.splitlines()]
+    assert ["Orders", "UpdateItem", "5", "5"] in rows
+    assert ["Orders", "GetItem", "1", "1"] in rows
+    policy = (tmp_path / "out/policy.json").read_text()
+    assert policy in result.stderr
+    [statement] = json.loads(policy)["Statement"]
+    assert statement["Action"] == ["dynamodb:GetItem", "dynamodb:Scan", "dynamodb:UpdateItem"]
+    results = json.loads((tmp_path / "out/found.sarif").read_text())["runs"][0]["results"]
+    assert {each["ruleId"]: each["properties"]["tests"] for each in results} == {
+        "applied-twice": ["first test", "second test", "open test"],
+        "unread-page": [],
+    }
+    assert len(results) == 2
+    assert "(5 times)" in " ".join(result.stderr.split())
+
+
+@pytest.mark.slow
+def test_a_baseline_hides_known_findings_and_a_failed_run_does_not_replace_it(tmp_path):
+    flags = "--advice", "--baseline", "known.json"
+    assert "[applied-twice]" in ended("add()", *flags, "--update-baseline").stderr
+    failed = ended("sys.exit(3)", *flags, "--update-baseline")
+    assert (failed.returncode, "the baseline was not written" in failed.stderr) == (3, True)
+    assert "trinamo: no findings; the baseline hides 1 finding\n" in ended("add()", *flags).stderr
+
+
+@pytest.mark.slow
+def test_a_report_about_no_requests_fails_the_run():
+    plain, asked = ended(""), ended("", "--advice")
+    assert (plain.returncode, asked.returncode) == (0, 1)
+    assert "trinamo: no request reached the cluster" in plain.stderr
+    assert "trinamo: error: no request reached the cluster" in asked.stderr
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("name", "status", "cause"),
+    [("no-such-program", 127, "command not found"), ("./template.yaml", 126, "Permission denied")],
+)
+def test_a_command_that_cannot_start_has_the_status_of_a_shell(name, status, cause):
+    result = subprocess.run([*TRINAMO, name], capture_output=True, text=True, check=False)
+    assert (result.returncode, result.stderr) == (status, f"trinamo: {name}: {cause}\n")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["SIGINT", "SIGTERM", "SIGHUP"])
+def test_a_signal_goes_to_the_command_and_the_cluster_serves_its_last_requests(name):
+    program = f"""
+def end(number, _):
+    print(call("ListTables"), flush=True)
+    signal.signal(number, signal.SIG_DFL)
+    os.kill(os.getpid(), number)
+signal.signal(signal.{name}, end)
+print(flush=True)
+input()
+"""
+    with started(program) as (process, _):
+        process.send_signal(getattr(signal, name))
+        assert process.stdout.read() == "{'TableNames': []}\n"
+        assert process.wait() == 128 + getattr(signal, name)
+
+
+@pytest.mark.slow
+def test_the_command_has_the_terminal_and_gets_ctrl_c_once():
+    import fcntl
+    import termios
+
+    program = """
+signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGINT, signal.SIGTERM])
+print(os.tcgetpgrp(0) == os.getpgrp(), flush=True)
+for _ in range(2):
+    print(signal.sigwait([signal.SIGINT, signal.SIGTERM]).name, flush=True)
+"""
+    keyboard, terminal = os.openpty()
+
+    def control():
+        fcntl.ioctl(0, termios.TIOCSCTTY, 0)
+
+    with started(program, stdin=terminal, preexec_fn=control) as (process, line):
+        assert line == "True"
+        process.send_signal(signal.SIGSTOP)  # a second SIGINT would merge with one that is still pending
+        os.write(keyboard, b"\x03")
+        assert process.stdout.readline() == "SIGINT\n"
+        process.send_signal(signal.SIGCONT)
+        process.send_signal(signal.SIGTERM)
+        assert (process.stdout.read(), process.wait()) == ("SIGTERM\n", 0)
+    os.close(keyboard), os.close(terminal)
+
+
+@pytest.mark.slow
+def test_the_port_closes_when_the_run_is_killed():
+    with started("print(URL, flush=True); sys.stdin.read()") as (process, url):
+        address = urlsplit(url).hostname, urlsplit(url).port
+        socket.create_connection(address).close()
+        os.kill(process.pid, signal.SIGKILL)
+        process.wait()
+        with pytest.raises(ConnectionRefusedError):  # although the command still runs
+            socket.create_connection(address)
+
+
+@pytest.mark.slow
+def test_boto3_signs_with_the_key_of_auth_whatever_the_user_has_configured(tmp_path, monkeypatch):
+    (tmp_path / "keys").write_text("[a]\naws_access_key_id = ann\naws_secret_access_key = secret\n")
+    (tmp_path / ".aws").mkdir()
+    (tmp_path / ".aws/config").write_text("[default]\nignore_configured_endpoint_urls = true\n")
+    given = {
+        "HOME": str(tmp_path),
+        "AWS_PROFILE": "work",
+        "AWS_SESSION_TOKEN": "t",
+        "AWS_REGION": "eu-west-1",
+    }
+    for name, value in (given | {"http_proxy": "http://127.0.0.1:9"}).items():
+        monkeypatch.setenv(name, value)
+    program = """
+import boto3
+client = boto3.client("dynamodb")
+assert client.meta.endpoint_url == URL
+print(client.describe_table(TableName="Orders")["Table"]["TableArn"].split(":")[3])
+"""
+    result = ended(program, "--auth", "keys")
+    assert result.stdout == "eu-west-1\n", result.stderr
+
+
+@pytest.mark.parametrize(
+    ("flags", "line"),
+    [
+        ([], "give the command to run"),
+        (["--processes", "true"], "--processes does not work with `trinamo run`"),
+        (["--chaos", "--chaos-rate", "0", "true"], "--chaos-rate belongs to `trinamo dev`"),
+        (["--update-baseline", "true"], "--update-baseline needs --baseline FILE"),
+        (["--baseline", "b", "--update-baseline", "true"], "--baseline is for findings"),
+        (["--advice", "--baseline", "b", "true"], "--baseline b: the file does not exist"),
+        (
+            ["--advice", "--baseline", "template.yaml", "true"],
+            "--baseline template.yaml: line 2 is not valid",
+        ),
+    ],
+)
+def test_a_wrong_call_gets_one_line(flags, line, capsys):
+    assert run(["run", *flags]) == 2
+    [printed] = capsys.readouterr().err.splitlines()
+    assert printed.startswith(f"trinamo: {line}")

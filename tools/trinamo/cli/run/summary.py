@@ -1,0 +1,138 @@
+"""The one summary of a run: findings, usage and the least policy. It goes to stderr, because stdout is the command's."""
+
+import json
+import sys
+from collections.abc import Iterator
+from contextlib import redirect_stdout
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+import click
+
+from trinamo.base.text import printable
+from trinamo.cli.run.execution import Execution
+from trinamo.cli.run.totals import ActionTotals, UsageTotals
+from trinamo.cli.run.wishes import Wishes
+from trinamo.findings.model import Finding
+from trinamo.findings.report import Report
+from trinamo.findings.text import counted, lines_of, totals
+
+if TYPE_CHECKING:
+    from trinamo.server.service.cluster import Cluster
+
+
+class Summary:
+    """Watches the cluster until `close`, and takes further findings until `conclude`."""
+
+    def __init__(self, cluster: "Cluster", wishes: Wishes) -> None:
+        self.notices: list[str] = []
+        """Lines that follow the findings."""
+        self.problems: list[str] = []
+        """Reasons why the run cannot be trusted. Each makes it fail."""
+        self._cluster = cluster
+        self._wishes = wishes
+        self._report = Report(wishes.known)
+        self._actions = ActionTotals(cluster)
+        self._meter = UsageTotals(cluster) if wishes.usage else None
+        self._usage: dict[str, Any] | None = None
+
+    def add(self, finding: Finding) -> bool:
+        """Return whether this is the first confirmed finding of its line that the baseline does not have."""
+        return self._report.add(finding)
+
+    async def close(self, execution: Execution) -> None:
+        """Take the usage, the actions and the advice of the undisturbed execution. Later requests do not count."""
+        self._actions.close()
+        if self._meter is not None:
+            self._usage = await self._meter.close()
+        if self._wishes.advice:
+            self._take_advice(execution)
+
+    def _take_advice(self, execution: Execution) -> None:
+        from trinamo.advice.text import findings_of
+
+        if (advice := self._cluster.advising.final_advice()) is None:
+            self.problems.append("there is no advice, because the command has stopped the adviser")
+            return
+        for finding in findings_of(advice):
+            self.add(finding)
+        tests = {report["test"] for report in execution.reports if report["requests"] and report["test"]}
+        of_tests = f" of {counted(len(tests), 'test')}" if tests else ""
+        self.notices.append(f"the adviser examined {counted(advice['requests'], 'request')}{of_tests}")
+        if advice["dropped"]:
+            self.notices.append(f"{advice['dropped']:,} occurrences of further findings were not kept")
+
+    def conclude(self, status: int) -> int:
+        """Print the summary and write the files. `status` is that of the command; returns that of the run."""
+        wishes = self._wishes
+        if not self._actions.actions and status == 0:
+            unused = "no request reached the cluster; the command may set its own endpoint, or may have cached its tests"
+            (self.problems if wishes.has_report else self.notices).append(unused)
+        if self._usage is not None and self._actions.actions:
+            from trinamo.cli.admin.usage import print_report
+
+            with redirect_stdout(sys.stderr):
+                print_report(self._usage)
+        if wishes.policy or wishes.policy_file is not None:
+            self._give_policy(status)
+        self._write_findings(status)
+        groups = self._report.new()
+        for group in groups:
+            title, *rest = lines_of(group)
+            click.secho(f"\n{title}", err=True, bold=True, fg="red" if group.first.confirmed else None)
+            click.echo("\n".join(rest), err=True)
+        if groups:
+            click.echo(err=True)
+        for line in self._last_lines():
+            click.echo(f"trinamo: {printable(line)}", err=True)
+        has_bug = any(each.first.confirmed for each in groups) and not wishes.update_baseline
+        return status or int(has_bug or bool(self.problems))
+
+    def _last_lines(self) -> Iterator[str]:
+        if self._wishes.chaos or self._wishes.advice:
+            known = self._report.known()
+            hidden = f"; the baseline hides {counted(len(known), 'finding')}" if known else ""
+            yield totals(self._report.new()) + hidden
+        yield from self.notices
+        yield from (f"error: {each}" for each in self.problems)
+
+    def _give_policy(self, status: int) -> None:
+        from trinamo.permissions.least import least_policy
+
+        if not self._actions.is_complete:
+            self.problems.append(
+                "there is no policy, because the requests had too many actions and resources"
+            )
+        elif self._actions.actions:
+            text = json.dumps(least_policy(self._actions.actions), indent=2)
+            if self._wishes.policy:
+                click.echo(text, err=True)
+            if (path := self._wishes.policy_file) is not None:
+                self._replace(path, text + "\n", "the policy", status)
+
+    def _write_findings(self, status: int) -> None:
+        wishes = self._wishes
+        if wishes.sarif is not None:
+            from trinamo.findings.sarif import sarif_of
+
+            failure = [f"the command exited with status {status}"] if status else []
+            sarif = sarif_of(self._report, Path.cwd(), problem="; ".join(failure + self.problems))
+            self._write(wishes.sarif, json.dumps(sarif, indent=2) + "\n", "the SARIF report")
+        if wishes.baseline is not None and wishes.update_baseline:
+            self._replace(wishes.baseline, self._report.as_baseline().dump(), "the baseline", status)
+
+    def _replace(self, path: Path, text: str, what: str, status: int) -> None:
+        """Write a file that the project keeps. After a failure it would lack what the remaining tests need."""
+        if status or self.problems:
+            self.notices.append(f"{what} was not written, because the run has failed")
+        else:
+            self._write(path, text, what)
+
+    def _write(self, path: Path, text: str, what: str) -> None:
+        try:
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.write_text(text, encoding="utf-8")
+        except OSError as error:
+            self.problems.append(f"cannot write {what} to {path}: {error.strerror}")
+        else:
+            self.notices.append(f"wrote {what} to {path}")

@@ -1,0 +1,62 @@
+"""The usage and the IAM actions of a whole run. A reset, and the end of a sandbox, make the cluster forget them."""
+
+from typing import TYPE_CHECKING, Any
+
+from trinamo.access.namespaces import is_sandbox
+from trinamo.gateway.seen_actions import ACTIONS_MAX
+from trinamo.usage.snapshot import Snapshot
+from trinamo.usage.tally import OTHERS, SUMS_MAX
+
+if TYPE_CHECKING:
+    from trinamo.server.service.cluster import Cluster
+
+
+class UsageTotals:
+    """Adds up usage from now on. That of sandboxes counts for the account whose tables they copy."""
+
+    def __init__(self, cluster: "Cluster") -> None:
+        self._cluster = cluster
+        self._sums = Snapshot()
+        cluster.meter.clear()  # the items of --init
+        cluster.meter.on_clear = self._add
+
+    async def close(self) -> dict[str, Any]:
+        """Stop counting, and return the report."""
+        cluster = self._cluster
+        await cluster.usage.wait_for_replication()
+        cluster.meter.on_clear = None
+        self._add(cluster.meter.snapshot(("counts", "minutes")))
+        return cluster.usage.report(self._sums)
+
+    def _add(self, part: Snapshot) -> None:
+        whole = self._sums
+        for sums, more in (whole.counts, part.counts), (whole.minutes, part.minutes):
+            for (resource, *rest), amount in more.items():
+                table = resource.table
+                if is_sandbox(table.account):
+                    table = table._replace(account=self._cluster.account)
+                key = resource._replace(table=table), *rest
+                if key not in sums and len(sums) >= SUMS_MAX:  # each test may have tables with new names
+                    key = OTHERS, *rest
+                sums[key] = sums.get(key, 0.0) + amount
+        if moments := (*(whole.span or ()), *(part.span or ())):
+            whole.span = min(moments), max(moments)
+
+
+class ActionTotals:
+    """Collects the pairs of an IAM action and a resource that requests have needed."""
+
+    def __init__(self, cluster: "Cluster") -> None:
+        self.actions: set[tuple[str, str]] = set()
+        self.is_complete = True
+        self._seen = cluster.permissions.entrance.seen
+        self._seen.before_clear = self._add
+
+    def close(self) -> None:
+        self._seen.before_clear = None
+        self._add()
+
+    def _add(self) -> None:
+        self.is_complete &= self._seen.is_complete and len(self.actions) < ACTIONS_MAX
+        if self.is_complete or not self.actions:
+            self.actions.update((action, resource) for _, action, resource in list(self._seen.actions))

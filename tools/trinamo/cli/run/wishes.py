@@ -1,0 +1,53 @@
+"""The flags of `trinamo run` that `trinamo dev` lacks, or that mean something else there."""
+
+from collections.abc import Sequence
+from pathlib import Path
+
+import attrs
+import click
+
+from trinamo.base.text import decode_text
+from trinamo.findings.baseline import Baseline
+
+
+@attrs.frozen(kw_only=True)
+class Wishes:
+    """Raises `click.UsageError`. Each field has the name of its flag."""
+
+    command: Sequence[str]
+    chaos: bool = False
+    advice: bool = False
+    usage: bool = False
+    policy: bool = False
+    policy_file: Path | None = None
+    sarif: Path | None = None
+    baseline: Path | None = None
+    update_baseline: bool = False
+    known: Baseline = attrs.field(init=False)
+    """The findings in `baseline`."""
+
+    @known.default
+    def _read_baseline(self) -> Baseline:
+        if self.baseline is None:
+            return Baseline()
+        try:
+            return Baseline.parse(decode_text(self.baseline.read_bytes()))
+        except FileNotFoundError:
+            if self.update_baseline:
+                return Baseline()
+            cause = "the file does not exist; create it with --update-baseline"
+        except OSError as error:
+            cause = str(error.strerror)
+        except ValueError as error:
+            cause = str(error)
+        raise click.UsageError(f"--baseline {self.baseline}: {cause}")
+
+    def __attrs_post_init__(self) -> None:
+        if self.update_baseline and self.baseline is None:
+            raise click.UsageError("--update-baseline needs --baseline FILE")
+        if self.baseline is not None and not (self.chaos or self.advice):
+            raise click.UsageError("--baseline is for findings, so it needs --advice or --chaos")
+
+    @property
+    def has_report(self) -> bool:
+        return self.chaos or self.advice or self.usage or self.policy or self.policy_file is not None
