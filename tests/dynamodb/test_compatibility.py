@@ -1,17 +1,19 @@
-"""docs/compatibility.md is up to date."""
+"""docs/differences.md says that no operation is missing."""
 
+import re
 from pathlib import Path
 
-from dynamodb.support.compatibility import every_operation, page
+from dynamodb.support.compatibility import every_operation
 from trinamo.gateway.operations.registry import OPERATIONS
 
-PAGE = (Path(__file__).resolve().parents[2] / "docs/compatibility.md").read_text()
+PAGE = (Path(__file__).resolve().parents[2] / "docs/differences.md").read_text()
 
 
-def test_the_page_is_the_one_that_the_program_writes() -> None:
-    assert page() == PAGE
+def test_the_operations_with_restrictions_exist() -> None:
+    table = PAGE.split("| Operations |", 1)[1].split("\n\n", 1)[0]
+    listed = {name for row in table.splitlines() for name in re.findall(r"`(\w+)`", row.split("|")[1])}
+    assert set() < listed < set(OPERATIONS)
 
 
 def test_the_operations_here_are_those_of_dynamodb() -> None:
-    """The page says that none is missing."""
     assert set(OPERATIONS) == set(every_operation())

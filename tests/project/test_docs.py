@@ -93,7 +93,7 @@ def test_the_website_is_built_without_broken_links(tmp_path: Path) -> None:
     assert ended.returncode == 0, ended.stdout + ended.stderr
     client = (tmp_path / "site/reference/client/index.html").read_text()
     assert 'id="trinamo.client.connect"' in client
-    assert (tmp_path / "site/compatibility/index.html").exists()
+    assert (tmp_path / "site/differences/index.html").exists()
 
 
 @pytest.mark.slow

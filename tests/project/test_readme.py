@@ -21,6 +21,8 @@ from pathlib import Path
 import attrs
 import pytest
 
+from dynamodb.support.compatibility import every_operation
+
 ROOT = Path(__file__).resolve().parents[2]
 README = (ROOT / "README.md").read_text()
 PAGES = README + (ROOT / "docs/first-steps.md").read_text()
@@ -143,12 +145,6 @@ def test_skipped_blocks_have_a_reason() -> None:
     assert unclear == []
 
 
-def listed_operations(*, supported: bool) -> set[str]:
-    """Return the operations that docs/compatibility.md lists as supported, or as missing."""
-    rows = re.findall(r"^\| `(\w+)` \| (.+?) \|", (ROOT / "docs/compatibility.md").read_text(), re.MULTILINE)
-    return {name for name, support in rows if (support != "—") == supported}
-
-
 def call(server: Server, operation: str) -> tuple[int, dict[str, object]]:
     """Send an empty request with a signature of the right form."""
     streams = operation in {"ListStreams", "DescribeStream", "GetShardIterator", "GetRecords"}
@@ -169,8 +165,8 @@ def call(server: Server, operation: str) -> tuple[int, dict[str, object]]:
             return error.code, json.load(error)
 
 
-def test_operations_listed_as_supported_are_supported(server: Server) -> None:
-    present = listed_operations(supported=True)
+def test_every_operation_is_supported(server: Server) -> None:
+    present = every_operation()
     assert len(present) >= 12
     for operation in sorted(present):
         status, answer = call(server, operation)

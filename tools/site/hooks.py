@@ -22,6 +22,13 @@ def on_files(files: Files, config: Any) -> Files:
     return files
 
 
+def on_page_markdown(markdown: str, **_: Any) -> str:
+    """Make the links from `docs/` to a file in the root lead to its page."""
+    for name, page in ELSEWHERE.items():
+        markdown = markdown.replace(f"](../{name}", f"]({page}")
+    return markdown
+
+
 def _for_site(text: str) -> str:
     """Change the links of a file in the root so that they lead to pages of the website. Other links are removed."""
 

@@ -6,6 +6,9 @@ site_dir: ../../build/site
 hooks:
   - hooks.py
 strict: true
+validation:
+  omitted_files: warn
+  anchors: warn
 exclude_docs: |
   examples/__pycache__/
 theme:
@@ -40,50 +43,52 @@ markdown_extensions:
   - pymdownx.superfences
 nav:
   - Trinamo: index.md
-  - First steps: first-steps.md
-  - Tutorial: tutorial.md
-  - Guides:
-      - Testing: testing.md
+  - Get started:
+      - First steps: first-steps.md
+      - Tutorial: tutorial.md
+      - Examples: examples.md
+  - Run your tests:
+      - Python and pytest: testing.md
       - Coming from moto or DynamoDB Local: moto.md
-      - Running any test suite: run.md
-      - Containers and CI: ci.md
-      - Chaos: chaos.md
-      - Permissions: permissions.md
+      - Any command with trinamo run: run.md
       - Sandboxes: sandboxes.md
+      - Tables from templates: templates.md
+      - Settled and realistic mode: modes.md
+      - Containers and CI: ci.md
+  - Find bugs:
+      - Chaos: chaos.md
+      - Faults: faults.md
       - Advice: advice.md
       - Findings, SARIF and baselines: findings.md
-      - Usage and cost: usage.md
-      - Faults: faults.md
+  - Check capacity, cost and permissions:
       - Capacity and throttling: capacity.md
       - Auto scaling: auto-scaling.md
-      - Regions: regions.md
-      - Transactions: transactions.md
+      - Usage and cost: usage.md
+      - Permissions and least privilege: permissions.md
+  - Use DynamoDB's features:
       - Tables and their settings: tables.md
-      - Backups: backups.md
-      - The async client: client.md
-      - Templates: templates.md
-      - Triggers: triggers.md
-      - Kinesis: kinesis.md
+      - Transactions: transactions.md
+      - Streams and triggers: triggers.md
+      - Regions and global tables: regions.md
+      - Backups and PITR: backups.md
       - Export and import: export-import.md
-      - Copying tables: copy.md
-      - Beyond one machine: beyond-one-machine.md
-      - Console: console.md
-      - The command line: cli.md
-      - Several machines: nodes.md
-      - Upgrading: upgrading.md
-      - The simulator: simulator.md
-      - Examples: examples.md
-  - Reference:
+  - Run a server:
       - The server: server.md
+      - The console: console.md
+      - The command line: cli.md
+      - Nodes on several machines: nodes.md
+      - Copying tables: copy.md
+      - DynamoDB or ScyllaDB as the backend: beyond-one-machine.md
+  - Reference:
+      - The async client: client.md
+      - trinamo.client: reference/client.md
+      - trinamo.testing: reference/testing.md
       - The control API: control-api.md
-      - The client: reference/client.md
-      - Clusters in tests: reference/testing.md
-      - Compatibility: compatibility.md
-      - Limits and platforms: limits.md
-      - Glossary: glossary.md
-      - Deprecations: deprecations.md
+      - Differences from AWS: differences.md
       - Performance: performance.md
-      - Benchmarks: benchmarks.md
+      - Glossary: glossary.md
+      - Upgrading: upgrading.md
+      - Changelog: changelog.md
   - How it works:
       - Architecture: architecture.md
       - Storage: design/storage.md
@@ -101,8 +106,9 @@ nav:
       - Regions: design/regions.md
       - Strong consistency: design/strong.md
       - Time: design/time.md
+      - Tables and authorization: design/tables.md
       - Spares: design/spares.md
+      - The simulator: simulator.md
       - Simulation: design/simulation.md
       - Finding bugs: design/finding-bugs.md
   - Contributing: contributing.md
-  - Changes: changelog.md
