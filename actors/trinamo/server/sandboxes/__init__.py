@@ -4,8 +4,11 @@ A sandbox is an account (`trinamo.access.namespaces`), so the catalog, usage and
 
     routes       the control requests
     sandboxes    creates, resets and ends sandboxes in all processes, and lets them expire
+    local        the sandboxes in one process, and their layer
+    reports      the report of a sandbox, from its parts in all processes
     sandbox      one sandbox in one process: its requests in progress, and its adviser
     contents     the tables of a sandbox: the initial ones, and checkpoints
+    reverts      undoes the writes of a test, where that is enough for a reset
 
 Of its sibling packages it may import `control`, `init`, `layers` and `nodes`.
 """

@@ -2,9 +2,11 @@
 
 A checkpoint is a snapshot of one account. Unlike the snapshots of the cluster, it does not hold back the requests of others. It
 stays in the process that took it. The caller must hold back the requests of the sandbox.
+
+Most tests only write items. A reset then reverts the tables that they have written (`reverts`). Otherwise it replaces all tables.
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
@@ -12,14 +14,15 @@ import attrs
 import trio
 
 from trinamo.base import OperatingError
-from trinamo.cluster import JobLedger
+from trinamo.cluster import JobLedger, TableRecord
 from trinamo.cluster.scalable_targets import copy_targets, replace_targets
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.scaling.targets import ScalableTarget
 from trinamo.server.control.live_cluster import LiveCluster, everywhere, live_node
 from trinamo.server.control.snapshots import reset_catalog, tables_of
-from trinamo.server.sandboxes.sandbox import SandboxSpec
+from trinamo.server.sandboxes.reverts import can_revert, revert
+from trinamo.server.sandboxes.sandbox import ANYTHING, SandboxSpec
 from trinamo.supervisor.tables.table_snapshots import SavedTable, restore_snapshot, take_snapshot
 from trinamo.world.spool import Spool
 
@@ -32,8 +35,12 @@ CHECKPOINTS_MAX: Final = 32  # an adapter needs one for each level of nested sui
 
 @attrs.frozen(eq=False)
 class _Checkpoint:
-    tables: list[SavedTable]
-    targets: list[ScalableTarget]
+    tables: Sequence[SavedTable] = ()
+    """The initial state has no copies if its tables are empty."""
+    targets: Sequence[ScalableTarget] = ()
+    is_initial: bool = False
+    written: frozenset[str] = frozenset()
+    """The names of the tables in which it differs from the checkpoint before."""
 
 
 class Contents:
@@ -52,9 +59,11 @@ class Contents:
         self._spec = spec
         self._initial = initial
         self._directory = directory
-        self._stack: list[_Checkpoint | None] = [None]  # None stands for the initial tables
-        self._unchanged: set[str] | None = None
-        """The ids of the tables while they equal the last checkpoint. A control request may replace tables, too."""
+        self._stack = [_Checkpoint(is_initial=True)]
+        self._written = {ANYTHING}
+        """The names of the tables that may differ from the last checkpoint."""
+        self._tables: set[tuple[str, int]] = set()
+        """Their ids and numbers of partitions at that time. A control request may replace or split tables, too."""
 
     def __repr__(self) -> str:
         return f"<Contents {self._spec.id} checkpoint={self.last}>"
@@ -64,8 +73,8 @@ class Contents:
         """The number of the last checkpoint."""
         return len(self._stack) - 1
 
-    def mark_changed(self) -> None:
-        self._unchanged = None
+    def mark_changed(self, names: Iterable[str] = (ANYTHING,)) -> None:
+        self._written.update(names)
 
     async def create(self) -> None:
         """Create the initial tables. Their requests pass neither layers nor faults, and are no usage."""
@@ -82,7 +91,9 @@ class Contents:
                 if attempt == ATTEMPTS_MAX or (isinstance(cause, ApiError) and cause.status < 500):
                     raise BadControlRequest(f"the tables of the sandbox were not created: {error}") from error
             await reset_catalog(cluster, spec.id)  # the loader gives no items to a table that exists
-        self._unchanged = self._table_ids()
+        if not self._stack[0].tables and any(table.items for table in self._initial):
+            self._stack[0] = attrs.evolve(await self._copy(), is_initial=True)
+        self._mark_unchanged()
 
     async def push(self) -> None:
         """Add a checkpoint with the present tables."""
@@ -90,22 +101,47 @@ class Contents:
             raise BadControlRequest(
                 f"the sandbox has {CHECKPOINTS_MAX} checkpoints already; a reset to an earlier one removes the later ones"
             )
-        self._stack.append(self._stack[-1] if self._unchanged == self._table_ids() else await self._copy())
-        self._unchanged = self._table_ids()
+        written = self._written_since(self.last)
+        copy = await self._copy() if written else self._stack[-1]
+        self._stack.append(attrs.evolve(copy, written=written))
+        self._mark_unchanged()
 
     async def return_to(self, number: int) -> None:
         """Restore a checkpoint, and remove the later ones."""
-        wanted = self._stack[number]
-        is_there = wanted is self._stack[-1] and self._unchanged == self._table_ids()
+        wanted, written = self._stack[number], self._written_since(number)
         del self._stack[number + 1 :]
-        if is_there:
-            return
-        self.mark_changed()
-        if wanted is None:
-            await reset_catalog(self._cluster, self._spec.id)
-            await self.create()
-        else:
-            await self._restore(wanted)
+        self.mark_changed()  # in case it fails
+        if written and not await self._revert(wanted, written):
+            if wanted.is_initial:
+                await reset_catalog(self._cluster, self._spec.id)
+                await self.create()
+            else:
+                await self._restore(wanted)
+        self._mark_unchanged()
+
+    def _written_since(self, number: int) -> frozenset[str]:
+        written = frozenset(self._written).union(*(each.written for each in self._stack[number + 1 :]))
+        return written if self._tables == self._present_tables() else written | {ANYTHING}
+
+    def _mark_unchanged(self) -> None:
+        self._written, self._tables = set(), self._present_tables()
+
+    async def _revert(self, checkpoint: _Checkpoint, written: frozenset[str]) -> bool:
+        """Undo the writes to the items of some tables. Returns False if the tables must be replaced instead."""
+        if ANYTHING in written or not live_node(self._cluster).database.tables.settled:
+            return False  # in realistic mode, a replica could still return the items of the last test
+        node, copies = live_node(self._cluster), {each.record.address: each for each in checkpoint.tables}
+        records = [each for each in self._records() if each.is_visible and each.spec.name in written]
+        pairs = [(each, copies.get(each.address)) for each in records]
+        if not all(can_revert(*pair) for pair in pairs):
+            return False
+        try:
+            for record, copy in pairs:
+                if not await revert(node, record, copy):
+                    return False
+        except (OperatingError, ApiError):
+            return False
+        return True
 
     async def _copy(self) -> _Checkpoint:
         node, account, spool = live_node(self._cluster), self._spec.id, Spool(self._directory)
@@ -133,8 +169,9 @@ class Contents:
         except OperatingError as error:
             raise BadControlRequest(f"the checkpoint was not restored: {error}") from error
         await everywhere(self._cluster, "follow catalog", version=node.view.version)
-        self._unchanged = self._table_ids()
 
-    def _table_ids(self) -> set[str]:
-        records = live_node(self._cluster).view.tables.values()
-        return {each.table_id for each in filter(tables_of(self._spec.id, None), records)}
+    def _records(self) -> list[TableRecord]:
+        return list(filter(tables_of(self._spec.id, None), live_node(self._cluster).view.tables.values()))
+
+    def _present_tables(self) -> set[tuple[str, int]]:
+        return {(each.table_id, len(each.partitions)) for each in self._records()}

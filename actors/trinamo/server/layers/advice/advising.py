@@ -59,7 +59,7 @@ class Advising:
     def end_tests(self, sandbox: str) -> None:
         """Note that a sandbox is reset or ends, and with it its test."""
         if self._watcher is not None:
-            self._watcher.adviser.end_tests(sandbox)
+            self._watcher.end_tests(sandbox)
 
     def final_advice(self) -> dict[str, Any] | None:
         """Return the advice of this process once its clients have ended. None if the adviser is off."""

@@ -150,6 +150,12 @@ class Watcher:
     async def _describe(self, operation: str, table: TableAddress) -> Any:
         return await call(self._engine, operation, {"TableName": table.name}, (table.account, table.region))
 
+    def end_tests(self, sandbox: str) -> None:
+        """Conclude the tests that have used a sandbox so far, and forget its tables."""
+        self.adviser.end_tests(sandbox)
+        for key in [key for key in self._facts.entries if key[0].account == sandbox]:
+            self._facts.pop(key)
+
     def advice(self, *, is_final: bool = False) -> dict[str, Any]:
         """If it `is_final`, follow-ups that are still missing are findings."""
         now = math.inf if is_final else self._clock.monotonic()

@@ -1,0 +1,39 @@
+"""The report of a sandbox, from the parts that each process has."""
+
+from collections import Counter
+from collections.abc import Sequence
+
+from trinamo.gateway.control_routes import Tree
+from trinamo.server.control.usage import ClusterUsage
+
+
+async def report_of(id_: str, parts: Sequence[Tree], usage: ClusterUsage) -> Tree:
+    """Return the `requests`, `usage`, `findings` and `faults` of a sandbox."""
+    await usage.wait_for_replication(id_)
+    used = await usage.snapshot(("counts", "minutes", "keys"), account=id_)
+    return {
+        "requests": sum(part["requests"] for part in parts),
+        "usage": usage.report(used, account=id_),
+        "findings": _findings([part["observations"] for part in parts if part["observations"]], usage),
+        "faults": _faults([fault for part in parts for fault in part["faults"]]),
+    }
+
+
+def _findings(observations: list[Tree], usage: ClusterUsage) -> list[Tree]:
+    if not observations:
+        return []
+    from trinamo.advice.adviser import conclude
+
+    findings: list[Tree] = conclude(observations, usage.prices)["findings"]
+    return findings
+
+
+def _faults(faults: list[Tree]) -> list[Tree]:
+    """Each process has every fault, with its own counts."""
+    counts: Counter[tuple[str, str]] = Counter()
+    for fault in faults:
+        counts.update({(fault["id"], name): fault[name] for name in ("matched", "fired")})
+    return [
+        fault | {name: counts[key, name] for name in ("matched", "fired")}
+        for key, fault in {each["id"]: each for each in faults}.items()
+    ]

@@ -1,0 +1,150 @@
+"""A reset of a sandbox that undoes the writes of a test, and the cases in which it must replace the tables."""
+
+import gc
+
+import pytest
+import trio
+
+from dynamodb.support.backing_up import ALL, database, defined, keys
+from server.test_sandboxes import INITIAL, NAMESPACES, Client, code_of
+from trinamo.raft import Entry
+from trinamo.server.init.source import Source
+from trinamo.server.init.tables import InitialTable
+from trinamo.server.sandboxes import reverts
+
+POSTS = {
+    "TableName": "posts",
+    "KeySchema": keys("pk", "sk"),
+    "AttributeDefinitions": defined("pk", "sk", "g"),
+    "GlobalSecondaryIndexes": [{"IndexName": "global", "KeySchema": keys("g"), "Projection": ALL}],
+    "LocalSecondaryIndexes": [{"IndexName": "local", "KeySchema": keys("pk", "g"), "Projection": ALL}],
+    "BillingMode": "PAY_PER_REQUEST",
+}
+TABLE = {"TableName": "posts"}
+
+
+def key(sk):
+    return {"pk": {"S": "p"}, "sk": {"S": sk}}
+
+
+def post(sk, g="g"):
+    return key(sk) | {"g": {"S": g}}
+
+
+async def sandbox_of(db, *initial, **body):
+    posts = InitialTable(Source("posts.json"), "posts", None, POSTS, (), [post(each) for each in initial])
+    db.cluster.sandboxes.initial_tables = [posts, *INITIAL]
+    return await Client(db.cluster).sandbox(**body)
+
+
+async def posts_of(box):
+    """Return the items, which the table and its indexes must agree on."""
+    found = [
+        sorted(each["sk"]["S"] + each["g"]["S"] for each in (await box.Scan(**TABLE, **index))["Items"])
+        for index in ({}, {"IndexName": "global"}, {"IndexName": "local"})
+    ]
+    assert found[0] == found[1] == found[2]
+    return found[0]
+
+
+async def id_of(box):
+    return (await box.DescribeTable(**TABLE))["Table"]["TableId"]
+
+
+@pytest.mark.parametrize("settings", NAMESPACES[:2], ids=str)
+async def test_a_reset_undoes_writes_of_every_kind_and_keeps_the_table(autojump_clock, settings):
+    async with database(**settings) as db:
+        box = await sandbox_of(db, "a", "b", "c")
+        before = (await box.DescribeTable(**TABLE))["Table"]
+        values = {"ExpressionAttributeValues": {":g": {"S": "x"}}}
+        await box.UpdateItem(**TABLE, Key=key("a"), UpdateExpression="SET g = :g", **values)
+        await box.DeleteItem(TableName=before["TableArn"], Key=key("b"))
+        await box.do("checkpoint")
+        await box.do("checkpoint")
+        for operation, request in {
+            "ExecuteStatement": {"Statement": "INSERT INTO posts VALUE {'pk': 'p', 'sk': 'd', 'g': 'g'}"},
+            "BatchWriteItem": {"RequestItems": {"posts": [{"DeleteRequest": {"Key": key("c")}}]}},
+            "TransactWriteItems": {"TransactItems": [{"Put": TABLE | {"Item": post("a")}}]},
+        }.items():
+            await getattr(box, operation)(**request)
+            await box.do("reset")
+            assert await posts_of(box) == ["ax", "cg"]
+        await box.do("reset", checkpoint=0)
+        await box.control("POST", "faults", verb="index_lag", sandbox=box.id, lag_ms=60_000)
+        assert await posts_of(box) == ["ag", "bg", "cg"]
+        assert (await box.DescribeTable(**TABLE))["Table"] == before
+        assert (await box.delete())["usage"]["totals"]["write_units"] == 0
+
+
+async def test_a_later_test_can_use_the_same_idempotency_token(autojump_clock):
+    def transact(sk, token="mine"):
+        return box.TransactWriteItems(
+            TransactItems=[{"Put": TABLE | {"Item": post(sk)}}], ClientRequestToken=token
+        )
+
+    async with database() as db:
+        box = await sandbox_of(db)
+        for sk in "aab":
+            await transact(sk)
+            assert await posts_of(box) == [f"{sk}g"]
+            assert await code_of(transact("z")) == "IdempotentParameterMismatchException"
+            assert await code_of(transact("z", "x" * 37)) == "ValidationException"
+            await box.do("reset")
+
+
+async def changes_settings(box, _):
+    await box.UpdateTimeToLive(**TABLE, TimeToLiveSpecification={"Enabled": True, "AttributeName": "t"})
+
+
+async def writes_to_a_stream(box, _):
+    await box.put("streamed")
+
+
+async def loses_a_response(box, _):
+    await box.control("POST", "faults", verb="fail_after", sandbox=box.id, count=1)
+    assert await code_of(box.PutItem(**TABLE, Item=post("y"))) == "InternalServerError"
+
+
+async def reads_stale_items(box, _):
+    await box.control("POST", "faults", verb="stale_reads", sandbox=box.id, lag_ms=60_000)
+
+
+async def writes_much(box, monkeypatch):
+    monkeypatch.setattr(reverts, "WRITES_MAX", 1)
+    await box.DeleteItem(**TABLE, Key=key("a"))
+
+
+@pytest.mark.parametrize(
+    "test", [changes_settings, writes_to_a_stream, loses_a_response, reads_stale_items, writes_much]
+)
+async def test_a_reset_replaces_the_tables_if_more_than_their_items_could_remain(
+    autojump_clock, monkeypatch, test
+):
+    async with database(nodes=1) as db:
+        box = await sandbox_of(db, "a")
+        before = await id_of(box)
+        await test(box, monkeypatch)
+        await box.PutItem(**TABLE, Item=post("z"))
+        await box.do("reset")
+        assert await posts_of(box) == ["ag"]
+        assert (after := await id_of(box)) != before
+        await box.PutItem(**TABLE, Item=post("z"))
+        await box.do("reset")
+        assert (await posts_of(box), await id_of(box)) == (["ag"], after)
+
+
+async def test_the_objects_of_the_server_do_not_grow_with_the_number_of_tests(autojump_clock):
+    async def objects_after(count):
+        for number in range(count):
+            box = await sandbox_of(db)
+            await box.PutItem(**TABLE, Item=post(str(number)))
+            await box.do("reset")
+            await box.delete()
+        await trio.sleep(5)
+        gc.collect()
+        return sum(type(each) is not Entry for each in gc.get_objects())  # logs are cut at a higher bound
+
+    async with database(nodes=1) as db:
+        await Client(db.cluster).control("POST", "advice")
+        early = await objects_after(3)
+        assert await objects_after(12) - early < 12 * 5
