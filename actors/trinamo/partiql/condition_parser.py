@@ -44,6 +44,7 @@ from trinamo.expressions.syntax import (
 )
 from trinamo.expressions.token_reader import END, WORD, Token, TokenReader
 from trinamo.model.requests.errors import ApiError, validation
+from trinamo.model.requests.limits import NESTING_LEVELS_MAX
 from trinamo.model.values.numbers import NumberError, canonical
 from trinamo.partiql import errors
 from trinamo.partiql.limits import INDEX_DIGITS_MAX, NESTING_MAX
@@ -260,8 +261,12 @@ class ConditionParser(TokenReader):
         try:
             return Scalar("N", canonical(text))
         except NumberError as error:
-            self.refuse(validation(f"{error} under root{''.join(self.place[self.place_start :])}"))
+            self.refuse_here(str(error))
             return Scalar("N", "0")
+
+    def refuse_here(self, text: str) -> None:
+        """Keep an error that names the place of the present literal."""
+        self.refuse(validation(f"{text} under root{''.join(self.place[self.place_start :])}"))
 
     def collection(self, opening: str) -> ValueLiteral:
         self.descend()
@@ -279,7 +284,7 @@ class ConditionParser(TokenReader):
 
     def elements(self, end: str) -> tuple[ValueLiteral, ...]:
         positions = itertools.count()
-        return self.series_until(end, lambda: self.literal_at(f"[{next(positions)}]"))
+        return self.series_until(end, lambda: self.literal_at(f"[{next(positions)}]", in_set=end == ">>"))
 
     def entry(self) -> tuple[str, ValueLiteral]:
         token = self.token
@@ -292,9 +297,11 @@ class ConditionParser(TokenReader):
             self.refuse(errors.empty_component())
         return name, self.literal_at(f".{name}")
 
-    def literal_at(self, step: str) -> ValueLiteral:
-        """Parse a literal within another one; `step` leads to it."""
+    def literal_at(self, step: str, *, in_set: bool = False) -> ValueLiteral:
+        """Parse a literal within another one; `step` leads to it. The members of a set are not a further level."""
         self.place.append(step)
+        if len(self.place) - self.place_start == NESTING_LEVELS_MAX and not in_set:
+            self.refuse_here("Nesting Levels have exceeded supported limits")
         found = self.literal()
         self.place.pop()
         return found

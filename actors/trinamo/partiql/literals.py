@@ -1,6 +1,6 @@
 """Converts literals into attribute values, and inserts the parameters of a request.
 
-The values may still break the rules of attribute values, such as the limit on nesting: `read_attributes` checks them.
+The values may still break the rules of attribute values, as a parameter that is nested too deep does: `read_attributes` checks them.
 """
 
 from collections.abc import Sequence

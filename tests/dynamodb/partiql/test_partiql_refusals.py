@@ -184,9 +184,8 @@ def _refusals(*rows: tuple[str, str, str]) -> list[Any]:
         ),
         (
             f"INSERT INTO TABLE VALUE {{'pk': 'a', 'sk': 1, 'x': {'[' * 33}{']' * 33}}}",
-            ("Nesting Levels have exceeded supported limits:"
-            " Attributes in the item have nested levels beyond supported limit"),
-            "partiql.70",
+            f"Nesting Levels have exceeded supported limits under root{'[0]' * 32}",
+            "partiql.145",
         ),
         (
             "SELECT * FROM TABLE WHERE pk = 1",
@@ -374,3 +373,17 @@ def test_violated_constraints_are_reported(
 def test_a_statement_of_maximum_length_is_accepted(client: Any, standing: str) -> None:
     text = f"SELECT * FROM \"{standing}\" WHERE pk = 'a'"
     assert client.execute_statement(Statement=text + " " * (8192 - len(text)))["Items"] == []
+
+
+@fact("partiql.145")
+def test_a_literal_may_have_32_levels_and_a_set_is_one(client: Any, table: str) -> None:
+    def statements(maps: int) -> list[dict[str, str]]:
+        value = "{'n': " * maps + "<<1>>" + "}" * maps
+        insert = f"""INSERT INTO "{table}" VALUE {{'pk': 'a', 'sk': 1, 'x': {value}}}"""
+        update = f"""UPDATE "{table}" SET y = {value} WHERE pk = 'a' AND sk = 1"""
+        return [{"Statement": insert}, {"Statement": update}]
+
+    for deepest, too_deep in zip(statements(31), statements(32), strict=True):
+        client.execute_statement(**deepest)
+        text = f"Nesting Levels have exceeded supported limits under root{'.n' * 32}"
+        assert code_and_text(refusal(client, "ExecuteStatement", too_deep)) == (VE, text)
