@@ -332,3 +332,35 @@ async def test_a_page_has_at_most_ten_policies(table, autojump_clock):
     rest = await table.scaling("DescribeScalingPolicies", request | {"NextToken": first["NextToken"]})
     assert [len(page["ScalingPolicies"]) for page in (first, rest)] == [10, 3]
     assert len((await table.scaling("DescribeScalableTargets", request))["ScalableTargets"]) == 13
+
+
+@fact("scaling.35")
+async def test_scheduled_actions_run_in_the_order_of_their_times_and_stay_listed(table, autojump_clock):
+    await table.scaling("DeleteScalingPolicy", named(TABLE) | {"PolicyName": "tracking"})
+    for name, schedule, minimum in (("late", "cron(0 9 * * ? *)", 11), ("soon", "cron(0 4 * * ? *)", 7)):
+        action = {
+            "ScheduledActionName": name,
+            "Schedule": schedule,
+            "ScalableTargetAction": {"MinCapacity": minimum},
+        }
+        await table.scaling("PutScheduledAction", named(TABLE) | action)
+    await table.advance("10h")
+    found = (await table.scaling("DescribeScalingActivities", named(TABLE)))["ScalingActivities"]
+    changes = [each["Description"] for each in reversed(found) if "units" in each["Description"]]
+    assert changes == [f"Setting write capacity units to {units}." for units in (7, 11)]
+    assert len((await table.scaling("DescribeScheduledActions", named(TABLE)))["ScheduledActions"]) == 2
+
+
+@fact("scaling.36")
+async def test_an_activity_is_in_progress_until_the_table_has_its_capacity(autojump_clock):
+    async with cluster(mode="realistic") as running:
+        table, seen = Scaled(running), {}
+        await running.request("CreateTable", creation(TABLE))
+        await trio.sleep(10)
+        await table.scaling("RegisterScalableTarget", named(TABLE) | {"MinCapacity": 8, "MaxCapacity": 9})
+        with trio.fail_after(60):
+            while "Successful" not in seen:
+                found = (await table.scaling("DescribeScalingActivities", named(TABLE)))["ScalingActivities"]
+                seen |= {each["StatusCode"]: "EndTime" in each for each in found}
+                await trio.sleep(0.05)
+        assert (seen, await table.units()) == ({"InProgress": False, "Successful": True}, 8)
