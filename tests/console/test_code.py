@@ -98,3 +98,33 @@ def test_an_operation_of_streams_goes_to_their_service(browser: Browser, server:
     assert ast.literal_eval(calls(written["boto3"])["boto3.client"].args[0]) == "dynamodbstreams"
     assert "aws dynamodbstreams list-streams" in written["AWS CLI"]
     assert '"@aws-sdk/client-dynamodb-streams"' in written["JavaScript"]
+
+
+def test_javascript_gives_native_values_to_the_document_client(browser: Browser, server: Server) -> None:
+    def sent(parameters: Any, operation: str = "PutItem") -> tuple[str, Any]:
+        result = run_javascript(codes(browser, server, parameters, operation)["JavaScript"])
+        return result["command"], result["input"]
+
+    long = "0.12345678901234567890123"
+    item = {
+        "B": {"S": "not binary"},
+        "Key": {"M": {"n": {"N": "1.5"}, "list": {"L": [{"NULL": True}, {"BOOL": False}, {"B": "AQ=="}]}}},
+        "large": {"N": "9007199254740992"},
+        "tags": {"SS": ["a"]},
+        "numbers": {"NS": ["1", long]},
+    }
+    native = {
+        "B": "not binary",
+        "Key": {"n": 1.5, "list": [None, False, "AQ=="]},
+        "large": {"digits": "9007199254740992"},
+        "tags": {"set": ["a"]},
+        "numbers": {"set": [{"digits": "1"}, {"digits": long}]},
+    }
+    assert sent({"Item": item}) == ("PutCommand", {"Item": native})
+    batch = {"RequestItems": {"Item": {"Keys": [{"id": {"N": "7"}}]}}}
+    assert sent(batch, "BatchGetItem") == (
+        "BatchGetCommand",
+        {"RequestItems": {"Item": {"Keys": [{"id": 7}]}}},
+    )
+    for unsuitable in {"Item": {"constructor": {"S": "a"}}}, {"Item": {"id": {"SS": []}}}:
+        assert sent(unsuitable) == ("PutItemCommand", unsuitable)

@@ -1,11 +1,12 @@
-// A request as code: for boto3, the AWS SDK for JavaScript, the AWS command line, and trinamo.client. All take the parameters of
-// the API.
+// A request as code: for boto3, the AWS SDK for JavaScript, the AWS command line, and trinamo.client. JavaScript uses the
+// DocumentClient where that can send the request.
 //
 // Any program may have sent the request, and the Region and account come from signatures. So every name and value is quoted.
 
 import { h } from "./dom.js";
 import { session } from "./api.js";
 import { notice, open } from "./dialogs.js";
+import { Call, toDocument } from "./documents.js";
 
 const snake = (name) => name.replace(/([a-z])([A-Z])/g, "$1_$2").toLowerCase();
 const kebab = (name) => snake(name).replaceAll("_", "-");
@@ -20,18 +21,21 @@ const json = (value) =>
 // How a language writes a literal. `bytes` takes base64; without it, binary values stay in base64.
 const PYTHON = { step: "    ", words: { null: "None", true: "True", false: "False" }, name: json };
 const BOTO3 = { ...PYTHON, bytes: (text) => `base64.b64decode(${json(text)})` };
-const JAVASCRIPT = {
+const DOCUMENT = {
   step: "  ",
+  padding: " ",
   words: {},
   // Without brackets, this name would set the prototype of the object.
   name: (name) => (name === "__proto__" ? '["__proto__"]' : /^[A-Za-z]\w*$/.test(name) ? name : json(name)),
-  bytes: (text) => `Buffer.from(${json(text)}, "base64")`,
 };
+const JAVASCRIPT = { ...DOCUMENT, bytes: (text) => `Buffer.from(${json(text)}, "base64")` };
 
 // A literal, on a line that has `before` characters already. `type` is the name of the member that has the value.
 function literal(language, value, indent = "", before = 0, type = "") {
   if (typeof value === "string") return language.bytes && type === "B" ? language.bytes(value) : json(value);
   if (value === null || typeof value !== "object") return language.words[value] ?? json(value);
+  if (value instanceof Call)
+    return `${value.name}(${value.values.map((each) => literal(language, each, indent)).join(", ")})`;
   const deeper = indent + language.step;
   const isList = Array.isArray(value);
   const entries = isList
@@ -40,7 +44,8 @@ function literal(language, value, indent = "", before = 0, type = "") {
         ([name, each]) => `${language.name(name)}: ${literal(language, each, deeper, 0, name)}`,
       );
   const [begin, end] = isList ? "[]" : "{}";
-  const line = begin + entries.join(", ") + end;
+  const padding = (!isList && entries.length && language.padding) || "";
+  const line = begin + padding + entries.join(", ") + padding + end;
   if (line.length + indent.length + before < 80 && !line.includes("\n")) return line;
   return `${begin}\n${entries.map((each) => `${deeper}${each},\n`).join("")}${indent}${end}`;
 }
@@ -65,23 +70,39 @@ dynamodb = boto3.client(
     endpoint_url=${json(location.origin)},
     region_name=${json(session.region)},
 ${keys})
-answer = dynamodb.${snake(operation)}(
+response = dynamodb.${snake(operation)}(
 ${members})
-print(answer)
+print(response)
 `;
 }
 
 function javaScript(operation, parameters) {
   const [name, library] = isOfStreams(operation) ? ["DynamoDBStreams", "dynamodb-streams"] : ["DynamoDB", "dynamodb"];
   const keys = session.secret ? "" : `  credentials: { accessKeyId: ${json(key())}, secretAccessKey: "any" },\n`;
-  return `import { ${name}Client, ${operation}Command } from "@aws-sdk/client-${library}";
-
-const client = new ${name}Client({
+  const client = `const client = new ${name}Client({
   endpoint: ${json(location.origin)},
   region: ${json(session.region)},
-${keys}});
+${keys}});`;
+  const native = toDocument(operation, parameters);
+  if (!native) {
+    return `import { ${name}Client, ${operation}Command } from "@aws-sdk/client-${library}";
+
+${client}
 const command = new ${operation}Command(${literal(JAVASCRIPT, parameters, "", 40)});
 console.dir(await client.send(command), { depth: null });
+`;
+  }
+  const { command, input, hasExactNumbers } = native;
+  const imported = ["DynamoDBDocumentClient", `${command}Command`, ...(hasExactNumbers ? ["NumberValue"] : [])];
+  const options = hasExactNumbers ? ", { unmarshallOptions: { wrapNumbers: true } }" : "";
+  return `import { DynamoDBClient } from "@aws-sdk/client-dynamodb";
+import { ${imported.join(", ")} } from "@aws-sdk/lib-dynamodb";
+
+${client}
+const docClient = DynamoDBDocumentClient.from(client${options});
+
+const command = new ${command}Command(${literal(DOCUMENT, input, "", 40)});
+console.dir(await docClient.send(command), { depth: null });
 `;
 }
 
@@ -123,8 +144,8 @@ from trinamo.client import ${account ? "Credentials, " : ""}connect
 
 async def main():
     async with connect(${json(location.origin)}, region=${json(session.region)}${keys}) as db:
-        answer = await db.call(${json(operation)}, ${literal(PYTHON, parameters, "        ")})
-        print(answer)
+        response = await db.call(${json(operation)}, ${literal(PYTHON, parameters, "        ")})
+        print(response)
 
 
 asyncio.run(main())
@@ -157,7 +178,7 @@ export function showCode(operation, parameters) {
       notice("Copied.");
     } catch {
       getSelection().selectAllChildren(code); // only pages of this machine or with HTTPS may write to the clipboard
-      notice("Selected: copy it with Ctrl+C.");
+      notice("The code is selected. Press Ctrl+C to copy it.");
     }
   };
   open(`${operation} as code`, () =>
