@@ -21,6 +21,11 @@ FLAGS: Final = (
     "--disable-dev-shm-usage",
     "--disable-gpu",
     "--hide-scrollbars",
+    "--disable-quic",
+    "--no-first-run",
+    "--disable-background-networking",
+    "--disable-component-update",
+    "--disable-sync",
 )
 _ENTER: Final = "\ue007"
 
@@ -47,6 +52,19 @@ class Browser:
 
     def resize(self, width: int, height: int) -> None:
         self._command("POST", "window/rect", {"width": width, "height": height})
+
+    @contextmanager
+    def narrowed(self, width: int, height: int) -> Iterator[None]:
+        """Give pages the size of a phone, which is less than the smallest window."""
+        size = {"width": width, "height": height, "deviceScaleFactor": 1, "mobile": False}
+        self._devtools("Emulation.setDeviceMetricsOverride", size)
+        try:
+            yield
+        finally:
+            self._devtools("Emulation.clearDeviceMetricsOverride", {})
+
+    def reload(self) -> None:
+        self._command("POST", "refresh", {})
 
     def script(self, text: str, *arguments: Any) -> Any:
         """Return what a function with this body returns in the page."""
@@ -92,6 +110,9 @@ class Browser:
         """Return the errors that the browser has reported, such as exceptions and blocked content."""
         entries = self._command("POST", "se/log", {"type": "browser"})
         return [each["message"] for each in entries if each["level"] == "SEVERE"]
+
+    def _devtools(self, command: str, parameters: dict[str, Any]) -> None:
+        self._command("POST", "goog/cdp/execute", {"cmd": command, "params": parameters})
 
     def _find(self, selector: str, name: str) -> str:
         element: dict[str, str] = self.wait_until(_FIND, selector, name)

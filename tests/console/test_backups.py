@@ -23,7 +23,7 @@ def test_an_item_and_a_table_are_restored_from_the_slider(browser, server):
     put(browser, "notes", "it's (1)", note={"S": "first"})
     browser.open(f"{server.url}/#/tables/notes/history")
     browser.click("Turn on")
-    browser.wait_for("The table is now as it was then.")
+    browser.wait_for("No item has changed since this time.")
     for text in (MARKUP, "third"):
         server.change("clock", advance="1h")
         put(browser, "notes", "it's (1)", note={"S": text})
@@ -83,7 +83,7 @@ def test_the_history_and_the_backups_are_read_with_a_signature(browser, tmp_path
     (tmp_path / "keys").write_text("[default]\naws_access_key_id = ada\naws_secret_access_key = secret\n")
     with serving("--auth", str(tmp_path / "keys"), "--nodes", "1") as server:
         browser.open(server.url)
-        browser.write("Access key id", "ada")
+        browser.write("Access key ID", "ada")
         browser.write("Secret access key", "secret")
         browser.click("Use")
         browser.wait_for("No tables yet")

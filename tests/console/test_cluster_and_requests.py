@@ -30,7 +30,7 @@ def test_nodes_are_isolated_and_restarted_and_partitions_split(browser: Browser,
     browser.click("Restart")
     browser.wait_for("3 of 3 nodes")
     browser.click("Isolate")
-    browser.wait_for("cut off from the others")
+    browser.wait_for("isolated")
     browser.click("Reconnect")
     browser.wait_until("return !document.body.innerText.includes('cut off')")
     assert browser.script("return document.querySelectorAll('.replica').length") == 3
@@ -73,7 +73,7 @@ def test_the_form_of_a_fault_has_the_fields_of_its_kind(browser: Browser, server
     browser.click("Cluster")
     browser.click("Other fault…")
     browser.write("Operation", "PutItem")
-    browser.choose("What", "Let global indexes lag")
+    browser.choose("Fault", "Let global indexes lag")
     assert browser.script("return document.querySelector('dialog input').value") == ""
     browser.write("Milliseconds", "70")
     browser.click("Start")

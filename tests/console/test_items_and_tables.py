@@ -88,7 +88,7 @@ def test_the_next_pages_are_read_at_the_end_of_the_grid(browser: Browser, server
         PAGE + 5,
     )
     show(browser, server)
-    browser.wait_for(f"{PAGE:,} items, and more")
+    browser.wait_for(f"{PAGE:,} items so far")
     browser.script("document.querySelector('.grid').scrollTop = 1e6")
     browser.wait_for(f"{PAGE + 5:,} items")
 
@@ -160,7 +160,7 @@ def test_a_table_is_made_with_a_local_index_that_has_some_attributes(
     browser.click("Add index")
     browser.write("Index name", "by-user")
     browser.write("Index: Partition key", "unused")
-    browser.choose("Index kind", "local: with the partition key of the table")
+    browser.choose("Index kind", "local (LSI), with the table's partition key")
     browser.write("Index: Sort key", "user")
     browser.choose("Index projection", "keys and…")
     browser.write("Included attributes", "country, device")

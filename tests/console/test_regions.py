@@ -3,6 +3,7 @@
 import boto3
 import pytest
 
+from console.calls import make_table
 from templates.declaring import KEYED
 
 pytestmark = pytest.mark.slow
@@ -36,3 +37,19 @@ def test_regions_are_cut_and_healed_with_a_click_and_lost_writes_are_shown(brows
     browser.wait_for(f"table books, to {EU}, lag_ms 2000")
     browser.wait_for("delayed")
     assert browser.errors() == []
+
+
+def test_the_settings_of_a_table_show_and_change_its_replicas(browser, server):
+    browser.open(server.url)
+    make_table(browser, "travelers")
+    browser.open(f"{server.url}/#/tables/travelers/details")
+    browser.click("Add replica")
+    browser.write("Region", "sa-east-1")
+    browser.click("Add replica")
+    browser.wait_for("sa-east-1\tReplica\tACTIVE")
+    browser.click("sa-east-1")
+    browser.wait_for("sa-east-1\tThis table")
+    browser.click("us-east-1")
+    browser.click("Delete the replica in sa-east-1")
+    browser.click("Delete replica")
+    browser.wait_for("A replica in another Region makes this a global table")

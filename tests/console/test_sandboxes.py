@@ -29,7 +29,7 @@ def test_the_console_shows_the_items_and_findings_of_a_sandbox(browser, tmp_path
         box = control("POST", "sandboxes", name=NAME)
         browser.open(f"{server.url}/#/advice")
         if auth:
-            browser.write("Access key id", "admin")
+            browser.write("Access key ID", "admin")
             browser.write("Secret access key", "secret")
             browser.click("Use")
         browser.wait_until(

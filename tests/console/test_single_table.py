@@ -112,7 +112,7 @@ def test_a_filter_takes_a_path(browser: Browser, server: Server, path: str, text
     browser.write("attribute", path)
     browser.write("value", text)
     browser.click("Find")
-    browser.wait_for("2 read")
+    browser.wait_for("2 scanned")
     (row,) = browser.script(ROWS)
     assert found in row
 

@@ -39,7 +39,7 @@ async function send(method, url, headers, body, signal) {
     response = await fetch(url, { method, headers, body, signal });
   } catch (error) {
     if (error.name === "AbortError") throw error;
-    throw new Refused(0, "", "The server does not answer. Is trinamo dev running?");
+    throw new Refused(0, "", "The server is not responding. Is trinamo dev running?");
   }
   const received = await response.text();
   try {
@@ -102,7 +102,7 @@ export async function writeAll(table, requests) {
     left = [...left.slice(BATCH), ...unprocessed];
     tries = unprocessed.length === batch.length ? tries + 1 : 0;
   }
-  if (left.length) throw new Error(`The table takes no more writes. Requests left: ${left.length}`);
+  if (left.length) throw new Error(`The table is not accepting writes. Unprocessed requests: ${left.length}`);
 }
 
 // control("GET", "cluster"), control("POST", "faults", { verb: "crash", node: "n1" })
@@ -117,6 +117,7 @@ export async function control(method, name, parameters, query = "") {
   }
   const [response, answer] = await send(method, `/_trinamo/${name}${query ? `?${query}` : ""}`, headers, body);
   if (!response.ok && name !== "health") throw new Refused(response.status, "", answer.error, answer);
+  if (method !== "GET") dispatchEvent(new Event("controlled"));
   return answer;
 }
 

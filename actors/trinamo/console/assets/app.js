@@ -2,10 +2,12 @@
 
 import { h, poll, render } from "./dom.js";
 import { advicePage } from "./advice.js";
+import { NO_ALERTS, alertRow, readAlerts } from "./alerts.js";
 import { control, remember, session } from "./api.js";
 import { backupsPage } from "./backups.js";
 import { clusterPage } from "./cluster.js";
 import { boundInput, field, form, notice, open, select } from "./dialogs.js";
+import { readLocation, writeParameters } from "./location.js";
 import { differencesPage, remoteLine } from "./remote.js";
 import { regionsPage } from "./regions.js";
 import { requestsPage } from "./requests.js";
@@ -15,6 +17,7 @@ import { usagePage } from "./usage.js";
 
 const REFRESH = 2000;
 const DEFAULT_ACCOUNT = "000000000000"; // of requests that name none
+const ACCOUNT = /^\d{12}$/;
 const SANDBOX_PREFIX = "000735"; // of their accounts
 const PAGES = {
   tables: ["Tables", tablesPage],
@@ -33,6 +36,7 @@ const main = document.getElementById("main");
 let page = "tables";
 let cluster = null; // until it is known
 let sandboxes = new Map(); // by id
+let alerts = NO_ALERTS;
 let problem = "";
 
 function drawTop() {
@@ -57,6 +61,7 @@ function drawTop() {
       h("span.wide", "Access keys"),
       h("span.narrow", "Keys"),
     ),
+    !problem && alertRow(alerts),
   );
 }
 
@@ -65,7 +70,7 @@ function nodeCount() {
   const state = alive < cluster.nodes.length ? "failing" : "";
   return h(
     "a.nodes",
-    { href: "#/cluster", class: state, title: "Nodes that are alive" },
+    { href: "#/cluster", class: state, title: "Running nodes" },
     `${alive} of ${cluster.nodes.length}`,
     h("span.wide", " nodes"),
   );
@@ -100,11 +105,12 @@ function namespaceChoice() {
   return select({ key: options.join(), "aria-label": "Region", title, value: present(), onchange }, options);
 }
 
-function chooseNamespace(name) {
+// The `link` is shown afterward. By default that is the present page without its table, which may not exist there.
+function chooseNamespace(name, link = `#/${page}`) {
   const [account, region] = name.split(" ");
   remember({ region, isChosen: true, sandbox: sandboxes.get(account) ?? null });
   if (!session.secret) remember({ account: account === DEFAULT_ACCOUNT ? "" : account });
-  location.hash = `#/${page}`;
+  history.replaceState(null, "", link);
   show();
 }
 
@@ -113,7 +119,17 @@ function chooseFirstNamespace() {
   const counts = countTables();
   const [most] = [...counts].filter(([name]) => !name.startsWith(SANDBOX_PREFIX)).sort(([, a], [, b]) => b - a);
   // The Regions of a global table have as many, and then the present one stays.
-  if (most && most[1] > (counts.get(present()) ?? 0) && !session.isChosen) chooseNamespace(most[0]);
+  if (most && most[1] > (counts.get(present()) ?? 0) && !session.isChosen) chooseNamespace(most[0], location.href);
+}
+
+// A link may name the account and Region of its table. With access keys, the keys decide the account.
+function followNamespace(parameters) {
+  const [region, account] = [parameters.get("region") ?? "", parameters.get("account") ?? ""];
+  if (!/^[a-z0-9-]{1,32}$/.test(region)) return;
+  remember({ region, isChosen: true });
+  if (session.secret || session.sandbox) return;
+  if (ACCOUNT.test(account)) remember({ account });
+  else if (ACCOUNT.test(session.account)) remember({ account: "" });
 }
 
 async function readSandboxes() {
@@ -132,24 +148,25 @@ async function readSandboxes() {
 function enterKeys() {
   const keys = { ...session };
   const explanation =
-    "Only needed if the server was started with --auth or --control-token. They stay in this tab and are sent to this server only.";
+    "You need keys only if the server was started with --auth or --control-token. The keys stay in this tab and are sent only to this server.";
   const warning =
-    "Browsers sign requests only on pages of this machine (http://localhost) or with HTTPS. With --auth, open the console there.";
+    "Browsers can sign requests only at http://localhost or over HTTPS. With --auth, open the console at such a URL.";
   const fields = [
     h("p", explanation),
     !window.isSecureContext && h("p.problem", warning),
-    field("Access key id", boundInput(keys, "account")),
+    field("Access key ID", boundInput(keys, "account")),
     field("Secret access key", boundInput(keys, "secret", { type: "password" })),
-    field("Session token", boundInput(keys, "token", { type: "password" }), "for temporary keys"),
+    field("Session token", boundInput(keys, "token", { type: "password" }), "Only for temporary credentials."),
     field("Region", boundInput(keys, "region", { required: true })),
     field(
       "Control token",
       boundInput(keys, "controlToken", { type: "password" }),
-      "to inject faults if other machines can reach the server",
+      "Needed to inject faults if other machines can reach the server.",
     ),
   ];
   const use = () => {
     remember({ ...keys, sandbox: null });
+    writeParameters([...readLocation().parameters].filter(([name]) => !["region", "account"].includes(name)));
     refresh();
     show();
   };
@@ -159,12 +176,13 @@ function enterKeys() {
 // -- the pages
 
 function show() {
-  const [name, ...path] = location.hash.replace(/^#\//, "").split("/").map(decodeURIComponent);
-  page = name in ALL_PAGES ? name : "tables";
+  const { path: [name, ...path], parameters } = readLocation();
+  followNamespace(parameters);
+  page = Object.hasOwn(ALL_PAGES, name) ? name : "tables";
   const [title, makePage] = ALL_PAGES[page];
   document.title = [path[0], title, "Trinamo"].filter(Boolean).join(" – ");
   drawTop();
-  main.replaceChildren(makePage(path));
+  main.replaceChildren(makePage(path, parameters));
 }
 
 // The bodies of requests are kept only while the log is read. Reading it on every page, without the requests, lets people open
@@ -187,14 +205,17 @@ const refresh = poll(
     problem = "";
     if (isFirst) chooseFirstNamespace();
     drawTop();
+    alerts = await readAlerts(cluster, alerts);
+    drawTop();
   },
   (error) => {
     const isRefused = error.status === 401;
     if (isRefused && !problem && !cluster) enterKeys();
-    problem = isRefused ? "Not signed in" : "The server does not answer";
+    problem = isRefused ? "Not signed in" : "The server is not responding";
     drawTop();
   },
 );
 
 addEventListener("hashchange", show);
+addEventListener("controlled", () => refresh()); // so that the header shows a new fault at once
 show();

@@ -1,10 +1,11 @@
 // The page Backups: the backups of an account and Region, the copies in progress, and the space that histories take.
 
-import { count, h, poll, render, size, table } from "./dom.js";
+import { count, h, poll, render, size } from "./dom.js";
 import { call, control, session } from "./api.js";
 import { linkTo } from "./details.js";
 import { jobList } from "./jobs.js";
 import { boundInput, confirm, field, form, notice, open, select } from "./dialogs.js";
+import { sortableTable } from "./sorting.js";
 
 const REFRESH = 1000;
 const NAME = { required: true, pattern: "[a-zA-Z0-9_.\\-]{3,255}", title: "3 to 255 letters, digits, _ . and -" };
@@ -26,7 +27,7 @@ export function askForRestore(source, text, operation, request) {
     location.hash = linkTo(target.name);
   };
   const fields = [
-    h("p", `${text} It has the same indexes, but no stream, time to live or recovery.`),
+    h("p", `${text} Indexes are restored too. The stream, TTL and PITR settings are not.`),
     field("New table", boundInput(target, "name", { ...NAME, autofocus: true })),
   ];
   open("Restore as new table", (close) => form(fields, "Restore", restore, close));
@@ -82,8 +83,8 @@ class BackupsPage {
       this.element,
       h("div.row-line", h("h1", "Backups"), h("button.primary", create, "New backup")),
       rows.length
-        ? table("table", titles, rows)
-        : h("p.faint", "None yet. A backup has a table as it was at one moment, and outlives it."),
+        ? sortableTable("table", titles, rows)
+        : h("p.faint", "None yet. A backup is a copy of a table at one moment. It is kept even if the table is deleted."),
       this.#histories(),
       (this.jobs ??= jobList(timeText)),
     );
@@ -115,7 +116,7 @@ class BackupsPage {
       h("td.name", backup.table),
       h("td", timeText(backup.created_at)),
       h("td.number", isComplete && backup.items.toLocaleString("en")),
-      h("td.number", isComplete && size(backup.bytes)),
+      h("td.number", { "data-sort": backup.bytes }, isComplete && size(backup.bytes)),
       h("td", h("div.row-line", copy ? [h("span.tag", isComplete ? "restoring" : "creating"), progress(copy)] : buttons)),
     );
   }
@@ -126,14 +127,14 @@ class BackupsPage {
         "tr",
         { key: name },
         h("td.name", h("a", { href: linkTo(name, "history") }, name)),
-        h("td.number", bytes ? size(bytes) : "none"),
+        h("td.number", { "data-sort": bytes }, bytes ? size(bytes) : "none"),
       ),
     );
     const [fullest] = this.nodes.filter((node) => node.alive).sort((a, b) => b.history_bytes - a.history_bytes);
     return [
-      h("h3", "Point-in-time recovery"),
-      h("p.faint", "With recovery, a table keeps the earlier versions of its items, and can be seen and restored as it was."),
-      rows.length > 0 && table("table", ["Table", ["History", "number"]], rows),
+      h("h3", "Point-in-time recovery (PITR)"),
+      h("p.faint", "With PITR, a table keeps earlier versions of its items, so you can view or restore it as of a past time."),
+      rows.length > 0 && sortableTable("table", ["Table", ["History", "number"]], rows),
       fullest &&
         h(
           "p.progress",

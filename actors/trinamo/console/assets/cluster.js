@@ -1,17 +1,19 @@
 // The page Cluster: nodes, partitions and their replicas, faults, and the clock.
 
-import { count, h, poll, render, table } from "./dom.js";
+import { count, h, poll, render } from "./dom.js";
+import { duration } from "./alerts.js";
 import { control, session } from "./api.js";
 import { attempt, confirm, field, form, notice, open, select } from "./dialogs.js";
 import { faultTable, newFault, throttle } from "./faults.js";
 import { upstreamView } from "./remote.js";
 import { colorOf, lagOf, latestEntry, rangeOf, ring } from "./ring.js";
+import { sortableTable } from "./sorting.js";
 
 const REFRESH = 700;
 const CATALOG = ""; // stands for the system partition, which has the catalog of tables and the ledger of transactions
-const LEGEND = "A circle is a node, an arc a partition. The leader's arc is strong, those of its followers are pale.";
+const LEGEND = "Each circle is a node, and each arc is a replica of a partition. Leaders are solid, and followers are pale.";
 const RESET = "This removes all tables, faults and snapshots, and sets the clock back.";
-const RESET_UPSTREAM = "This removes all faults, and the tables and backups that this run has created. Others stay.";
+const RESET_UPSTREAM = "This removes all faults, and the tables and backups that this run has created. Other tables are kept.";
 
 export const clusterPage = (path) => new ClusterPage(path).element;
 
@@ -52,7 +54,7 @@ class ClusterPage {
     const names = [...new Set(this.cluster.tables.map((table) => table.name))];
     this.table = [CATALOG, ...names].includes(this.chosen) ? this.chosen : (names[0] ?? CATALOG);
     if (this.cluster.upstream) {
-      const reset = () => confirm("Reset?", RESET_UPSTREAM, "Reset", () => this.change("reset", {}, "The tables of this run are removed."));
+      const reset = () => confirm("Reset?", RESET_UPSTREAM, "Reset", () => this.change("reset", {}, "This run's tables were removed."));
       render(this.element, h("section", upstreamView(this.cluster, reset), this.activeFaults(names)));
       return;
     }
@@ -78,7 +80,7 @@ class ClusterPage {
   node({ id, alive }) {
     const cut = this.faults.find((fault) => fault.verb === "isolate" && fault.node === id);
     const leads = this.cluster.partitions.filter((partition) => partition.leader === id).length;
-    const state = !alive ? "crashed" : cut ? "cut off from the others" : `leads ${count(leads, "partition")}`;
+    const state = !alive ? "crashed" : cut ? "isolated" : `leads ${count(leads, "partition")}`;
     const inject = (verb) => () => this.change("faults", { verb, node: id });
     const reconnect = () => this.change(`faults/${cut.id}`, {}, `${id} is connected again.`, "DELETE");
     const isolate = { onclick: inject("isolate"), title: "Cut the network between this node and all others" };
@@ -90,13 +92,14 @@ class ClusterPage {
       h("span.space"),
       alive && (cut ? h("button", { onclick: reconnect }, "Reconnect") : h("button", isolate, "Isolate")),
       alive
-        ? h("button.danger", { onclick: inject("crash"), title: "Stop it at once. Its storage stays." }, "Crash")
+        ? h("button.danger", { onclick: inject("crash"), title: "Stop the node immediately. Its data is kept." }, "Crash")
         : h("button.primary", { onclick: inject("restart") }, "Restart"),
     );
   }
 
   clock() {
-    const time = new Date(Date.now() + this.clockOffset * 1000).toLocaleString("en-GB", {
+    const time = new Date(Date.now() + this.clockOffset * 1000).toLocaleString("en-US", {
+      hourCycle: "h23",
       dateStyle: "medium",
       timeStyle: "medium",
     });
@@ -118,7 +121,7 @@ class ClusterPage {
   advanceBy() {
     const input = h("input", { value: "3d", required: true, autofocus: true });
     const hint =
-      "such as 90s, 1h30m or 3d. Items expire, and old stream records are dropped. Only a reset sets the clock back.";
+      "For example 90s, 1h30m or 3d. Items expire, and old stream records are dropped. Only a reset sets the clock back.";
     const advance = async () => {
       await control("POST", "clock", { advance: input.value.trim() });
       await this.refresh();
@@ -150,21 +153,21 @@ class ClusterPage {
     const split = () => this.change("split", { table: this.table }, `A partition of ${this.table} was split.`);
     const reset = () =>
       confirm("Reset the cluster?", RESET, "Reset", () => this.change("reset", {}, "The cluster is empty."));
-    const options = [...tables.map((name) => [name, name]), [CATALOG, "the catalog and the ledger"]];
+    const options = [...tables.map((name) => [name, name]), [CATALOG, "the system tables"]];
     return h(
       "div.bar",
       h("h3", "Partitions of"),
       select({ key: tables.join("/"), value: this.table, "aria-label": "Table", onchange: choose }, options),
       this.table !== CATALOG &&
-        h("button", { onclick: split, title: "Split the largest partition into two. Requests continue." }, "Split"),
+        h("button", { onclick: split, title: "Split the largest partition in two without interrupting requests." }, "Split"),
       h("span.space"),
       h("button.danger", { onclick: reset }, "Reset…"),
     );
   }
 
   partitionTable(partitions) {
-    const titles = ["Partition", ["Keys", "number"], "Leader", ["Term", "number"], ["Entries", "number"], "Replicas"];
-    return table(
+    const titles = ["Partition", ["Key range", "number"], "Leader", ["Term", "number"], ["Log entries", "number"], "Replicas"];
+    return sortableTable(
       "table.partitions",
       titles,
       partitions.map((partition) => this.partition(partition)),
@@ -179,7 +182,7 @@ class ClusterPage {
       "tr",
       { key: id },
       h("td", id, index && h("span.faint", ` index ${index}`), purpose && h("span.faint", ` for a ${purpose}`)),
-      h("td.number", `${((end - start) * 100).toFixed(end - start < 0.1 ? 1 : 0)} %`),
+      h("td.number", `${((end - start) * 100).toFixed(end - start < 0.1 ? 1 : 0)}%`),
       h("td", leader ? h("b", { style: { color } }, leader) : h("span.problem", "none")),
       h("td.number", replicas.find((replica) => replica.node === leader)?.term),
       h("td.number", latestEntry(partition).toLocaleString("en")),
@@ -193,10 +196,4 @@ class ClusterPage {
       ),
     );
   }
-}
-
-function duration(seconds) {
-  if (seconds < 2 * 3600) return count(Math.round(seconds / 60), "minute");
-  if (seconds < 2 * 86400) return count(Math.round(seconds / 3600), "hour");
-  return count(Math.round(seconds / 86400), "day");
 }

@@ -115,6 +115,6 @@ export class Collections {
 
 function keyText(item, name) {
   const value = attributeOf(item, name);
-  if (value === undefined) return h("span.faint", "(not in the answer)");
+  if (value === undefined) return h("span.faint", "(not in the response)");
   return [value.B ?? preview(value, Infinity), dateNote(name, value)];
 }

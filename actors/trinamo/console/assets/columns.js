@@ -5,6 +5,7 @@
 
 import { h } from "./dom.js";
 import { dateNote, dateOf } from "./dates.js";
+import { compareAttributes } from "./sorting.js";
 import { attributeOf, isNested, preview, typeOf } from "./values.js";
 
 const COLUMNS_MAX = 100;
@@ -13,6 +14,7 @@ const WIDTH_MAX = 300;
 const PADDING = 24;
 const CHARACTER = 8.8; // the width of a wide one
 const DATE = 165;
+const ARROW = 10; // in the title of a sorted column
 const KEYS_SHARE = 0.6; // of the grid's width
 const SMALL = 11 / 14; // the text of long keys, as in style.css
 const LINES_FILLED = 1.85; // of two: a line ends before the character that does not fit
@@ -33,9 +35,10 @@ export function itemColumns(items, { key, first, keys, room, unfold }) {
     room * KEYS_SHARE,
   );
   const columns = names.slice(0, COLUMNS_MAX).map((name, position) => {
-    const title = keys.includes(name) ? h("span.key", { title: "part of the key" }, name) : name;
+    const title = keys.includes(name) ? h("span.key", { title: "Key attribute" }, name) : name;
     const { isNumber, width } = attributes.get(name);
-    const column = { title, class: isNumber ? "number" : "", width, cell: (item) => cell(item, name, unfold) };
+    const sort = { id: name, value: (item) => attributeOf(item, name), compare: compareAttributes };
+    const column = { title, class: isNumber ? "number" : "", width, sort, cell: (item) => cell(item, name, unfold) };
     if (position >= frozen.length) return column;
     return {
       ...column,
@@ -52,7 +55,7 @@ function survey(items) {
   const attributes = new Map();
   for (const item of items)
     for (const [name, value] of Object.entries(item)) {
-      if (!attributes.has(name)) attributes.set(name, { isNumber: true, width: widthOf(name) });
+      if (!attributes.has(name)) attributes.set(name, { isNumber: true, width: widthOf(name) + ARROW });
       const attribute = attributes.get(name);
       const isDate = dateOf(name, value) !== undefined;
       attribute.isNumber &&= value.N !== undefined && !isDate;
@@ -68,7 +71,7 @@ function keyWidth(items, name) {
   const values = items.map((item) => attributeOf(item, name)).filter((value) => value !== undefined);
   const texts = [...new Set(values.map((value) => preview(value, Infinity)))].sort((a, b) => b.length - a.length);
   const date = values.some((value) => dateOf(name, value)) ? DATE : 0;
-  const title = widthOf(name) + CHARACTER; // it is bold
+  const title = widthOf(name) + ARROW + CHARACTER; // it is bold
   return Math.ceil(Math.max(title, ...texts.slice(0, MEASURED).map((text) => measure(text) + PADDING + date)));
 }
 
@@ -83,7 +86,7 @@ function cell(item, name, unfold) {
   if (value === undefined) return "";
   if (isNested(value)) {
     const onclick = () => unfold(item);
-    return h("button.nested", { type: "button", title: "Unfold", tabindex: -1, onclick }, preview(value));
+    return h("button.nested", { type: "button", title: "Expand", tabindex: -1, onclick }, preview(value));
   }
   const title = value.S?.length > 20 ? preview(value, 2048) : undefined; // the cell may cut it
   return [h("span", { class: typeOf(value), title }, preview(value)), dateNote(name, value)];

@@ -1,16 +1,18 @@
 // The indexes and settings of a table.
 
-import { count, h, render, size, table } from "./dom.js";
+import { count, h, render, size } from "./dom.js";
 import { call, readAll, writeAll } from "./api.js";
 import { attempt, confirm, field, form, notice, open, textInput } from "./dialogs.js";
 import { throttle } from "./faults.js";
 import { addIndex, newTable } from "./new_table.js";
 import { indexes } from "./query.js";
+import { replicaSettings } from "./replicas.js";
 import { autoScaling } from "./scaling.js";
+import { sortableTable } from "./sorting.js";
 import { keyOf, tree } from "./values.js";
 
 const BOTH_IMAGES = { StreamEnabled: true, StreamViewType: "NEW_AND_OLD_IMAGES" };
-const SPECIFIED = { ALL: "all", KEYS_ONLY: "only keys" };
+const SPECIFIED = { ALL: "all", KEYS_ONLY: "keys only" };
 
 export const linkTo = (name, part = "items") => `#/tables/${encodeURIComponent(name)}/${part}`;
 
@@ -40,6 +42,7 @@ export class Details {
     render(
       this.element,
       this.#indexes(),
+      replicaSettings(this.table, linkTo(this.table.TableName, "details"), (...change) => this.#change(...change)),
       this.#stream(),
       this.#timeToLive(),
       this.#capacity(),
@@ -56,13 +59,13 @@ export class Details {
   }
 
   #indexes() {
-    const titles = ["Name", "Keys", "Attributes", ["Items", "number"], ["Size", "number"], ""];
+    const titles = ["Name", "Type", "Key", "Projection", ["Items", "number"], ["Size", "number"], ""];
     const rows = indexes(this.table).map((index) => this.#index(index));
     return [
       h("h3", "Indexes"),
       rows.length
-        ? table("table", titles, rows)
-        : h("p.faint", "None. With an index, items are found by other attributes than the key."),
+        ? sortableTable("table", titles, rows)
+        : h("p.faint", "None. A secondary index lets you query by attributes other than the primary key."),
       h("p.actions", h("button", { onclick: () => addIndex(this.table, this.changed) }, "Add index")),
     ];
   }
@@ -72,7 +75,7 @@ export class Details {
     const isGlobal = (this.table.GlobalSecondaryIndexes ?? []).includes(index);
     const remove = () => {
       const update = { GlobalSecondaryIndexUpdates: [{ Delete: { IndexName: name } }] };
-      confirm(`Delete index ${name}?`, "The items of the table stay.", "Delete index", () =>
+      confirm(`Delete index ${name}?`, "The table's items are kept.", "Delete index", () =>
         this.#change(update, "The index is being deleted."),
       );
     };
@@ -80,11 +83,12 @@ export class Details {
       "tr",
       { key: name },
       h("td", name, status && status !== "ACTIVE" && h("span.tag", status.toLowerCase())),
+      h("td", isGlobal ? "GSI" : "LSI"),
       h("td", index.KeySchema.map((each) => each.AttributeName).join(", ")),
       h("td", SPECIFIED[projection.ProjectionType] ?? projection.NonKeyAttributes.join(", ")),
       h("td.number", index.ItemCount?.toLocaleString("en") ?? "–"),
-      h("td.number", index.IndexSizeBytes === undefined ? "–" : size(index.IndexSizeBytes)),
-      h("td", isGlobal ? h("button", { onclick: remove }, "Delete") : "local"),
+      h("td.number", { "data-sort": index.IndexSizeBytes }, index.IndexSizeBytes === undefined ? "–" : size(index.IndexSizeBytes)),
+      h("td", isGlobal && h("button", { onclick: remove }, "Delete")),
     );
   }
 
@@ -97,8 +101,8 @@ export class Details {
       this.table.StreamSpecification?.StreamEnabled
         ? h(
             "p",
-            "The stream has all changes of the last day. ",
-            h("a", { href: changes }, "Look at them"),
+            "The stream keeps changes for 24 hours. ",
+            h("a", { href: changes }, "View changes"),
             " ",
             h("button", { onclick: set({ StreamEnabled: false }, "The stream is off.") }, "Turn off"),
           )
@@ -113,17 +117,17 @@ export class Details {
   #timeToLive() {
     const turnOff = () => attempt(() => this.#setTimeToLive(this.ttl, false));
     return [
-      h("h3", "Time to live"),
+      h("h3", "Time to Live (TTL)"),
       this.ttl
-        ? h("p", `Items expire at the time in ${this.ttl}. `, h("button", { onclick: turnOff }, "Turn off"))
+        ? h("p", `Items expire at the time in the attribute ${this.ttl}. `, h("button", { onclick: turnOff }, "Turn off"))
         : h("p", "Items do not expire. ", h("button", { onclick: () => this.#chooseTimeToLive() }, "Turn on")),
     ];
   }
 
   #chooseTimeToLive() {
     const input = textInput({ value: "expires", required: true, autofocus: true });
-    const fields = [field("Attribute", input, "A number: the seconds since 1970 at which the item expires.")];
-    open("Time to live", (close) => form(fields, "Turn on", () => this.#setTimeToLive(input.value, true), close));
+    const fields = [field("Attribute", input, "The attribute that holds the expiration time, in seconds since the Unix epoch.")];
+    open("Time to Live (TTL)", (close) => form(fields, "Turn on", () => this.#setTimeToLive(input.value, true), close));
   }
 
   async #setTimeToLive(AttributeName, Enabled) {
@@ -138,14 +142,14 @@ export class Details {
     const { ReadCapacityUnits: reads = 0, WriteCapacityUnits: writes = 0 } = provisioned ?? {};
     const text =
       billing?.BillingMode === "PAY_PER_REQUEST" || !provisioned
-        ? "On demand."
-        : `Provisioned: ${count(reads, "read unit")} and ${count(writes, "write unit")} a second.`;
+        ? "On-demand."
+        : `Provisioned: ${count(reads, "read unit")} and ${count(writes, "write unit")} per second.`;
     return [h("h3", "Capacity"), h("p", text)];
   }
 
   #faults() {
     const button = h("button", { onclick: () => throttle(this.table.TableName) }, "Throttle this table");
-    return [h("h3", "Faults"), h("p", "See what your program does when its requests are refused. ", button)];
+    return [h("h3", "Faults"), h("p", "See what your program does when its requests are throttled. ", button)];
   }
 
   #definition() {
@@ -163,14 +167,14 @@ export class Details {
         },
       );
     const empty = () =>
-      confirm(`Delete all items of ${name}?`, "The table and its indexes stay.", "Delete all items", async () => {
+      confirm(`Delete all items in ${name}?`, "The table and its indexes are kept.", "Delete all items", async () => {
         for await (const items of readAll(name)) {
           await writeAll(
             name,
             items.map((item) => ({ DeleteRequest: { Key: keyOf(item, this.table.KeySchema) } })),
           );
         }
-        notice("All items are deleted.");
+        notice("All items deleted.");
         this.changed();
       });
     return [

@@ -22,7 +22,7 @@ export function newItem(table, done, like) {
   new Editor(table, null, done).open(`New item in ${table.TableName}`, like ?? Object.fromEntries(key));
 }
 
-export const editItem = (table, item, done) => new Editor(table, item, done).open(`Item of ${table.TableName}`, item);
+export const editItem = (table, item, done) => new Editor(table, item, done).open(`Item in ${table.TableName}`, item);
 
 class Editor {
   // `old` is the item as it is stored, null for a new one.
@@ -76,7 +76,7 @@ class Editor {
 
   #read() {
     const item = this.isTyped ? JSON.parse(this.text.value) : fromPlainText(this.text.value).M;
-    if (!item || typeof item !== "object" || Array.isArray(item)) throw new Error("An item is an object: {…}");
+    if (!item || typeof item !== "object" || Array.isArray(item)) throw new Error("An item must be a JSON object: {…}");
     return item;
   }
 
@@ -87,7 +87,7 @@ class Editor {
       try {
         const item = this.#read();
         if (this.isTyped && !isPlain({ M: item }))
-          throw new Error("This item has sets or binary values, which plain JSON does not have.");
+          throw new Error("This item has sets or binary values, which plain JSON cannot represent.");
         this.#write(item, !this.isTyped);
       } finally {
         box.checked = this.isTyped;
@@ -118,7 +118,7 @@ class Editor {
       });
     } catch (error) {
       throw error.code === "ConditionalCheckFailedException"
-        ? new Error("There is an item with this key already.")
+        ? new Error("An item with this key already exists.")
         : error;
     }
   }
@@ -141,7 +141,7 @@ class Editor {
       throw error.code === "ConditionalCheckFailedException" ? this.#showConflict(error.body.Item) : error;
     });
     const lost = differing(this.old, replaced).map((name) => `${name}: ${preview(attributeOf(replaced, name))}`);
-    if (lost.length) notice(`Saving has replaced a change made at the same moment. ${lost.join(", ")}`, "error");
+    if (lost.length) notice(`Saving overwrote a concurrent change. ${lost.join(", ")}`, "error");
   }
 
   // Shows how the stored item differs from the one that was opened. Returns the error for the form.
@@ -168,7 +168,7 @@ class Editor {
       table("table", ["Attribute", "When you opened it", "Stored now"], rows),
       h(
         "div.row-line",
-        h("button", { type: "button", title: "Your edits are dropped", onclick: load }, "Load the stored item"),
+        h("button", { type: "button", title: "Discard your edits", onclick: load }, "Load the stored item"),
         h("button.danger", { type: "button", onclick: overwrite }, "Overwrite"),
       ),
     );

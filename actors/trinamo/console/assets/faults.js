@@ -9,11 +9,11 @@ const LABELS = { ms: "Milliseconds", lag_ms: "Milliseconds", items: "Items" };
 
 export function faultTable(faults, end) {
   if (!faults.length) {
-    return h("p.faint", "None. Faults show what your program does when requests are throttled or answers are lost.");
+    return h("p.faint", "None. Faults show what your program does when requests are throttled or responses are lost.");
   }
   return table(
     "table",
-    ["Fault", "For", ["Fired", "number"], ""],
+    ["Fault", "Applies to", ["Fired", "number"], ""],
     faults.map((fault) => faultRow(fault, end)),
   );
 }
@@ -36,18 +36,18 @@ function faultRow({ id, verb, matched, fired, seed, ...selection }, end) {
 export function throttle(name, done = () => {}) {
   const share = select({ value: "1", autofocus: true }, [
     ["1", "all requests"],
-    ["0.5", "half of them"],
-    ["0.1", "one of ten"],
+    ["0.5", "50% of requests"],
+    ["0.1", "10% of requests"],
   ]);
   const start = async () => {
     const probability = share.value === "1" ? {} : { probability: Number(share.value) };
     await control("POST", "faults", { verb: "throttle", table: name, sandbox: session.sandbox?.id, ...probability });
-    notice(`${name} is throttled until you end it on the page Cluster.`);
+    notice(`${name} is throttled until you end the fault on the Cluster page.`);
     done();
   };
   const explanation =
-    "Requests that read or write its items are refused, as by AWS when they exceed the capacity. SDKs retry them.";
-  open(`Throttle ${name}`, (close) => form([h("p", explanation), field("How many", share)], "Throttle", start, close));
+    "Reads and writes are rejected, as they are on AWS when they exceed the table's capacity. The SDKs retry them.";
+  open(`Throttle ${name}`, (close) => form([h("p", explanation), field("Applies to", share)], "Throttle", start, close));
 }
 
 export function newFault(tables, done) {
@@ -62,7 +62,7 @@ export function newFault(tables, done) {
     };
     render(
       fields,
-      field("What", select({ value: fault.verb, onchange: choose }, verbs)),
+      field("Fault", select({ value: fault.verb, onchange: choose }, verbs)),
       field(
         "Table",
         select({ value: fault.table, onchange: (event) => (fault.table = event.target.value) }, [
@@ -73,13 +73,13 @@ export function newFault(tables, done) {
       isOfRequests(fault) && [
         field(
           "Operation",
-          boundInput(fault, "operation", { placeholder: "all that read or write items" }),
-          "such as PutItem",
+          boundInput(fault, "operation", { placeholder: "all reads and writes" }),
+          "For example PutItem.",
         ),
         field(
           "Probability",
           boundInput(fault, "probability", { placeholder: "1", inputmode: "decimal" }),
-          "0.3 for three of ten requests",
+          "For example, 0.3 affects 30% of requests.",
         ),
       ],
       amount && field(LABELS[amount], boundInput(fault, "amount", { required: true, inputmode: "numeric" })),

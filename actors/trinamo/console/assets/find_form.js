@@ -1,7 +1,7 @@
 // The form above the items: conditions for a Query or a Scan, or a PartiQL statement.
 
 import { h, render } from "./dom.js";
-import { select, textInput } from "./dialogs.js";
+import { notice, select, textInput } from "./dialogs.js";
 import { pathsOf, readPath, valueAt, writeName } from "./paths.js";
 import { emptyForm, hasIndex, indexes, schema, toRequest } from "./query.js";
 import { typeOf } from "./values.js";
@@ -40,15 +40,48 @@ const LANGUAGES = [
 const forms = new Map(); // the id of a table -> its form, which stays while other pages are shown
 let filterCount = 0;
 
+const IN_URL = { index: "index", partition: "pk", comparison: "op", sort: "sk", other: "and" };
+const FILTER_FIELDS = ["attribute", "comparison", "type", "text", "other"];
+const isAmong = (options, value) => options.some(([name]) => name === value);
+
+function newFilter(attribute, comparison, type, text, other) {
+  filterCount += 1;
+  return { key: `filter-${filterCount}`, attribute, comparison, type, text, other };
+}
+
+// Returns the form that the parameters of a URL describe, or null if they describe none.
+function formOf(parameters) {
+  if (![...Object.values(IN_URL), "filter", "region"].some((name) => parameters.has(name))) return null;
+  const form = { ...emptyForm(), descending: parameters.has("descending") };
+  for (const [field, name] of Object.entries(IN_URL)) form[field] = parameters.get(name) ?? form[field];
+  form.filters = parameters.getAll("filter").map(filterOf);
+  if (isAmong(OF_SORT_KEYS, form.comparison) && !form.filters.includes(null)) return form;
+  notice("The query in this URL is invalid, so all items are shown.", "error");
+  return emptyForm();
+}
+
+function filterOf(text) {
+  try {
+    const fields = JSON.parse(text);
+    const isText = fields.length === FILTER_FIELDS.length && fields.every((each) => typeof each === "string");
+    return isText && isAmong(OF_FILTERS, fields[1]) && isAmong(VALUE_TYPES, fields[2]) ? newFilter(...fields) : null;
+  } catch {
+    return null;
+  }
+}
+
 export class FindForm {
   // `find()` sends the request. `rows()` returns the items that are shown, whose attributes are suggested. `actions` are buttons.
-  constructor(table, { find, rows, actions }) {
+  // `parameters` are those of the URL.
+  constructor(table, { find, rows, actions, parameters }) {
     Object.assign(this, { table, find, rows, actions });
-    const last = forms.get(table.TableId);
+    const last = formOf(parameters) ?? forms.get(table.TableId);
     this.form = last && hasIndex(table, last.index) ? last : emptyForm();
+    if (parameters.has("index") && this.form !== last)
+      notice(`The table has no index ${last.index}, so all items are shown.`, "error");
     forms.set(table.TableId, this.form);
-    this.language = "form";
-    this.statement = `SELECT * FROM "${table.TableName}"`;
+    this.language = parameters.has("partiql") ? "partiql" : "form";
+    this.statement = parameters.get("partiql") ?? `SELECT * FROM "${table.TableName}"`;
     const onsubmit = (event) => {
       event.preventDefault();
       find();
@@ -61,6 +94,22 @@ export class FindForm {
   request() {
     if (this.language === "form") return toRequest(this.table, this.form);
     return { operation: "ExecuteStatement", parameters: { Statement: this.statement } };
+  }
+
+  // The form as parameters of the URL.
+  parameters() {
+    if (this.language !== "form") return [["partiql", this.statement]];
+    const { form } = this;
+    return [
+      ...Object.entries(IN_URL).map(([field, name]) => [name, form[field] === emptyForm()[field] ? "" : form[field]]),
+      ["descending", form.descending && "1"],
+      ...form.filters.map((filter) => ["filter", JSON.stringify(FILTER_FIELDS.map((field) => filter[field]))]),
+    ];
+  }
+
+  // Whether the request certainly changes nothing.
+  get isRead() {
+    return this.language === "form" || /^\s*select\b/i.test(this.statement);
   }
 
   // Whether the request finds all items.
@@ -153,7 +202,7 @@ export class FindForm {
     return h(
       "label",
       { key: "index" },
-      h("span", "In"),
+      h("span", "Read from"),
       select({ value: this.form.index, onchange }, [["", "the table"], ...names]),
     );
   }
@@ -164,15 +213,7 @@ export class FindForm {
   }
 
   #addFilter() {
-    filterCount += 1;
-    this.form.filters.push({
-      key: `filter-${filterCount}`,
-      attribute: "",
-      comparison: "=",
-      type: "S",
-      text: "",
-      other: "",
-    });
+    this.form.filters.push(newFilter("", "=", "S", "", ""));
     this.draw();
     this.element.querySelector(".filter:last-child input").focus();
   }

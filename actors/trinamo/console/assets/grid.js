@@ -3,6 +3,7 @@
 // Keys: arrows, Page Up and Down, Home and End move; Enter opens a row, Space unfolds it.
 
 import { h } from "./dom.js";
+import { ariaSort, nextOrder, sortButton, sortRows } from "./sorting.js";
 
 const ROW = 30; // pixels, as in style.css
 const OVERSCAN = 8; // rows above and below the view
@@ -11,8 +12,10 @@ export class Grid {
   // `columns`: [{ title, width, grows, isFrozen, cell(row), class }], with the width in pixels. Frozen columns are the first
   // ones, and stay in view. `detail(row)` returns the unfolded content, `onopen(row)` opens a row,
   // `onend()` is called when the last rows come into view.
-  constructor({ label, columns = [], detail, onopen, onend, rowClass = () => "" }) {
-    Object.assign(this, { columns, detail, onopen, onend, rowClass });
+  // A column with `sort`: { id, value(row), compare } sorts the rows when its title is clicked. Then `onsort()` is called.
+  constructor({ label, columns = [], detail, onopen, onend, onsort, order = null, rowClass = () => "" }) {
+    Object.assign(this, { columns, detail, onopen, onend, onsort, order, rowClass });
+    this.unsorted = [];
     this.rows = [];
     this.current = -1;
     this.unfolded = new Map(); // row -> height of its details
@@ -43,13 +46,37 @@ export class Grid {
       columns.map(({ width, grows }) => (grows ? `minmax(${width}px, ${grows}fr)` : `${width}px`)).join(" "),
     );
     this.element.style.setProperty("--width", `${columns.reduce((sum, { width }) => sum + width, 0)}px`);
-    this.head.replaceChildren(...this.#cells("columnheader", ({ title }) => title));
+    const heading = ({ title, sort }) => (sort ? sortButton(title, () => this.#sortBy(sort.id)) : title);
+    this.head.replaceChildren(...this.#cells("columnheader", heading));
+    this.#markOrder();
     this.#clear();
   }
 
+  #markOrder() {
+    for (const [position, { sort }] of this.columns.entries())
+      this.head.children[position].ariaSort = sort ? ariaSort(this.order, sort.id) : null;
+  }
+
+  #sortBy(id) {
+    this.order = nextOrder(this.order, id);
+    this.#markOrder();
+    this.#clear();
+    this.setRows(this.unsorted);
+    this.element.scrollTop = 0;
+    this.onsort?.();
+  }
+
+  // The column by which the rows are sorted, if it is among the present ones.
+  get sortedColumn() {
+    return this.order ? this.columns.find(({ sort }) => sort?.id === this.order.by) : undefined;
+  }
+
   // Shows other rows, and other `columns` if given. Rows that stay keep their details and the selection, and do not move while somebody reads them.
-  setRows(rows, { empty, columns } = {}) {
+  setRows(unsorted, { empty = this.explanation, columns } = {}) {
     if (columns) this.#setColumns(columns);
+    Object.assign(this, { unsorted, explanation: empty });
+    const sort = this.sortedColumn?.sort;
+    const rows = sort ? sortRows(unsorted, sort.value, this.order.descending, sort.compare) : unsorted;
     const kept = new Set(rows);
     const { scrollTop } = this.element;
     const isRead = scrollTop > 0 || this.unfolded.size > 0;

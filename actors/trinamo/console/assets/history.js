@@ -111,7 +111,7 @@ export class History {
     const { TableName, KeySchema } = this.table;
     const Key = keyOf(row.then ?? row.now, KeySchema);
     const { Item } = await call("GetItem", { TableName, Key, ConsistentRead: true });
-    if (differ(Item, row.now)) notice("The item has changed again. Look at it once more.", "error");
+    if (differ(Item, row.now)) notice("The item has changed again, so it was not restored. Review it and try again.", "error");
     else {
       await (row.then ? call("PutItem", { TableName, Item: row.then }) : call("DeleteItem", { TableName, Key }));
       notice(row.then ? "Item restored." : "Item removed.");
@@ -133,7 +133,7 @@ export class History {
       h(
         "div.empty",
         h("h2", "Point-in-time recovery is off"),
-        h("p", "With it, you can see this table as it was at any moment from now on, for 35 days, and restore it."),
+        h("p", "PITR records changes from now on. You can then view or restore this table as of any time in the last 35 days."),
         h("button.primary", { onclick: () => attempt(() => this.#setRecovery(true)) }, "Turn on"),
       ),
     );
@@ -146,7 +146,7 @@ export class History {
       this.#load();
     };
     const turnOff = () =>
-      confirm("Turn off point-in-time recovery?", "The table's history is lost.", "Turn off", () => this.#setRecovery(false));
+      confirm("Turn off point-in-time recovery?", "The table's history will be deleted.", "Turn off", () => this.#setRecovery(false));
     const { items = [], next = null } = this.page ?? {};
     render(
       this.element,
@@ -155,8 +155,8 @@ export class History {
         "div.bar",
         this.key
           ? h("button", { key: "all", onclick: () => this.#follow(undefined) }, "All items")
-          : h("span", { key: "some" }, checkbox("Only what has changed since", this.onlyChanged, onchange)),
-        this.key && h("span.faint", "The marks are the changes of this item."),
+          : h("span", { key: "some" }, checkbox("Only items that changed since", this.onlyChanged, onchange)),
+        this.key && h("span.faint", "Each mark is a change to this item."),
         h("span.space"),
         h("button.primary", { key: "restore", onclick: () => this.#restoreTable() }, "Restore as new table"),
       ),
@@ -174,9 +174,9 @@ export class History {
 
   #nothing() {
     if (!this.page) return h("p.problem", this.problem);
-    if (this.page.next !== null) return h("p", "None among the items that were compared so far.");
-    if (this.key) return h("p", "The item did not exist then.");
-    return h("p", this.onlyChanged ? "The table is now as it was then." : "The table was empty.");
+    if (this.page.next !== null) return h("p", "None of the items compared so far has changed.");
+    if (this.key) return h("p", "The item did not exist at this time.");
+    return h("p", this.onlyChanged ? "No item has changed since this time." : "The table was empty.");
   }
 
   #row(row) {
@@ -184,7 +184,7 @@ export class History {
     const key = keyOf(then ?? now, this.table.KeySchema);
     const names = [...new Set(Object.keys({ ...then, ...now }))].filter((name) => !Object.hasOwn(key, name));
     const state = !then ? "added since" : !now ? "deleted since" : differ(then, now) && "changed since";
-    const follow = { type: "button", title: "Follow this item", disabled: !!this.key, onclick: () => this.#follow(key) };
+    const follow = { type: "button", title: "Show this item's history", disabled: !!this.key, onclick: () => this.#follow(key) };
     const restore = { onclick: () => attempt(() => this.#restoreItem(row)) };
     const keys = Object.values(key).map((value) => h("span", preview(value, PREVIEW)));
     return h(
@@ -203,5 +203,5 @@ export class History {
 function attribute(name, then, now) {
   const shown = (value) => (value === undefined ? h("span.faint", "none") : tree(value, false, name));
   if (!differ(then, now)) return h("div", h("dt", name), h("dd", shown(then)));
-  return h("div.differs", h("dt", name), h("dd", shown(then), h("span.faint", { title: "It is now" }, "→"), h("div.present", shown(now))));
+  return h("div.differs", h("dt", name), h("dd", shown(then), h("span.faint", { title: "Current value" }, "→"), h("div.present", shown(now))));
 }

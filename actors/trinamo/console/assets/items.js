@@ -9,15 +9,16 @@ import { attempt, confirm, notice } from "./dialogs.js";
 import { editItem, newItem } from "./editor.js";
 import { FindForm } from "./find_form.js";
 import { Grid } from "./grid.js";
+import { namespaceParameters, readLocation, writeParameters } from "./location.js";
 import { indexes, schema } from "./query.js";
 import { keyOf, tree } from "./values.js";
 
 const PAGE = 1000; // items of one request
 const PAGES_MAX = 20; // requests without a click, if a filter finds little
-const DOWNLOAD = "The loaded items as JSON lines, which `trinamo import` reads";
+const DOWNLOAD = "Save the loaded items as JSON lines, which `trinamo import` reads";
 const DOWNLOAD_MS = 10_000; // until the browser has certainly begun to read the file
 const VIEWS = { grid: "Grid", collections: "By partition key" };
-const OMITTED = "Unfold a row or group by partition key to see them";
+const OMITTED = "Expand a row or group by partition key to see them";
 
 export class Items {
   constructor(table) {
@@ -27,7 +28,9 @@ export class Items {
     const create = () => newItem(this.table, () => this.find());
     const copy = () => showCode(...Object.values(this.form.request()));
     this.views = h("div.tabs", { role: "tablist", "aria-label": "View" });
+    const { parameters } = readLocation();
     this.form = new FindForm(table, {
+      parameters,
       find: () => this.find(),
       rows: () => this.results.rows,
       actions: [
@@ -42,11 +45,34 @@ export class Items {
       onopen: (item) => this.#edit(item),
       onend: () => this.#continue(),
     };
-    this.grid = new Grid({ ...view, detail: (item) => tree({ M: item }) });
+    const by = parameters.get("sort");
+    const order = by === null ? null : { by, descending: parameters.get("order") === "desc" };
+    const onsort = () => {
+      this.#writeUrl();
+      this.#showStatus();
+    };
+    this.grid = new Grid({ ...view, order, onsort, detail: (item) => tree({ M: item }) });
     this.collections = new Collections(view);
     this.element = h("section.items", this.form.element, this.grid.element, this.collections.element, this.status);
     this.#setView(localStorage.getItem("view"));
-    this.find();
+    if (this.form.isRead) this.find();
+    else this.#holdStatement();
+  }
+
+  // Neither a reload nor somebody's link may write.
+  #holdStatement() {
+    this.results = { ...noResults(), request: this.form.request(), query: this.form.parameters() };
+    Object.assign(this.results, { isComplete: true, isHeld: true });
+    this.#show();
+  }
+
+  // The URL has the query that was sent, not what has been typed since.
+  #writeUrl() {
+    const { path: [page, name] } = readLocation();
+    if (page !== "tables" || name !== this.table.TableName) return; // the user has left meanwhile
+    const { order } = this.grid;
+    const query = [...this.results.query, ["sort", order?.by], ["order", order?.descending && "desc"]];
+    writeParameters(query.some(([, value]) => value) ? [...query, ...namespaceParameters()] : []);
   }
 
   update(table) {
@@ -73,7 +99,8 @@ export class Items {
 
   async find() {
     this.results.abort.abort();
-    this.results = { ...noResults(), request: this.form.request() };
+    this.results = { ...noResults(), request: this.form.request(), query: this.form.parameters() };
+    this.#writeUrl();
     this.selected.clear();
     await this.#load(this.results);
   }
@@ -144,10 +171,11 @@ export class Items {
     render(
       this.status,
       h("span", request.operation),
-      h("span", `${count(rows.length, "item")}${isComplete || problem ? "" : ", and more"}`),
-      scanned > rows.length && h("span", `${scanned.toLocaleString("en")} read`),
+      h("span", `${count(rows.length, "item")}${isComplete || problem ? "" : " so far"}`),
+      scanned > rows.length && h("span", `${scanned.toLocaleString("en")} scanned`),
       h("span", `${ms.toFixed(0)} ms`),
       units > 0 && h("span", count(units, "capacity unit")), // Alternator reports none for Query and Scan
+      !isComplete && !this.isGrouped && this.grid.sortedColumn && h("span.caution", "Only the loaded items are sorted"),
       this.omitted > 0 && h("span", { title: OMITTED }, `${count(this.omitted, "attribute")} without a column`),
       problem && rows.length > 0 && h("span.problem", problem.message),
       !isComplete && !problem && h("button", { type: "button", onclick: loadMore }, "Load more"),
@@ -168,18 +196,19 @@ export class Items {
   // What the grid says if there are no rows.
   #explanation() {
     const { request, isComplete, scanned, problem } = this.results;
+    if (this.results.isHeld) return [h("h2", "Not run yet"), h("p", "This statement may change items. Click Run to send it.")];
     if (problem) return explainProblem(problem);
-    if (!isComplete) return h("p", `Nothing in the first ${count(scanned, "item")}.`);
+    if (!isComplete) return h("p", `No match in the first ${count(scanned, "item")}.`);
     if (this.form.isUnconditional) {
       const create = () => newItem(this.table, () => this.find());
       return [
         h("h2", "No items yet"),
-        h("p", "Make one here, or write one from your program and press Find."),
+        h("p", "Create an item here, or write one from your program and click Find."),
         h("button.primary", { type: "button", onclick: create }, "New item"),
       ];
     }
-    if (request.operation === "ExecuteStatement") return h("h2", "No items in the answer");
-    const hint = "Values must match exactly, also in upper and lower case. Numbers and strings are different.";
+    if (request.operation === "ExecuteStatement") return h("h2", "No items in the response");
+    const hint = "Values must match exactly, including their case and their type.";
     const paths = 'A filter takes paths, such as address.city and lines[0]. Quote a name that has a dot: "a.b".';
     return [h("h2", "Nothing found"), h("p", hint), ...(request.parameters.FilterExpression ? [h("p", paths)] : [])];
   }
@@ -210,7 +239,7 @@ export class Items {
     }
     attempt(async () => {
       const { Item: present } = await call("GetItem", { TableName, Key, ConsistentRead: true });
-      if (!present) throw new Error("This item does not exist any more.");
+      if (!present) throw new Error("This item no longer exists.");
       editItem(this.table, present, (stored, replaces) => (replaces ? this.#replace(item, stored) : this.find()));
     });
   }
@@ -237,6 +266,8 @@ export class Items {
 // What a request has found so far. `ms`, `units` and `scanned` are sums of all its pages.
 const noResults = () => ({
   request: null,
+  query: [], // the request as parameters of the URL
+  isHeld: false, // whether it has not been sent
   rows: [],
   token: undefined, // where the next page begins
   pages: 0,
@@ -263,8 +294,8 @@ async function requestPage(results) {
 function explainProblem(problem) {
   const explanation = [h("h2", problem.code || "Error"), h("p.problem", problem.text || problem.message)];
   if (problem.code === "ThrottlingException") {
-    const link = h("a", { href: "#/cluster" }, "End this one on the page Cluster");
-    explanation.push(h("p", "Only faults throttle requests here. ", link));
+    const link = h("a", { href: "#/cluster" }, "See the active faults");
+    explanation.push(h("p", "A fault or the --throttling option has throttled this request. ", link));
   }
   return explanation;
 }

@@ -51,7 +51,7 @@ export function jobList(timeText) {
     const all = (await Promise.all(KINDS.map(list))).flat().sort((a, b) => b.id.localeCompare(a.id));
     const jobs = await Promise.all(all.slice(0, SHOWN_MAX).map(describe));
     ended = new Map(jobs.filter(({ found }) => found.EndTime).map(({ arn, found }) => [arn, found]));
-    const titles = ["Job", "Table", "Started", ["So far", "number"], "Status"];
+    const titles = ["Job", "Table", "Started", ["Progress", "number"], "Status"];
     render(element, jobs.length > 0 && [h("h3", "Exports and imports"), table("table", titles, jobs.map(row))]);
   };
   poll(element, REFRESH, refresh, (error) => render(element, h("p.problem", `Cannot read the jobs: ${error.message}`)));

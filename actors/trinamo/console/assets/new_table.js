@@ -13,12 +13,12 @@ const KEY_TYPES = [
 ];
 const PROJECTIONS = [
   ["ALL", "all"],
-  ["KEYS_ONLY", "only keys"],
+  ["KEYS_ONLY", "keys only"],
   ["INCLUDE", "keys and…"],
 ];
 const KINDS = [
-  ["global", "global"],
-  ["local", "local: with the partition key of the table"],
+  ["global", "global (GSI)"],
+  ["local", "local (LSI), with the table's partition key"],
 ];
 const POLL_MS = 200;
 
@@ -65,7 +65,7 @@ export function newTable(done, like) {
     keyField("Sort key", table.sort),
     indexes,
     h("button", { type: "button", onclick: addIndex }, "Add index"),
-    checkbox("Stream of changes", table.hasStream, (checked) => (table.hasStream = checked)),
+    checkbox("Turn on a stream", table.hasStream, (checked) => (table.hasStream = checked)),
     like && checkbox(`Copy its items${howMany}`, true, (checked) => (table.copiesItems = checked)),
   ];
   const copyCode = h(
@@ -92,7 +92,7 @@ export function addIndex(table, done) {
     notice("The index is being built.");
     done();
   };
-  open(`New index of ${table.TableName}`, (close) => form([fields], "Add index", add, close));
+  open(`New GSI for ${table.TableName}`, (close) => form([fields], "Add index", add, close));
 }
 
 // -- fields
@@ -112,10 +112,10 @@ function indexFields(index, draw, remove) {
     { key: index },
     h("legend", "Index"),
     field("Name", boundInput(index, "name", { required: true, "aria-label": "Index name" })),
-    remove && field("Kind", choice("kind", KINDS)),
+    remove && field("Type", choice("kind", KINDS)),
     index.kind === "global" && keyField("Partition key", index.partition, { required: true, of: "Index: " }),
     keyField("Sort key", index.sort, { required: index.kind === "local", of: "Index: " }),
-    field("Attributes", choice("projection", PROJECTIONS)),
+    field("Projection", choice("projection", PROJECTIONS)),
     index.projection === "INCLUDE" && field("Included", boundInput(index, "included", included)),
     remove && h("button", { type: "button", onclick: remove }, "Remove index"),
   );

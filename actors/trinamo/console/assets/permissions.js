@@ -23,9 +23,9 @@ function refusals({ refusals }) {
   const row = ({ at, principal, why }) =>
     h("tr", h("td", new Date(at * 1000).toLocaleTimeString("en-GB")), h("td", name(principal)), h("td", why));
   return section(
-    "Refusals",
-    refusals.length ? table("table", ["Time", "Caller", "Why"], refusals.toReversed().slice(0, ROWS_MAX).map(row)) : null,
-    "No policy has refused a request.",
+    "Denied requests",
+    refusals.length ? table("table", ["Time", "Principal", "Reason"], refusals.toReversed().slice(0, ROWS_MAX).map(row)) : null,
+    "No policy has denied a request.",
   );
 }
 
@@ -35,13 +35,13 @@ function keys({ keys, acting }) {
   return section(
     "Keys with a policy",
     rows.length ? table("table", ["Access key", "Principal"], rows.slice(0, ROWS_MAX).map(row)) : null,
-    ["None. ", h("code", "trinamo credentials policy.json"), " makes one."],
+    ["None. ", h("code", "trinamo credentials policy.json"), " creates a key with a policy."],
   );
 }
 
 function leastPolicy(policy) {
   const text = policy.Statement.length ? h("pre.code", { tabindex: 0 }, JSON.stringify(policy, null, 2)) : null;
-  return section("The smallest policy for the requests so far", text, "Your program has sent no request yet.");
+  return section("Least-privilege policy for the requests so far", text, "Your program has not sent a request yet.");
 }
 
 const name = (arn) => arn.slice(arn.lastIndexOf(":") + 1);

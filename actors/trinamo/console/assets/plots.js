@@ -52,8 +52,8 @@ export function throughput(seconds) {
     return h(`rect.${kind}`, { x: index * WIDTH + 1, width: WIDTH - 2, y: HEIGHT - height, height });
   };
   const bars = seconds.map(({ count, errors }, index) => [bar("ok", count, index), bar("error", errors, index)]);
-  const text = `${seconds.at(-1).count.toLocaleString("en")} now, at most ${highest.toLocaleString("en")}`;
-  return plot("Requests a second", text, bars);
+  const text = `${seconds.at(-1).count.toLocaleString("en")} now, peak ${highest.toLocaleString("en")}`;
+  return plot("Requests per second", text, bars);
 }
 
 export function latency(seconds) {
@@ -71,7 +71,7 @@ export function latency(seconds) {
     return h(`path.${kind}`, { d: points.join(""), "vector-effect": "non-scaling-stroke" });
   };
   const [median, most] = [quantile(all, 0.5), quantile(all, 0.99)].map(milliseconds);
-  return plot("Latency", `half within ${median} ms, 99 % within ${most} ms`, [line("p99", 0.99), line("p50", 0.5)]);
+  return plot("Latency", `p50 ${median} ms, p99 ${most} ms`, [line("p99", 0.99), line("p50", 0.5)]);
 }
 
 function plot(title, text, content) {

@@ -9,8 +9,8 @@ const REFRESH = 1000;
 const VERBS = ["replication_lag", "partition_regions", "region_outage"];
 const EXAMPLE = `aws dynamodb update-table --endpoint-url ${location.origin} --table-name orders \\
   --replica-updates '[{"Create": {"RegionName": "eu-west-1"}}]'`;
-const SHARED = "All Regions have the same tables here (--shared), so nothing lags and no write is lost.";
-const NONE_LOST = "None. Cut a Region off, change an item there and in another Region, and reconnect it.";
+const SHARED = "With --shared, all Regions use the same tables, so there is no lag and no write is lost.";
+const NONE_LOST = "None. To lose a write, cut off a Region, change the same item in that Region and in another, and then reconnect.";
 
 export const regionsPage = () => new RegionsPage().element;
 
@@ -69,10 +69,10 @@ class RegionsPage {
       h("span.space"),
       cuts.length
         ? button("button.primary", "Reconnect", null, end(cuts))
-        : canCut && button("button", "Cut off", "Stop replication to it and from it. It still answers requests.", cut),
+        : canCut && button("button", "Cut off", "Stop replication to and from this Region. The Region still serves requests.", cut),
       outages.length
         ? button("button.primary", "Bring back", null, end(outages))
-        : button("button.danger", "Take down", "Answer its requests with a 503, and stop its replication.", stop),
+        : button("button.danger", "Take down", "Fail this Region's requests with a 503, and stop its replication.", stop),
     );
   }
 
@@ -80,7 +80,7 @@ class RegionsPage {
     const { lost_writes: lost, last_lost_writes: last, without_quorum: refusing = [] } = more;
     const member = ({ region, status }) => h("span.tag", status === "ACTIVE" ? region : `${region} ${status}`);
     const isEventual = consistency === "EVENTUAL" && !this.shown.shared;
-    const titles = ["From", "To", "", ["Lag", "number"], ["Last latency", "number"], ["Writes", "number"]];
+    const titles = ["From", "To", "Fault", ["Lag", "number"], ["Last latency", "number"], ["Writes", "number"]];
     return h(
       "section",
       { key: `${account} ${name} ${members[0].region}` },
@@ -93,8 +93,8 @@ class RegionsPage {
         h("span.space"),
         links.length > 0 && h("button", { onclick: () => this.delay(name, members) }, "Add lag…"),
       ),
-      !complete && h("p.problem", "A partition does not answer, so these numbers are too low."),
-      refusing.length > 0 && h("p.problem", `Without a quorum, and refusing writes: ${refusing.join(", ")}`),
+      !complete && h("p.problem", "A partition is not responding, so these numbers are too low."),
+      refusing.length > 0 && h("p.problem", `These Regions have no quorum and reject writes: ${refusing.join(", ")}`),
       links.length > 0 && table("table", titles, links.map(link)),
       isEventual && [
         h("h3", lost ? count(lost, "lost write") : "Lost writes"),
@@ -116,7 +116,7 @@ class RegionsPage {
       const [from, to] = [given.from || undefined, given.to || undefined];
       return this.inject({ verb: "replication_lag", table: name, from, to, lag_ms: Number(given.lag) });
     };
-    open(`Let ${name} lag`, (close) => form(fields, "Start", start, close));
+    open(`Add replication lag to ${name}`, (close) => form(fields, "Start", start, close));
   }
 }
 
@@ -124,7 +124,7 @@ const invitation = () =>
   h(
     "div.empty",
     h("h2", "No global tables"),
-    h("p", "Give a table a replica in another Region. Then you can cut Regions off here, and see which writes are lost."),
+    h("p", "Add a replica to a table, in its settings or with the AWS CLI. Then you can cut off Regions here and see which writes are lost."),
     h("pre.code", EXAMPLE),
   );
 
@@ -151,7 +151,7 @@ function lostWrite({ key, lost, won }) {
     h(
       "td",
       h("div.faint", `${region}, ${new Date(time * 1000).toLocaleTimeString("en-GB")}`),
-      item ? h("code", text(item)) : item === null ? "a delete" : "an item that is too large to be kept",
+      item ? h("code", text(item)) : item === null ? "a delete" : "an item that is too large to show",
     );
   return h("tr", h("td.key", text(key)), write(lost), won ? write(won) : h("td.faint", "nothing: its replica was deleted"));
 }

@@ -12,7 +12,7 @@ export function remoteLine(cluster) {
   const remote = cluster?.upstream ?? cluster?.compare;
   if (!remote) return null;
   const where = [h("b", remote.target), remote.loopback ? "" : ", which is not this machine"];
-  const writes = remote.writes === "all tables" ? "Every table there can be changed." : "Only tables of this run can be changed.";
+  const writes = remote.writes === "all tables" ? "Every table there can be changed." : "Only tables that this run created can be changed.";
   const text = cluster.upstream
     ? ["Connected to ", where, `. ${writes}`]
     : ["Compared with ", where, ": ", h("a", { href: "#/differences" }, count(remote.differences, "difference"))];
@@ -26,11 +26,11 @@ export function upstreamView({ upstream, tables }, reset) {
     h("h3", "Upstream"),
     h(
       "dl.pairs",
-      row("Engine", upstream.target),
+      row("Endpoint", upstream.target),
       row("Region", upstream.region),
       row("Created by this run", tables.map((each) => each.name).join(", ") || "no table"),
     ),
-    h("p.faint", "Crashes, the clock, snapshots and splits need Trinamo's own nodes, and here there are none."),
+    h("p.faint", "Crashes, the clock, snapshots and splits need Trinamo's own nodes, so they are not available with an upstream."),
     h("p.actions", h("button.danger", { onclick: reset }, "Reset…")),
   ];
 }
@@ -38,7 +38,7 @@ export function upstreamView({ upstream, tables }, reset) {
 export function differencesPage() {
   const element = h("div.advice");
   const draw = ({ differences, other, compared, not_compared: skipped }) => [
-    h("h2", `${count(differences.length, "difference")} in ${count(compared, "answer")} of ${other}`),
+    h("h2", `${count(differences.length, "difference")} in ${count(compared, "response")} from ${other}`),
     Object.entries(skipped).map(([reason, number]) => h("p.faint", `Not compared: ${number}, ${reason}.`)),
     differences.map(difference),
   ];
@@ -54,7 +54,7 @@ function difference({ id, operation, table: name, count: times, mismatches, file
     "section.difference",
     { key: id },
     h("h3", `${operation} ${name}`, h("span.faint", ` ${count(times, "time")}`)),
-    table("table", ["Member", "Trinamo", "The other"], rows),
+    table("table", ["Field", "Trinamo", "Other endpoint"], rows),
     file &&
       h(
         "p.actions",

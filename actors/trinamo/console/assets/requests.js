@@ -1,6 +1,6 @@
 // The page Requests: the last thousand requests of all clients, as they end.
 
-import { h, poll, render } from "./dom.js";
+import { count, h, poll, render } from "./dom.js";
 import { control } from "./api.js";
 import { showCode } from "./code.js";
 import { checkbox, open } from "./dialogs.js";
@@ -11,22 +11,32 @@ import { toJson } from "./values.js";
 
 const REFRESH = 1000;
 const ROWS_MAX = 1000;
-const UNITS = "Capacity units, if the program asked for them with ReturnConsumedCapacity";
+const UNITS = "Consumed capacity units, including those of indexes";
 const NOT_KEPT =
-  "The request and the answer are only kept while the console is open. Send the request again to see them.";
+  "Bodies are kept only while the console is open. Send the request again to see the request and its response.";
+const sorted = (id, value) => ({ sort: { id, value }, cell: (row) => value(row) ?? "" });
 const COLUMNS = [
-  { title: "Time", width: 120, cell: (row) => time(row.at) },
-  { title: "Operation", width: 150, cell: (row) => row.operation },
-  { title: "Table", width: 100, grows: 0.25, cell: (row) => row.table },
-  { title: "ms", width: 66, class: "number", cell: (row) => milliseconds(row.ms) },
-  { title: h("span", { title: UNITS }, "Units"), width: 62, class: "number", cell: (row) => row.units ?? "" },
-  { title: "Answer", width: 200, grows: 1, cell: outcome },
+  { title: "Time", width: 120, ...sorted("time", (row) => row.at), cell: (row) => time(row.at) },
+  { title: "Operation", width: 150, ...sorted("operation", (row) => row.operation) },
+  { title: "Table", width: 100, grows: 0.3, ...sorted("table", (row) => row.table) },
+  { title: "Index", width: 90, grows: 0.25, ...sorted("index", (row) => row.index) },
+  { title: "Key", width: 220, grows: 1.25, ...sorted("key", (row) => row.key), cell: (row) => withTitle(row.key) },
+  { title: h("span", { title: UNITS }, "Units"), width: 70, class: "number", ...sorted("units", (row) => row.units) },
+  { title: "ms", width: 66, class: "number", ...sorted("ms", (row) => row.ms), cell: (row) => milliseconds(row.ms) },
+  { title: "Response", width: 200, grows: 0.8, ...sorted("response", outcome), cell: (row) => withTitle(outcome(row)) },
 ];
+const withTitle = (text) => text && h("span", { title: text }, text); // the cell may cut it
 
-export const requestsPage = () => new RequestsPage().element;
+// The link to the requests that the adviser has given these ids. With `opens`, the first one is opened.
+export const linkToRequests = (ids, opens = false) =>
+  `#/requests?${new URLSearchParams({ only: ids.join(" "), ...(opens && { open: 1 }) })}`;
+
+export const requestsPage = (_, parameters) => new RequestsPage(parameters).element;
 
 class RequestsPage {
-  constructor() {
+  constructor(parameters) {
+    this.only = parameters.get("only")?.split(" "); // the requests of a finding
+    this.opens = parameters.has("open");
     this.rows = []; // the newest first
     this.last = 0; // the number of the newest request that is known
     this.history = new History();
@@ -41,7 +51,7 @@ class RequestsPage {
       rowClass: (row) => (row.error ? "failed" : ""),
       onopen: showRequest,
     });
-    this.element = h("div.stack", this.plots, this.#bar(), this.grid.element);
+    this.element = h("div.stack", this.plots, this.#bar(), this.#scope(), this.grid.element);
     poll(
       this.element,
       REFRESH,
@@ -67,6 +77,11 @@ class RequestsPage {
     );
   }
 
+  #scope() {
+    const links = [h("a", { href: "#/requests" }, "Show all requests"), h("a", { href: "#/advice" }, "Back to Advice")];
+    return this.only && h("p.scope", h("span", `Showing ${count(this.only.length, "request")} of a finding.`), links);
+  }
+
   async #refresh() {
     const answer = await control("GET", "requests", undefined, `after=${this.last}`);
     if (answer.last < this.last) {
@@ -79,21 +94,26 @@ class RequestsPage {
     const isFirst = this.last === 0;
     this.last = answer.last;
     if (this.isPaused || !(answer.requests.length || isFirst)) return;
-    this.rows = [...answer.requests.reverse(), ...this.rows].slice(0, ROWS_MAX);
+    const fresh = answer.requests.filter((row) => !this.only || this.only.includes(row.advice_id));
+    this.rows = [...fresh.reverse(), ...this.rows].slice(0, ROWS_MAX);
     this.#draw();
+    if (this.opens && isFirst && this.rows.length && this.element.isConnected) showRequest(this.rows.at(-1));
   }
 
   #draw() {
     const words = this.filter.toLowerCase().split(/\s+/);
     const found = this.rows.filter((row) => {
-      const text = `${row.operation} ${row.table} ${outcome(row)}`.toLowerCase();
+      const text = `${row.operation} ${row.table} ${row.index ?? ""} ${row.key ?? ""} ${outcome(row)}`.toLowerCase();
       return (row.error || !this.onlyErrors) && words.every((word) => text.includes(word));
     });
     this.shown.textContent = `${found.length.toLocaleString("en")} of the last ${this.rows.length.toLocaleString("en")}`;
-    const hint = h("p", "What your program asks appears here at once, with the answer.");
-    this.grid.setRows(found, {
-      empty: this.rows.length ? h("h2", "No request matches") : [h("h2", "No requests yet"), hint],
-    });
+    this.grid.setRows(found, { empty: this.#explanation() });
+  }
+
+  #explanation() {
+    if (this.rows.length) return h("h2", "No request matches");
+    if (this.only) return [h("h2", "No longer in the log"), h("p", "The log keeps the last 1,000 requests.")];
+    return [h("h2", "No requests yet"), h("p", "Your program's requests appear here, with their responses.")];
   }
 }
 
@@ -103,22 +123,24 @@ function time(at) {
 }
 
 function outcome({ error, message, notes = [] }) {
-  const answer = message ? `${error}: ${message}` : error || "OK";
-  return (message ? [...notes, answer] : [answer, ...notes]).join(" · "); // a message may fill the row
+  const result = message ? `${error}: ${message}` : error || "OK";
+  return (message ? [...notes, result] : [result, ...notes]).join(" · "); // a message may fill the row
 }
 
 async function showRequest(row) {
   const bodies = row.bodies ? await control("GET", `requests/${row.id}`).catch(() => null) : null; // or dropped meanwhile
-  const units = row.units === null ? "" : ` · ${row.units} units`;
+  const units = row.units === null ? "" : ` · ${count(row.units, "capacity unit")}`;
   const body = (title, json) => h("section", h("h3", title), h("pre.code", { tabindex: 0 }, toJson(json)));
+  const pair = (name, text) => text && [h("dt", name), h("dd", text)];
   const isKnown = /^[A-Za-z]+$/.test(row.operation); // or what was sent instead of an operation
   const copy = () => showCode(row.operation, bodies.request ?? {});
   const content = h(
     "div.request",
     h("p.faint", `${time(row.at)} · ${milliseconds(row.ms)} ms · status ${row.status || "none"}${units}`),
+    (row.index || row.key) && h("dl.pairs", pair("Index", row.index), pair("Key", row.key)),
     (row.error || row.notes) && h(row.error ? "p.problem" : "p", outcome(row)),
     bodies
-      ? h("div.pair-view", body("Request", bodies.request), body("Answer", bodies.answer))
+      ? h("div.pair-view", body("Request", bodies.request), body("Response", bodies.answer))
       : h("p.faint", NOT_KEPT),
     bodies && isKnown && h("footer", h("button", { onclick: copy }, "Copy as code")),
   );

@@ -5,7 +5,7 @@ import { call } from "./api.js";
 
 const INTERVAL = 2000;
 const ACTIVITIES_MAX = 10;
-const TARGET_TITLES = ["Capacity", ["Now", "number"], ["Minimum", "number"], ["Maximum", "number"], "Policy"];
+const TARGET_TITLES = ["Capacity", ["Current", "number"], ["Minimum", "number"], ["Maximum", "number"], "Policy"];
 
 async function describe(what, parameters) {
   const request = { ServiceNamespace: "dynamodb", ...parameters };
@@ -44,12 +44,12 @@ function targetRow(description, target, policies) {
     { key: nameOf(target) },
     h("td", nameOf(target), Object.values(target.SuspendedState).includes(true) && h("span.tag", "suspended")),
     units.map((each) => h("td.number", (each ?? 0).toLocaleString("en"))),
-    h("td", policy ? `${policy.TargetTrackingScalingPolicyConfiguration.TargetValue} % used` : "none"),
+    h("td", policy ? `${policy.TargetTrackingScalingPolicyConfiguration.TargetValue}% utilization` : "none"),
   );
 }
 
 function latest(activities) {
-  if (!activities.length) return h("p.faint", "No capacity was changed yet.");
+  if (!activities.length) return h("p.faint", "Auto scaling has not changed the capacity yet.");
   const row = (each) =>
     h(
       "tr",

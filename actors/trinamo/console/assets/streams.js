@@ -14,17 +14,16 @@ const COLUMNS = [
   {
     title: "Time",
     width: 84,
+    sort: { id: "time", value: (row) => row.dynamodb.ApproximateCreationDateTime },
     cell: (row) => new Date(row.dynamodb.ApproximateCreationDateTime * 1000).toLocaleTimeString("en-GB"),
   },
-  { title: "", width: 92, cell: kind },
+  { title: "Event", width: 92, sort: { id: "event", value: (row) => row.eventName }, cell: kind },
   {
     title: "Key",
     width: 130,
     grows: 2,
-    cell: (row) =>
-      Object.values(row.dynamodb.Keys)
-        .map((value) => preview(value))
-        .join(", "),
+    sort: { id: "key", value: keyText },
+    cell: keyText,
   },
   {
     title: "Before",
@@ -109,16 +108,22 @@ class StreamsPage {
 
   // What the grid says if there are no rows.
   #explanation() {
-    if (this.chosen === undefined) return [h("h2", "No tables yet"), h("p", "Make one on the page Tables.")];
-    if (this.reader) return [h("h2", "No changes yet"), h("p", "Write to the table: each change appears here.")];
+    if (this.chosen === undefined) return [h("h2", "No tables yet"), h("p", "Create a table on the Tables page.")];
+    if (this.reader) return [h("h2", "No changes yet"), h("p", "Each change to an item appears here.")];
     const StreamSpecification = { StreamEnabled: true, StreamViewType: "NEW_AND_OLD_IMAGES" };
     const turnOn = () => attempt(() => call("UpdateTable", { TableName: this.chosen, StreamSpecification }));
     return [
       h("h2", `${this.chosen} has no stream`),
-      h("p", "With a stream, every change of an item is recorded for a day, with the old and the new item."),
+      h("p", "A stream keeps every change for 24 hours, with the item's old and new images."),
       h("button.primary", { onclick: turnOn }, "Turn on"),
     ];
   }
+}
+
+function keyText(row) {
+  return Object.values(row.dynamodb.Keys)
+    .map((value) => preview(value))
+    .join(", ");
 }
 
 function kind({ eventName, userIdentity }) {
@@ -149,7 +154,7 @@ function sideBySide({ OldImage: old, NewImage: fresh, Keys: keys }) {
 
 function triggerTable(triggers) {
   const counts = [
-    ["Calls", "calls"],
+    ["Invocations", "calls"],
     ["Failed", "failures"],
     ["Records", "records"],
     ["Filtered out", "filtered"],
@@ -163,7 +168,7 @@ function triggerTable(triggers) {
       h(
         "td",
         trigger.name,
-        !trigger.enabled && h("span.tag", "not enabled"),
+        !trigger.enabled && h("span.tag", "disabled"),
         trigger.ignored.length > 0 && h("span.tag", `no effect: ${trigger.ignored.join(", ")}`),
         trigger.gaps > 0 && h("span.tag.bad", "may have missed records"),
       ),

@@ -97,7 +97,7 @@ class TablesPage {
       this.shown = null;
       render(
         this.content,
-        h("div.empty", h("h2", `There is no table ${this.chosen}`), h("p", `Not in ${session.region}.`)),
+        h("div.empty", h("h2", `There is no table ${this.chosen}`), h("p", `It was not found in ${session.region}.`)),
       );
       return;
     }
@@ -131,14 +131,14 @@ class TablesPage {
       return;
     }
     const regions = new Set((await control("GET", "cluster")).tables.map((table) => table.region));
-    const elsewhere = `There are tables in ${[...regions].join(", ")}: choose it at the top right.`;
+    const elsewhere = `There are tables in ${[...regions].join(", ")}. Choose the Region in the header.`;
     render(
       this.content,
       h(
         "div.empty",
         h("h1", "No tables yet"),
         regions.size > 0 && h("p", elsewhere),
-        h("p", "Make one here, or let your program do it. Any AWS SDK works, with this endpoint:"),
+        h("p", "Create a table here or from your program. Any AWS SDK works with this endpoint:"),
         h("pre.code", `boto3.resource("dynamodb", endpoint_url="${location.origin}")`),
         h("button.primary", { onclick: () => this.#create() }, "New table"),
       ),

@@ -1,7 +1,8 @@
 // The page Usage: what a table and its indexes consume over time, by partition, by key and by operation.
 
-import { count, h, poll, redirector, render, table } from "./dom.js";
+import { count, h, poll, redirector, render } from "./dom.js";
 import { control, session } from "./api.js";
+import { sortableTable } from "./sorting.js";
 import { capacityPlot, heatMap, number } from "./usage_plots.js";
 
 const REFRESH = 1000;
@@ -60,7 +61,7 @@ const nothing = (name) =>
   h(
     "div.empty",
     h("h2", name ? `There is no table ${name}` : "No tables yet"),
-    h("p", "What your program reads and writes appears here, with what it would cost on AWS."),
+    h("p", "The capacity that your program consumes appears here, with its cost on AWS."),
   );
 
 function details(name, report, draw) {
@@ -112,12 +113,12 @@ function hotKeys(keys) {
     return h(
       "tr",
       h("td.key", text.join(", "), index && [" ", h("span.tag", index)]),
-      h("td.number", `${Math.round(share * 100)} %`),
+      h("td.number", `${Math.round(share * 100)}%`),
       cells(read, write, throttles),
     );
   };
   const titles = ["Partition key", ["Share", "number"], ...UNITS];
-  const found = keys.length ? table("table", titles, keys.slice(0, KEYS_MAX).map(row)) : h("p.faint", "None yet");
+  const found = keys.length ? sortableTable("table", titles, keys.slice(0, KEYS_MAX).map(row)) : h("p.faint", "None yet");
   return h("section", h("h3", "Hottest keys"), found);
 }
 
@@ -132,5 +133,5 @@ function operations(tables) {
     ),
   );
   const titles = ["Operation", ["Requests", "number"], ...UNITS];
-  return h("section", h("h3", "Operations"), rows.length ? table("table", titles, rows) : h("p.faint", "None yet"));
+  return h("section", h("h3", "Operations"), rows.length ? sortableTable("table", titles, rows) : h("p.faint", "None yet"));
 }

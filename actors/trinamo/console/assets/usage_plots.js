@@ -42,7 +42,7 @@ export function capacityPlot(title, series, kind, step, now) {
   );
   const mode = provisioned.at(-1) === null ? ", on demand" : `, ${number(provisioned.at(-1))} provisioned`;
   const limit = series.provisioned.length ? mode : "";
-  const text = `at most ${number(peak)} a second${limit}${throttles ? `, ${number(throttles)} throttled` : ""}`;
+  const text = `peak ${number(peak)} per second${limit}${throttles ? `, ${number(throttles)} throttled` : ""}`;
   const size = { viewBox: `0 0 ${COLUMNS * WIDTH} ${HEIGHT}`, preserveAspectRatio: "none" };
   return h(
     "figure",
@@ -71,7 +71,7 @@ export function heatMap(partitions, now) {
   const cell = (each, at) => {
     const [, read, write, ...throttles] = each;
     const throttled = throttles[0] + throttles[1];
-    const text = `${number(read / HEAT_STEP)} read and ${number(write / HEAT_STEP)} write units a second`;
+    const text = `${number(read / HEAT_STEP)} read and ${number(write / HEAT_STEP)} write units per second`;
     const opacity = throttled ? 1 : 0.12 + (0.88 * load(each)) / highest;
     return (
       isUsed(each) &&
@@ -91,6 +91,6 @@ export function heatMap(partitions, now) {
       h("svg", { ...size, "aria-label": `The load on partition ${id}` }, cells.map(cell)),
     ]),
     h("span"),
-    h("span", `Partitions in the last 5 minutes${others}: darker is more load, red was throttled`),
+    h("span", `Partitions in the last 5 minutes${others}. Darker cells had more load, and red cells were throttled.`),
   );
 }

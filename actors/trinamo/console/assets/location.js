@@ -1,0 +1,29 @@
+// The console's URLs: #/page/path?parameters. The parameters hold what must survive a reload, such as a query.
+
+import { session } from "./api.js";
+
+// Returns the decoded parts of the path, and the parameters.
+export function readLocation() {
+  const [, path, query] = location.hash.match(/^#?\/?([^?]*)\??(.*)$/s);
+  return { path: path.split("/").map(decode), parameters: new URLSearchParams(query) };
+}
+
+function decode(part) {
+  try {
+    return decodeURIComponent(part);
+  } catch {
+    return part; // a percent sign that begins no escape
+  }
+}
+
+// Replaces the parameters with these [name, value] pairs, without drawing the page again. Empty values are left out.
+export function writeParameters(pairs) {
+  const query = new URLSearchParams(pairs.filter(([, value]) => value)).toString();
+  history.replaceState(null, "", location.hash.split("?")[0] + (query && `?${query}`));
+}
+
+// The parameters that make a link lead to this Region of the present account, also in another tab.
+export function namespaceParameters(region = session.region) {
+  const hasAccount = !session.secret && /^\d{12}$/.test(session.account);
+  return [["region", region], ...(hasAccount ? [["account", session.account]] : [])];
+}
