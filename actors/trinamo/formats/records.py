@@ -4,6 +4,7 @@ A record is `{"Item": …}` in DynamoDB JSON, whatever the format. Its values ar
 """
 
 import codecs
+import io
 import json
 import re
 from collections.abc import Iterator, Mapping, Sequence
@@ -16,11 +17,12 @@ import orjson
 from trinamo.formats.compression import READ_ERRORS, decompressed
 from trinamo.formats.errors import InvalidFile, MissingExtra
 from trinamo.formats.ion import read_structs
-from trinamo.formats.streams import joined, pieces_of
+from trinamo.formats.streams import joined, peek, pieces_of
 from trinamo.model.values.items import Item
 
 RECORD_SIZE_MAX: Final = 4 << 20  # the JSON of the largest item is shorter
 _NOT_BLANK: Final = re.compile(r"\S")
+_ENDS_WITH_CR: Final = re.compile(rb'(?:"[^"]*+"|[^"\r\n]++)*+\r++[^\n]')
 _DECODER: Final = json.JSONDecoder()
 
 
@@ -143,8 +145,23 @@ def _csv_records(file: IO[bytes], format_: InputFormat) -> Iterator[Record | Non
         elif len(row) != len(header):
             yield BadRecord(f"The row has {len(row)} columns, and the header has {len(header)}")
         else:
-            cells = zip(header, row, strict=True)
-            yield {"Item": {name: {types.get(name, "S"): cell} for name, cell in cells if cell}}
+            cells = [(name, cell) for name, cell in zip(header, row, strict=True) if cell]
+            item = {name: {types.get(name, "S"): cell} for name, cell in cells}
+            lost = len(item) < len(cells) and [
+                name for name, cell in cells if cell not in item[name].values()
+            ]
+            yield BadRecord(f"The header has two columns named {lost[0]!r}") if lost else {"Item": item}
+
+
+def _csv_lines(file: IO[bytes]) -> Iterator[bytes]:
+    """Yield the lines without a byte order mark. If the first ends with CR alone, as Excel for Mac saves it, any line may."""
+    head, file = peek(file)
+    if head.startswith(codecs.BOM_UTF8):
+        file.read(len(codecs.BOM_UTF8))
+    if not _ENDS_WITH_CR.match(head):
+        return _lines(file)
+    text = io.TextIOWrapper(file, "latin-1", newline="")  # this encoding keeps all bytes
+    return (line.encode("latin-1") for line in iter(partial(text.readline, RECORD_SIZE_MAX), ""))
 
 
 def _csv_rows(file: IO[bytes], delimiter: str) -> Iterator[list[str] | None]:
@@ -153,7 +170,7 @@ def _csv_rows(file: IO[bytes], delimiter: str) -> Iterator[list[str] | None]:
     cell = re.compile(rf'(?:"((?:[^"]++|"")*+)"|([^"{between}]*+))({between}|\Z)')
     lines: list[bytes] = []
     quotes = size = 0
-    for line in _lines(file):
+    for line in _csv_lines(file):
         lines.append(line)
         quotes, size = quotes + line.count(b'"'), size + len(line)
         if size >= RECORD_SIZE_MAX:
