@@ -192,3 +192,12 @@ def test_a_directory_of_json_files_is_read_in_order_of_their_names(tmp_path: Pat
     (tmp_path / "a.json.gz").write_bytes(gzip.compress(b'{"Item": {"id": {"N": "1"}}}'))
     (tmp_path / "readme.txt").write_text("nothing")
     assert read(tmp_path) == [{"Item": {"id": {"N": "1"}}}, {"Item": {"id": {"N": "2"}}}]
+
+
+def test_an_export_is_found_below_a_prefix_unless_the_directory_has_items_itself(tmp_path: Path) -> None:
+    write_export(iter(ITEMS), tmp_path / "backups" / "2026", DESCRIBED)
+    assert len(read(tmp_path)) == len(ITEMS)
+    write_export(iter(ITEMS), tmp_path / "weekly", DESCRIBED)
+    assert "has several exports; choose one" in refusal(tmp_path)
+    (tmp_path / "own.json").write_text('{"id": {"N": "9"}}')
+    assert read(tmp_path) == [{"Item": {"id": {"N": "9"}}}]

@@ -36,12 +36,12 @@ class DataFile:
 # Reading.
 
 
-def export_files(path: Path) -> list[DataFile] | None:
+def export_files(path: Path, *, below_prefixes: bool = False) -> list[DataFile] | None:
     """Return the data files of the export at or below `path`, after checking them, or None if there is no export.
 
-    Raises `FileError` if a file is missing or damaged.
+    With `below_prefixes`, `path` may be a whole bucket. Raises `FileError` if a file is missing or damaged.
     """
-    export = _find_export(path)
+    export = _find_export(path, below_prefixes)
     if export is None:
         return None
     for name in MANIFESTS:
@@ -60,7 +60,7 @@ def export_files(path: Path) -> list[DataFile] | None:
     return files
 
 
-def _find_export(path: Path) -> Path | None:
+def _find_export(path: Path, below_prefixes: bool) -> Path | None:
     if path.name in MANIFESTS:
         return path.parent
     if (path / FILES).exists():
@@ -68,6 +68,8 @@ def _find_export(path: Path) -> Path | None:
     found = sorted(
         manifest.parent for pattern in (f"*/{FILES}", f"{ROOT}/*/{FILES}") for manifest in path.glob(pattern)
     )
+    if not found and below_prefixes:
+        found = sorted(manifest.parent for manifest in path.glob(f"**/{ROOT}/*/{FILES}"))
     if len(found) > 1:
         raise WrongOptions(f"{path} has several exports; choose one: {', '.join(map(str, found))}")
     return found[0] if found else None

@@ -101,7 +101,11 @@ def _format_of(head: bytes, name: str, options: ReadOptions) -> str:
 def find_data(path: Path, options: ReadOptions) -> list[DataFile]:
     """Return the files of an export, of a table that dynamodump saved, or else of a directory. Raises `FileError`."""
     try:
-        files = export_files(path)
+        # Files of items in the directory itself are meant, rather than an export somewhere below them.
+        has_items = path.is_dir() and any(
+            ending_of(each.name) in ENDINGS and each.is_file() for each in path.iterdir()
+        )
+        files = export_files(path, below_prefixes=not has_items)
         return files if files is not None else _files_in(_dumped_table(path, options) or path, options)
     except OSError as error:
         raise InvalidFile(f"{error.filename}: {error.strerror}") from None
