@@ -172,7 +172,12 @@ def test_the_output_of_cdk_has_stacks_stages_and_regions(tmp_path):
         "Metadata": {"aws:asset:path": "B.nested.template.json"},
     }
     files = {
-        "manifest.json": {"artifacts": {"Main": artifact}},
+        "manifest.json": {
+            "artifacts": {
+                "Main": artifact,
+                "assembly-Test": {"properties": {"directoryName": "assembly-Test"}},
+            }
+        },
         "tree.json": {"tree": {}},
         "Main.template.json": {"Resources": {"Branch": nested}},
         "B.nested.template.json": BRANCH,

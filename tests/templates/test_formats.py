@@ -210,7 +210,7 @@ def test_a_literal_may_be_exported_by_its_name(tmp_path):
 @pytest.mark.parametrize("tree", [{**BOOKS, "Seeds": [{}]}, {"Table": BOOKS, "Seeds": [{}]}])
 def test_a_member_that_no_request_has_is_named(tree, tmp_path):
     [note] = Project(tmp_path, {"books.json": tree}).read().notes
-    assert note.endswith("Seeds is left out")
+    assert note.endswith("; Seeds of table books is left out")
 
 
 def test_output_of_tools_in_a_directory_does_not_collide_with_its_declarations(tmp_path):

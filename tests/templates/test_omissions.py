@@ -38,12 +38,12 @@ def test_a_state_has_items_and_names_its_resources_without_effect(form, tmp_path
     tree = form(
         ("aws_dynamodb_table", VALUES),
         ("aws_dynamodb_table_item", {"table_name": "books", "item": json.dumps(ITEM)}),
-        ("aws_dynamodb_resource_policy", {"policy": "{}"}),
+        ("aws_dynamodb_table_export", {"s3_bucket": "archive"}),
     )
     initial = Project(tmp_path, {"s.json": tree}).read()
     assert [table.items for table in initial.tables] == [[ITEM]]
     assert [note.partition(" ")[2] for note in initial.notes] == [
-        "this has no effect here; aws_dynamodb_resource_policy is left out"
+        "this has no effect here; aws_dynamodb_table_export is left out"
     ]
 
 

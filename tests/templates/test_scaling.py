@@ -149,6 +149,6 @@ def test_terraform_gives_targets_before_their_policies(tmp_path):
     ]
     name = {"PolicyName": "DynamoDBReadCapacityUtilization:table/loans"}
     assert loans.updates == [
-        (REGISTER, named("loans", None, "Read") | {"MinCapacity": 3, "MaxCapacity": 30, "Tags": {}}),
+        (REGISTER, named("loans", None, "Read") | {"MinCapacity": 3, "MaxCapacity": 30}),
         (PUT_POLICY, policy("loans", None, "Read", 70) | name),
     ]

@@ -25,6 +25,7 @@ from trinamo.templates.reading import (
     Given,
     Reading,
 )
+from trinamo.templates.unread_files import unread_files
 
 Declared = Mapping[str, Any] | str | PathLike[str]
 
@@ -85,6 +86,7 @@ def _read_directory(whole: Reading, directory: Path) -> None:
         except ValueError as error:
             outcomes.append((path, error))
         whole.included |= reading.included - {path.resolve()}
+        whole.opened |= reading.opened | {path.resolve()}
     # If no table remains, the first reason is the error, and a file of another kind is not its cause.
     for path, outcome in sorted(outcomes, key=lambda each: isinstance(each[1], UnknownFormat)):
         if path.resolve() in whole.included:
@@ -97,6 +99,7 @@ def _read_directory(whole: Reading, directory: Path) -> None:
             whole.found.skipped.append(str(outcome))
         else:
             raise outcome
+    whole.found.notes += unread_files(directory, whole.opened | whole.included)
 
 
 def _drop_repeated(found: Declaration, earlier: Declaration) -> None:

@@ -3,20 +3,20 @@
 from collections.abc import Mapping
 from typing import Any, Final
 
-from trinamo.model.tables.create_table import CREATE_TABLE
 from trinamo.server.init.source import Source
+from trinamo.templates.accounting import unwatched
 from trinamo.templates.reading import DeclaredItems, Reading, Request, members
-from trinamo.templates.settings import INSIGHTS, RECOVERY, TIME_TO_LIVE
+from trinamo.templates.settings import TIME_TO_LIVE
 
 _JEST_SETTINGS: Final = {"port", "basePort", "hostname", "options", "clientConfig", "installerConfig"}
-_REQUEST_MEMBERS: Final = {
-    *(member.name for member in CREATE_TABLE.members),
-    TIME_TO_LIVE,
-    RECOVERY,
-    INSIGHTS,
-}
 _DESCRIPTIONS: Final = ("Table", "TableDescription")
 _ONLY_DESCRIBED: Final = {"TableStatus", "TableArn", "CreationDateTime", "BillingModeSummary", "ItemCount"}
+_STATUS: Final = (
+    *("ResponseMetadata", "$metadata", "*Status", "*Arn", "TableId", "*DateTime", "ItemCount", "*SizeBytes"),
+    *("LatestStreamLabel", "NumberOf*", "Backfilling", "RestoreSummary", "ArchivalSummary", "SSEType"),
+    *("GlobalTableVersion", "WarmThroughput", "ProvisionedThroughput"),
+)
+"""What AWS reports about a table, and nobody declares. It reports both throughputs in every billing mode."""
 _COPIED: Final = (
     "TableName",
     "AttributeDefinitions",
@@ -63,11 +63,9 @@ def read_table(reading: Reading, source: Source, tree: Any) -> None:
     table = _unwrapped(tree)
     region = region_of_arn(table.get("TableArn"))
     if table is not tree or table.keys() & _ONLY_DESCRIBED:
-        table = request_like(table)
-    known = _REQUEST_MEMBERS if _unwrapped(tree) is tree else {*_DESCRIPTIONS, "ResponseMetadata"}
-    for name in table if _unwrapped(tree) is tree else tree:
-        if name not in known:
-            reading.note(f"{source.at(name)}: CreateTable has no such member; {name} is left out")
+        with reading.accounted(tree, source, f"table {table['TableName']}", _STATUS) as described:
+            wrapper = next((name for name in _DESCRIPTIONS if tree.get(name) is table), None)
+            table = unwatched(request_like(described[wrapper] if wrapper else described))
     reading.add_table(source, table, reading.region(region))
 
 

@@ -69,7 +69,12 @@ def parse(source: Source, *, yaml_1_2: bool = False) -> Any:
         except orjson.JSONDecodeError:
             if suffix not in (".yaml", ".yml"):
                 raise failure from None
-    return _parse_yaml(source, yaml_1_2)
+    try:
+        return _parse_yaml(source, yaml_1_2)
+    except ValueError as error:
+        if suffix == ".json" and not isinstance(error, Unbounded):  # some such files do have YAML
+            raise failure from None
+        raise
 
 
 def _parse_json(source: Source, text: str) -> Any:

@@ -9,7 +9,7 @@ from trinamo.server.init.source import Source, UnknownFormat
 from trinamo.templates import api_files, terraform, workbench
 from trinamo.templates.cloudformation import Template, read_stack
 from trinamo.templates.documents import parse, read_source
-from trinamo.templates.reading import Reading, Request
+from trinamo.templates.reading import Reading, Request, members
 from trinamo.templates.serverless import read_service
 from trinamo.templates.terraform.files import is_hcl
 from trinamo.templates.terraform.states import is_state, read_state
@@ -105,7 +105,20 @@ def _read_template(reading: Reading, source: Source, tree: Request, region: str 
     if _OF_SERVERLESS.search(source.text) and not tree.keys() & {"AWSTemplateFormatVersion", "Transform"}:
         read_service(reading, source, {}, tree)
     else:
-        read_stack(Template(reading, source, tree, reading.region(region)))
+        values = _amplify_parameters(reading, Path(source.name))
+        read_stack(Template(reading, source, tree, reading.region(region), values=values))
+
+
+def _amplify_parameters(reading: Reading, template: Path) -> Request:
+    """Return the values that Amplify keeps beside a template. It replaces the objects among them when it deploys."""
+    path = (
+        template.with_name("parameters.json") if template.stem.endswith("cloudformation-template") else None
+    )
+    if path is not None and path.is_file():
+        with reading.optional("this file"):
+            source, tree = reading.include(path)
+            return {name: each for name, each in members(tree, source).items() if not isinstance(each, dict)}
+    return {}
 
 
 def _is_resource(value: Any) -> bool:

@@ -4,10 +4,12 @@
 2. A table is created in the Region that its file or the environment names, and also in the default Region, where clients
    without a Region look for it. These are two tables, each as its template would make it there.
 3. A global table has its declared replicas. Only if the default Region is not one of them, it gets such a separate table.
+4. Likewise, a table whose stack names an account is created in that account too.
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
+from copy import deepcopy
 from typing import Any
 
 import attrs
@@ -23,10 +25,11 @@ from trinamo.templates import (
     Given,
     read_declaration,
 )
+from trinamo.templates.accounting import omission
 from trinamo.templates.initial_replicas import replicas_of
 from trinamo.templates.reading import REGION_VARIABLES, DeclaredItems, DeclaredReplica, Environment, Request
 from trinamo.templates.scaling import is_for, scaling_updates
-from trinamo.templates.settings import split_request
+from trinamo.templates.settings import refusal, split_request, unknown_settings
 
 
 @attrs.frozen
@@ -76,7 +79,7 @@ def read_initial(declared: Iterable[Declared], given: Given, *, shared: bool = F
 def _read_shared(declared: list[Declared], given: Given) -> Initial:
     environment = {name: value for name, value in given.environment.items() if name not in REGION_VARIABLES}
     found = _read(declared, attrs.evolve(given, environment=environment))
-    last = {table.name: table for table in found.tables}
+    last = {table.name: attrs.evolve(table, account=None) for table in found.tables}
     for table in found.tables:
         if (table.creation, table.updates) != (last[table.name].creation, last[table.name].updates):
             found.notes.append(
@@ -115,7 +118,7 @@ def _read_for_regions(declared: list[Declared], given: Given) -> Initial:
         copies = _read(declared, in_default, may_repeat=True)
         present = {table.name for table in found.tables if table.is_in_default_region}
         found.tables.extend(
-            attrs.evolve(table, replicas=InitialReplicas())
+            attrs.evolve(table, replicas=InitialReplicas(), account=None)
             for table in copies.tables
             if table.region is None and table.name not in present
         )
@@ -137,9 +140,10 @@ def _read(declared: list[Declared], given: Given, *, may_repeat: bool = False) -
     items: dict[str, list[DeclaredItems]] = {}
     for part in found.items:
         items.setdefault(part.table, []).append(part)
+    _apply_additions(found, notes)
     tables = [
         attrs.evolve(table, items=_distinct(table, items.get(table.name, []), notes))
-        for table in _tables(found, may_repeat)
+        for table in _tables(found, may_repeat, notes)
     ]
     tables = _with_replicas(_with_scaling(tables, found, notes), found, notes)
     names = {table.name for table in tables}
@@ -156,13 +160,38 @@ def _read(declared: list[Declared], given: Given, *, may_repeat: bool = False) -
     return Initial(tables, triggers, list(dict.fromkeys(notes)), found.environments)
 
 
-def _tables(found: Declaration, may_repeat: bool) -> list[InitialTable]:
+def _apply_additions(found: Declaration, notes: list[str]) -> None:
+    """Add to the tables what has resources of its own, unless CreateTable would then reject them."""
+    for each in sorted(
+        found.additions, key=lambda each: each.what != "index"
+    ):  # the others may name an index
+        named = [at for at, table in enumerate(found.tables) if table.request["TableName"] == each.table]
+        region = each.region or DEFAULT_REGION
+        places = [at for at in named if (found.tables[at].region or DEFAULT_REGION) == region]
+        left_out = f"this {each.what} of table {each.table} is left out"
+        if not places and not each.quiet:
+            notes.append(f"{each.source}: there is no such table among those of {region}; {left_out}")
+        for at in places:
+            before = found.tables[at].request
+            try:
+                each.change(after := deepcopy(before))
+                if (error := refusal(after)) is not None and refusal(before) is None:
+                    raise ValueError(error)
+                found.tables[at] = found.tables[at]._replace(request=after)
+            except ValueError as reason:
+                notes.append(f"{each.source}: {reason}; {left_out}")
+
+
+def _tables(found: Declaration, may_repeat: bool, notes: list[str]) -> list[InitialTable]:
+    accounts = {id(source): account for source, account in found.accounts}
     tables: dict[tuple[str, str | None], InitialTable] = {}
     for source, request, named in found.tables:
         name, region = request["TableName"], None if named == DEFAULT_REGION else named
         if not isinstance(name, str):
             raise ValueError(f"{source}: the name of this table is not a text")
-        table = InitialTable(source, name, region, *split_request(request))
+        table = InitialTable(source, name, region, *split_request(request), account=accounts.get(id(source)))
+        if unknown := list(unknown_settings(request, source)):
+            notes.append(omission(unknown, f"table {name}", "CreateTable has no such member"))
         first = tables.setdefault((name, region), table)
         # A nested template may be given by itself too, and the tables of several Regions may be read for one.
         if first is not table and not may_repeat and not source.is_second_reading_of(first.source):

@@ -2,10 +2,10 @@
 
 import os
 from collections import Counter
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any
 
 import orjson
 
@@ -16,6 +16,9 @@ from trinamo.templates import Declared, Given, guarded, read_declaration
 from trinamo.templates.cloudformation import Template
 from trinamo.templates.cloudformation.roles import FUNCTIONS, ROLE, read_role, resources_of
 from trinamo.templates.documents import parse, read_source
+from trinamo.templates.reading import DeclaredRole
+from trinamo.templates.terraform.files import is_hcl
+from trinamo.templates.terraform.states import is_state
 
 Tree = dict[str, Any]
 GivenPolicy = Declared | Sequence[Declared]
@@ -71,11 +74,17 @@ def _parsed(given: Any) -> Any:
 
 def _read(path: Path) -> Any:
     source = read_source(path)
-    tree = parse(source)
-    is_template = isinstance(tree, dict) and "Resources" in tree  # IAM never sees its text
+    tree = {"resource": {}} if is_hcl(source) else parse(source)
+    is_template = isinstance(tree, dict) and _is_template(tree)  # IAM never sees its text
     if not is_template and (reason := repetition_in(source.text)) is not None:
         raise ValueError(f"{path}: {reason}")
     return tree
+
+
+def _is_template(tree: Mapping[str, Any]) -> bool:
+    return bool(tree.keys() & {"Resources", "service", "functions", "resource", "module"}) or is_state(
+        dict(tree)
+    )
 
 
 def _documents(given: Any, *, in_list: bool = False) -> list[Any] | None:
@@ -92,10 +101,10 @@ def _documents(given: Any, *, in_list: bool = False) -> list[Any] | None:
             return [document]
         case {"Statement": _}:
             return [dict(tree)]
-        case {"Resources": _} | {"service": _} | {"functions": _} if not in_list:
+        case Mapping() if _is_template(tree) and not in_list:
             return None
     kinds = "a policy, which has a Statement" + (
-        "" if in_list else ", nor a template of CloudFormation, SAM or Serverless"
+        "" if in_list else ", nor a template of CloudFormation, SAM, Serverless or Terraform"
     )
     raise ValueError(f"{_name(given)}: this is not {kinds}")
 
@@ -112,42 +121,37 @@ def _of_template(template: Declared, wanted: str | None, parameters: Mapping[str
         for stack in found.stacks:
             stack.imports = exports
         choices = [each for stack in found.stacks for each in _choices_in(stack)]
+        choices += [each for find in found.roles for each in find()]
         described.update(_chosen(name, wanted, choices).read())
 
     guarded(name, read)
     return described
 
 
-class _Choice(NamedTuple):
-    """A function or role of a stack."""
-
-    stack: str
-    logical_id: str
-    is_function: bool
-    read: Callable[[], Tree]
-
-    @property
-    def names(self) -> tuple[str, str]:
-        return self.logical_id, f"{self.stack}/{self.logical_id}"
+def _names(role: DeclaredRole) -> tuple[str, ...]:
+    return role.logical_id, f"{role.stack}/{role.logical_id}", *role.other_names
 
 
-def _choices_in(stack: Template) -> Iterator[_Choice]:
+def _choices_in(stack: Template) -> Iterator[DeclaredRole]:
     name = Path(stack.source.name).name.partition(".")[0] if stack.resource is None else stack.stack_name()
     for function, read in stack.functions().items():
-        yield _Choice(name, function, True, read)
+        yield DeclaredRole(name, function, True, read)
     for logical_id, resource in resources_of(stack, *FUNCTIONS, ROLE):
-        yield _Choice(
+        yield DeclaredRole(
             name, logical_id, resource["Type"].value != ROLE, partial(read_role, logical_id, resource)
         )
 
 
-def _chosen(template: str, wanted: str | None, choices: list[_Choice]) -> _Choice:
+def _chosen(template: str, wanted: str | None, choices: list[DeclaredRole]) -> DeclaredRole:
     """Return the one that is meant. CDK appends eight characters to the ids that its users write."""
     if wanted is None:
         meant = [each for each in choices if each.is_function] or choices
     else:
-        meant = [each for each in choices if wanted in each.names]
-        meant = meant or [each for each in choices if wanted in (name[:-8] for name in each.names)]
+        meant = [each for each in choices if wanted in _names(each)]
+        meant = meant or [each for each in choices if wanted in (name[:-8] for name in _names(each)[:2])]
+        # Terraform's users often give a function and its role the same label.
+        if len({_names(each)[1] for each in meant}) == 1:
+            meant = [each for each in meant if each.is_function] or meant
     if len(meant) == 1:
         return meant[0]
     if not choices:
@@ -155,5 +159,5 @@ def _chosen(template: str, wanted: str | None, choices: list[_Choice]) -> _Choic
     problem = "has several functions or roles: choose one" if meant else f"has no function or role {wanted}"
     counts = Counter(each.logical_id for each in choices)
     shown = choices if wanted is None else meant or choices
-    known = (each.names[counts[each.logical_id] > 1] for each in shown)
+    known = (_names(each)[counts[each.logical_id] > 1] for each in shown)
     raise ValueError(f"{template} {problem}; there are {', '.join(known)}")

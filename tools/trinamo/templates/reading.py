@@ -1,7 +1,7 @@
 """The state of reading one declaration: what is given, what was found, what was left out, and how much work remains.
 
 1. Only what a table or a trigger needs is evaluated.
-2. Nothing is left out without a note.
+2. Nothing is left out without a note. Readers get their resources from `Reading.accounted`, which names what they drop.
 3. Evaluation ends: it has `STEPS_MAX` steps, and nothing may depend on itself.
 """
 
@@ -17,6 +17,7 @@ from trinamo.gateway.http.keyring import caller_of
 from trinamo.gateway.http.protocol import DEFAULT_REGION
 from trinamo.model.tables.specs import TableAddress
 from trinamo.server.init.source import Source, Unbounded, Unresolved
+from trinamo.templates.accounting import Ledger, dropped, has_value, omission
 from trinamo.templates.documents import parse, read_source
 
 Request = dict[str, Any]
@@ -35,6 +36,28 @@ class DeclaredTable(NamedTuple):
     source: Source
     request: Request
     region: str | None = None
+
+
+class DeclaredAddition(NamedTuple):
+    """A part of a table that has a resource of its own. `change` adds it to the table's request, or raises `ValueError`."""
+
+    source: Source
+    table: str
+    region: str | None
+    what: str
+    change: Callable[[Request], None]
+    quiet: bool = False
+    """Whether it needs no note if its table is not declared."""
+
+
+class DeclaredRole(NamedTuple):
+    """A function or a role of a stack or module. `read` returns its `policy`, `boundary` and `principal`."""
+
+    stack: str
+    logical_id: str
+    is_function: bool
+    read: Callable[[], Request]
+    other_names: tuple[str, ...] = ()
 
 
 class DeclaredItems(NamedTuple):
@@ -88,11 +111,16 @@ class Declaration:
     triggers: list[DeclaredTrigger] = attrs.field(factory=list)
     scaling: list[DeclaredScaling] = attrs.field(factory=list)
     replicas: list[DeclaredReplica] = attrs.field(factory=list)
+    additions: list[DeclaredAddition] = attrs.field(factory=list)
+    accounts: list[tuple[Source, str]] = attrs.field(factory=list)
+    """The places of the tables whose stack names an account, each with that account."""
     notes: list[str] = attrs.field(factory=list)
     skipped: list[str] = attrs.field(factory=list)
     stacks: list[Any] = attrs.field(factory=list, eq=False, repr=False)
     """The `Template` of each stack, from which roles can be read."""
     environments: list[Environment] = attrs.field(factory=list, eq=False, repr=False)
+    roles: list[Callable[[], Iterable[DeclaredRole]]] = attrs.field(factory=list, eq=False, repr=False)
+    """For each module or state of Terraform, the function that finds its roles."""
 
     def extend(self, other: "Declaration") -> None:
         """Add all that another one has."""
@@ -121,8 +149,11 @@ class Reading:
     given: Given
     found: Declaration = attrs.field(factory=Declaration)
     included: set[Path] = attrs.field(factory=set)
+    opened: set[Path] = attrs.field(factory=set)
+    """The files that were read as parts of a module or a dump."""
     _documents: dict[Path, tuple[Source, Any]] = attrs.field(factory=dict)
     _entered: set[Hashable] = attrs.field(factory=set)
+    _ledger: Ledger = attrs.field(factory=Ledger)
     _steps: int = 0
     _characters: int = 0  # less than those of a step
     matching_seconds: float = 0
@@ -196,13 +227,30 @@ class Reading:
             self._entered.remove(key)
 
     @contextmanager
+    def accounted(
+        self,
+        written: Any,
+        source: Source,
+        owner: str,
+        irrelevant: Sequence[str] = (),
+        is_set: Callable[[Any], bool] = has_value,
+    ) -> Iterator[Any]:
+        """Yield a resource to read. One note then names its members that were not looked up, unless they are `irrelevant`."""
+        watched = self._ledger.watch(written)
+        yield watched
+        if found := list(dropped(watched, source, irrelevant, is_set)):
+            self.note(omission(found, owner))
+
+    @contextmanager
     def optional(self, what: str) -> Iterator[None]:
         """End the block with a note if it fails: for a setting that a table can do without."""
+        opened = len(self._ledger.opened)
         try:
             yield
         except Unbounded:
             raise
         except ValueError as error:
+            self._ledger.settle(opened)
             self.note(f"{error}; {what} is left out")
 
     @contextmanager

@@ -1,6 +1,6 @@
 """Declared auto scaling as requests of Application Auto Scaling. A table can do without them, so a refusal is only a note."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from copy import deepcopy
 from datetime import UTC, datetime
 from typing import Any, Final
@@ -16,11 +16,13 @@ from trinamo.model.scaling.targets import ScalableTarget, TargetKey
 from trinamo.model.tables.create_table import CREATE_TABLE, table_spec
 from trinamo.model.tables.specs import TableAddress
 from trinamo.server.init.source import Source
+from trinamo.templates.accounting import omission, unknown_members
 from trinamo.templates.reading import DeclaredScaling, Reading, Request, text_of
 
 REGISTER: Final = "RegisterScalableTarget"
 PUT_POLICY: Final = "PutScalingPolicy"
 PUT_ACTION: Final = "PutScheduledAction"
+TRACKING: Final = "TargetTrackingScalingPolicyConfiguration"
 
 _IN_ORDER: Final = {
     REGISTER: changes.registered,
@@ -33,12 +35,42 @@ def add_scaling(
     reading: Reading, source: Source, region: str | None, operation: str, request: Request
 ) -> None:
     """Add a request whose numbers, booleans and times may be texts. Raises `ValueError`."""
+    shape = Structure(operation, *MEMBERS[operation])
+    if found := list(unknown_members(request, shape, source)):
+        reading.note(omission(found, "", f"{operation} has no such member"))
     try:
-        checked = read_request(Structure(operation, *MEMBERS[operation]), typed_scaling(request, source))
+        checked = read_request(shape, typed_scaling(request, source))
         table, _, _ = named_target(checked)
     except ApiError as error:
         raise ValueError(f"{source}: {error}") from None
     reading.found.scaling.append(DeclaredScaling(source, table, region, operation, checked))
+
+
+def add_target_tracking(
+    reading: Reading,
+    source: Source,
+    region: str | None,
+    target: tuple[str, str, str],
+    limits: Mapping[str, Any],
+    tracking: Mapping[str, Any],
+) -> None:
+    """Add a target and its policy. `target` is a table, an index or "", and `Read` or `Write`. Raises `ValueError`."""
+    table, index, kind = target
+    resource = f"table/{table}" + (index and f"/index/{index}")
+    metric = f"DynamoDB{kind}CapacityUtilization"
+    names = {
+        "ServiceNamespace": "dynamodb",
+        "ResourceId": resource,
+        "ScalableDimension": f"dynamodb:{'index' if index else 'table'}:{kind}CapacityUnits",
+    }
+    capacities = {name: limits.get(name) for name in ("MinCapacity", "MaxCapacity")}
+    add_scaling(reading, source, region, REGISTER, names | capacities)
+    policy = {
+        "PolicyName": f"{metric}:{resource}",
+        "PolicyType": "TargetTrackingScaling",
+        TRACKING: {**tracking, "PredefinedMetricSpecification": {"PredefinedMetricType": metric}},
+    }
+    add_scaling(reading, source, region, PUT_POLICY, names | policy)
 
 
 def typed_scaling(request: Request, source: Source) -> Request:

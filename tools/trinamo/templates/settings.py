@@ -1,7 +1,7 @@
 """What the formats have in common: the types of settings, tags, and the settings of triggers."""
 
 import re
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from copy import deepcopy
 from typing import Any, Final
 
@@ -11,6 +11,7 @@ from trinamo.model.settings.tags import tags
 from trinamo.model.tables.create_table import CREATE_TABLE, table_spec
 from trinamo.server.init.source import Source
 from trinamo.server.init.tables import LATEST_STREAM
+from trinamo.templates.accounting import Path, unknown_members
 from trinamo.templates.reading import DeclaredTrigger, Reading, Request, text_of
 
 TIME_TO_LIVE: Final = "TimeToLiveSpecification"
@@ -31,6 +32,11 @@ TRIGGER_SETTINGS: Final = (
     "TumblingWindowInSeconds",
 )
 
+_MEMBERS: Final = {
+    TIME_TO_LIVE: ("Enabled", "AttributeName"),
+    RECOVERY: ("PointInTimeRecoveryEnabled", "RecoveryPeriodInDays"),
+    INSIGHTS: ("Enabled", "Mode"),
+}
 _OF_STREAM: Final = {"Tags": ("TagResource", "Tags"), "ResourcePolicy": ("PutResourcePolicy", "Policy")}
 _DISPENSABLE: Final = (
     "DeletionProtectionEnabled",
@@ -90,6 +96,14 @@ def split_request(request: Request) -> tuple[Request, list[tuple[str, Request]]]
     return creation, updates
 
 
+def unknown_settings(request: Request, source: Source) -> Iterator[tuple[Source, Path]]:
+    """Yield the members of a declared table that none of its operations has."""
+    yield from unknown_members(split_request(request)[0], CREATE_TABLE, source)
+    for setting, known in _MEMBERS.items():
+        if isinstance(written := request.get(setting), dict):
+            yield from ((source.at(setting, name), (setting, name)) for name in written if name not in known)
+
+
 def _is_off(member: str, setting: Any) -> bool:
     if not isinstance(setting, dict):
         return False
@@ -102,17 +116,18 @@ def without_refused(reading: Reading, source: Source, request: Request) -> Reque
     """Return a request without the settings that CreateTable would refuse, and that a table can do without."""
     optional = [name for name in _DISPENSABLE if name in request]
     needed = {name: value for name, value in request.items() if name not in optional}
-    if not optional or _refusal(needed) is not None:
+    if not optional or refusal(needed) is not None:
         return request
     for name in optional:
-        if (error := _refusal({**needed, name: request[name]})) is None:
+        if (error := refusal({**needed, name: request[name]})) is None:
             needed[name] = request[name]
         else:
             reading.note(f"{source}: {error}; {name} of table {request['TableName']} is left out")
     return needed
 
 
-def _refusal(request: Request) -> ApiError | None:
+def refusal(request: Request) -> ApiError | None:
+    """Return the error with which CreateTable would reject a request, if any."""
     try:
         table_spec(read_request(CREATE_TABLE, deepcopy(request)))
     except ApiError as error:

@@ -95,8 +95,10 @@ class TrioCluster(AsyncControlMethods):
         from trinamo.testing.loading import load_tables
 
         cluster = self._cluster
+        config = cluster.config
+        apart = not (config.is_remote or config.one_account)
         loader = InitialLoader(
-            cluster.layers.engine, cluster.clock, cluster.config.region, cluster.config.is_remote
+            cluster.layers.engine, cluster.clock, config.region, config.is_remote, in_stack_accounts=apart
         )
         home = region_of_clients() if cluster.config.one_account else None
         await load_tables(loader, tables, parameters, shared=cluster.config.shared, region=home)

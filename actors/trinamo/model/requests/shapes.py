@@ -104,7 +104,7 @@ class List:
     nested = True
 
     def __init__(self, element: Shape, length_min: int = 0, length_max: int | None = None) -> None:
-        self._element = element
+        self.element = element
         self._min = length_min
         self._max = length_max
         self.java = f"java.util.List<{element.java}>"
@@ -114,13 +114,13 @@ class List:
         if type(raw) is not list or len(raw) < self._min or (self._max is not None and len(raw) > self._max):
             raise NeedsFullValidation
         _check_count(raw)
-        accept = self._element.accept
+        accept = self.element.accept
         return [accept(element) for element in raw]
 
     def bind(self, raw: Any, *, inside: bool = False) -> list[Any]:
         if inside and type(raw) is not list and type(raw) is not dict:
             raise serialization(_NO_NESTED_COLLECTION)
-        elements, bind = bind_list(raw), self._element.bind
+        elements, bind = bind_list(raw), self.element.bind
         _check_count(elements)
         return [None if element is None else bind(element, inside=True) for element in elements]
 
@@ -132,10 +132,10 @@ class List:
             constraint = f"Member must have length less than or equal to {self._max}"
             yield Violation(self.render(value), path, constraint)
         for position, element in enumerate(value, 1):
-            yield from _entry_violations(self._element, element, f"{path}.{position}.member")
+            yield from _entry_violations(self.element, element, f"{path}.{position}.member")
 
     def render(self, value: list[Any]) -> str:
-        return f"[{', '.join(_render(self._element, element) for element in value)}]"
+        return f"[{', '.join(_render(self.element, element) for element in value)}]"
 
 
 class Map:

@@ -18,6 +18,7 @@ from trinamo.gateway.http.protocol import DEFAULT_REGION, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.requests.limits import BATCH_WRITES_MAX
 from trinamo.model.requests.operations import AUTO_SCALING, service_of
+from trinamo.model.values.validation import read_attributes
 from trinamo.server.calls import call
 from trinamo.server.init.tables import LATEST_STREAM, TABLE_ARN, InitialReplica, InitialTable, tell
 from trinamo.world import Clock
@@ -40,9 +41,22 @@ class InitialLoader:
     is_remote: bool = False
     """Whether requests also reach another endpoint, where replicas may take minutes and cost money."""
     account: str = DEFAULT_ACCOUNT
+    in_stack_accounts: bool = False
+    """Whether to create tables also in the accounts that their stacks name."""
 
     async def load(self, tables: Sequence[InitialTable]) -> list[str]:
         """Create all tables with their items, and return a line about each. Raises `ValueError` with one line."""
+        lines = await self._load_all(tables)
+        accounts = {table.account for table in tables if table.account and self.in_stack_accounts}
+        for account in sorted(accounts - {self.account}):
+            own = [table for table in tables if table.account == account]
+            lines += [
+                f"account {account}: {each}"
+                for each in await attrs.evolve(self, account=account)._load_all(own)
+            ]
+        return lines
+
+    async def _load_all(self, tables: Sequence[InitialTable]) -> list[str]:
         regions: dict[tuple[str, str], list[str]] = {}
         for table in tables:
             region = table.region or self.region
@@ -148,10 +162,18 @@ class InitialLoader:
         return described
 
     async def _fill(self, table: InitialTable) -> None:
-        for writes in _batches(table.items):
+        for number, writes in enumerate(_batches(table.items)):
             deadline = self.clock.monotonic() + TABLE_WAIT_S
-            while writes := await self._write(table.name, writes):
-                await self._pause(deadline, table, "does not take its items")
+            try:
+                while writes := await self._write(table.name, writes):
+                    await self._pause(deadline, table, "does not take its items")
+            except ApiError as error:
+                if (place := _invalid_attribute(table, number * BATCH_WRITES_MAX)) is None:
+                    raise
+                reason = " ".join(str(error).split())
+                raise ValueError(
+                    printable(f"{table.source}: table {table.name}: {reason} ({place})")
+                ) from error
 
     async def _write(self, name: str, writes: list[dict[str, Any]]) -> list[dict[str, Any]]:
         """Write items, and return the writes that were not processed."""
@@ -174,6 +196,21 @@ class InitialLoader:
 
 def _leave_out(table: InitialTable, reason: object, what: str) -> None:
     tell([f"{table.source}: {reason}; {what} is left out"])
+
+
+def _invalid_attribute(table: InitialTable, start: int) -> str | None:
+    """Return the first item of a rejected batch that has an invalid value or lacks a key. DynamoDB's errors name neither."""
+    keys = [each.get("AttributeName") for each in table.creation["KeySchema"]]
+    types = {each["AttributeName"]: each["AttributeType"] for each in table.creation["AttributeDefinitions"]}
+    for number, item in enumerate(table.items[start : start + BATCH_WRITES_MAX], start + 1):
+        for name in (*keys, *item):
+            try:
+                is_valid = name in item and read_attributes({name: deepcopy(item[name])}).error is None
+            except ApiError:
+                is_valid = False
+            if not is_valid or (name in types and types[name] not in (item[name] or ())):
+                return f"item {number:,}, attribute {name}"
+    return None
 
 
 def _batches(items: Sequence[dict[str, Any]]) -> Iterator[list[dict[str, Any]]]:

@@ -66,6 +66,8 @@ class InitialTable:
     updates: Sequence[tuple[str, Request]]
     items: Sequence[Request] = ()
     replicas: InitialReplicas = InitialReplicas()
+    account: str | None = None
+    """The account that its stack names. It gets a separate table."""
 
     @property
     def is_in_default_region(self) -> bool:

@@ -356,7 +356,14 @@ async def _load(tables: Sequence["InitialTable"], cluster: Cluster) -> None:
     from trinamo.server.init.tables import tell
 
     config = cluster.config
-    loader = InitialLoader(cluster.handle, cluster.clock, config.region, config.is_remote, cluster.account)
+    loader = InitialLoader(
+        cluster.handle,
+        cluster.clock,
+        config.region,
+        config.is_remote,
+        cluster.account,
+        in_stack_accounts=not config.is_remote,
+    )
     try:
         tell(await loader.load(tables))
     except ValueError as error:

@@ -114,8 +114,8 @@ def _text(value: Any) -> str:
 @click.option("--ttl", metavar="ATTRIBUTE", help="Delete items when the time in this attribute has come.")
 @click.option(
     "--like",
-    type=click.Path(path_type=Path, exists=True, dir_okay=False),
-    help="Take key and indexes from this file: the output of `table describe --json`, a CreateTable request, or a template.",
+    type=click.Path(path_type=Path, exists=True),
+    help="Take key and indexes from the output of `table describe --json`, or from any file or directory that `dev --init` reads.",
 )
 @click.option(
     "--name",

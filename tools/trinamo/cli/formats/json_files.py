@@ -169,10 +169,13 @@ class _Walk:
 
     def _model(self, table: _Table) -> Iterator[_Record]:
         """Read a table of NoSQL Workbench, or one of its facets."""
+        from trinamo.templates.workbench import typed_item
+
         stream = self.stream
         for name in stream.members():
             if name == "TableData" and stream.peek() == "[":
-                yield from self._value(table, "")
+                for _, item, where in self._value(table, ""):
+                    yield table, item if self._options.plain else typed_item(item), where
             elif name == "TableFacets" and stream.peek() == "[":
                 for _ in stream.elements():
                     yield from self._model(table)

@@ -38,6 +38,12 @@ def read_init(
             initial.notes.append(
                 f"{trigger.source}: {name} gets the changes of {trigger.table} only with --function {name}=URL"
             )
+    initial.notes.extend(
+        f"{table.source}: triggers get no changes of table {table.name} in the account {table.account};"
+        " with --shared, all accounts have the same tables"
+        for table in initial.tables
+        if table.account is not None and any(spec.table == table.name for spec in specs)
+    )
     tell(dict.fromkeys(initial.notes))
     return initial, specs
 

@@ -5,12 +5,13 @@ Of its sibling packages it may import none.
 
 import re
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import nullcontext
+from contextlib import nullcontext, suppress
 from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
 from trinamo.server.init.source import Unbounded, Unresolved
+from trinamo.templates.accounting import unwatched
 from trinamo.templates.cloudformation.global_tables import (
     CDK_REPLICA,
     read_cdk_replica,
@@ -20,6 +21,7 @@ from trinamo.templates.cloudformation.scaling import SCALING, read_scaling
 from trinamo.templates.cloudformation.tables import table_request
 from trinamo.templates.cloudformation.template import (
     GLOBAL_TABLE,
+    OF_EVERY_RESOURCE,
     STACKS,
     TABLES,
     Node,
@@ -40,6 +42,14 @@ _EVALUATED_MACROS: Final = ("AWS::Serverless", "AWS::LanguageExtensions", "AWS::
 _MAY_MAKE_TABLES: Final = re.compile(
     r".*::MODULE|Custom::.*DynamoDBTable|(?i:AWS::DynamoDB::.*)|\{.*", re.DOTALL
 )  # the last: a function
+_PIPE: Final = "AWS::Pipes::Pipe"
+_SECTIONS: Final = (
+    *("AWSTemplateFormatVersion", "Description", "Metadata", "Parameters", "Rules", "Mappings", "Conditions"),
+    *("Globals", "Outputs", "Hooks", "extensions"),
+)
+"""These only matter where a resource refers to them."""
+_IRRELEVANT_TO_MAPPINGS: Final = ("FunctionName", "Tags", "MetricsConfig", "KmsKeyArn")
+_OF_ENCRYPTION: Final = ("SSEType", "KMSMasterKeyId")  # while it is off
 
 
 def read_stack(template: Template) -> None:
@@ -56,7 +66,8 @@ def read_stack(template: Template) -> None:
             )
         for resource, kind in found:
             _read_resource(logical_id, str(kind), resource)
-    macros = template.tree.get("Transform") or []
+    with reading.accounted(template.tree, template.source, "", ("Resources", *_SECTIONS)) as sections:
+        macros = sections.whole("Transform") or []
     for macro in macros if isinstance(macros, list) else [macros]:
         if not str(macro).startswith(_EVALUATED_MACROS):
             reading.note(
@@ -82,15 +93,36 @@ def _read_resource(logical_id: str, kind: str, resource: Node) -> None:
     elif kind in SCALING:
         with reading.optional("this auto scaling"):
             if _exists(resource):
-                read_scaling(kind, resource["Properties"])
+                read_scaling(kind, resource)
     elif kind == CDK_REPLICA:
         with reading.optional("this replica"):
             if _exists(resource):
                 read_cdk_replica(resource)
-    elif _MAY_MAKE_TABLES.fullmatch(kind):
-        reading.found.skipped.append(f"{resource.source}: this type of resource is not evaluated here")
+    elif _MAY_MAKE_TABLES.fullmatch(kind) or (kind == "None" and "KeySchema" in _words(resource.value)):
+        with reading.part():
+            if _exists(resource):
+                raise ValueError(f"{resource.source}: this type of resource is not evaluated here")
+    elif kind.startswith(("Custom::", "AWS::CloudFormation::CustomResource")) or kind == _PIPE:
+        with reading.optional(logical_id):
+            _check_use_of_tables(kind, resource)
     elif reading.given.wants_triggers:
         _read_triggers(logical_id, kind, resource)
+
+
+def _check_use_of_tables(kind: str, resource: Node) -> None:
+    """Raise `ValueError` for a resource that may fill a table or read its stream on AWS, and does nothing here."""
+    template = resource.template
+    if kind == _PIPE and not template.reading.given.wants_triggers:
+        return
+    used = resource["Properties"]["Source"] if kind == _PIPE else resource["Properties"]
+    for name in sorted(_words(used.value) & template.resources.keys()):
+        if template.resources[name]()["Type"].value in TABLES and _exists(resource):
+            raise ValueError(f"{resource.source}: this uses the table {name}, and only runs on AWS")
+
+
+def _words(value: Any) -> set[str]:
+    """Return the words in a value as it is written, without evaluating it."""
+    return set(re.findall(r"\w+", str(getattr(value, "written", value))))
 
 
 def _exists(resource: Node) -> bool:
@@ -116,11 +148,12 @@ def _read_table(logical_id: str, kind: str, resource: Node) -> None:
         )
         return
     name = template.table_name(logical_id)
-    if kind == GLOBAL_TABLE:
-        read_global_table(name, resource)
-    else:
-        request = table_request(name, kind, resource["Properties"])
-        template.reading.add_table(resource.source, request, template.region)
+    with resource.accounted(f"table {name}", *OF_EVERY_RESOURCE, "TableName", *_OF_ENCRYPTION) as watched:
+        if kind == GLOBAL_TABLE:
+            read_global_table(name, watched)
+        else:
+            request = table_request(name, kind, watched["Properties"])
+            template.reading.add_table(resource.source, request, template.region)
 
 
 def _read_nested(logical_id: str, resource: Node) -> None:
@@ -141,13 +174,15 @@ def _read_triggers(logical_id: str, kind: str, resource: Node) -> None:
         with reading.optional("this event source mapping"):
             properties = resource["Properties"]
             if properties["StartingPosition"].value is not None and _exists(resource):  # a queue has none
-                _read_mapping(properties, "EventSourceArn", _function(properties["FunctionName"]))
+                with resource.accounted("", *OF_EVERY_RESOURCE, *_IRRELEVANT_TO_MAPPINGS) as watched:
+                    _read_mapping(watched, "EventSourceArn", _function(properties["FunctionName"]))
     elif kind == "AWS::Serverless::Function":
         with reading.optional(f"a part of {logical_id}"):
             for _, member in resource["Properties"]["Events"].entries():
                 with reading.optional(f"an event of {logical_id}"):
                     if member()["Type"].value == "DynamoDB" and _exists(resource):
-                        _read_mapping(member()["Properties"], "Stream", logical_id)
+                        with member().accounted("", "Type", *_IRRELEVANT_TO_MAPPINGS) as watched:
+                            _read_mapping(watched, "Stream", logical_id)
 
 
 def _function(written: Node) -> str:
@@ -168,17 +203,26 @@ def _function(written: Node) -> str:
     return function_name(written.text())
 
 
-def _read_mapping(properties: Node, stream: str, function: str) -> None:
-    template = properties.template
+def _construct_ids(logical_id: str, resource: Node) -> list[str]:
+    """Return the names that the author of a CDK app knows: the logical id without its hash, and the id of the construct."""
+    names = [hashed[1]] if (hashed := re.fullmatch(r"(.+)[0-9A-F]{8}", logical_id)) else []
+    if isinstance(path := resource["Metadata"]["aws:cdk:path"].value, str):
+        names.append(path.removesuffix("/Resource").rpartition("/")[2])
+    return names
+
+
+def _read_mapping(mapping: Node, stream: str, function: str) -> None:
+    template, properties = mapping.template, mapping["Properties"]
     table = table_of_stream(properties[stream].evaluate())
     if table is None:
+        unwatched(mapping.value)  # its source is another service
         return
     names = [function]
     if function in template.resources:
-        try:
-            names += filter(None, [template.resources[function]()["Properties"]["FunctionName"].evaluate()])
-        except Unresolved:
-            names = [function]  # the logical id is enough to name it
+        resource = template.resources[function]()
+        names += _construct_ids(function, resource)
+        with suppress(Unresolved):  # the logical id is enough to name it
+            names += filter(None, [resource["Properties"]["FunctionName"].evaluate()])
     settings = {name: properties[name].evaluate() for name in TRIGGER_SETTINGS}
     if properties["DestinationConfig"].value is not None:
         template.reading.note(

@@ -3,11 +3,12 @@
 Each replica is read as the table that it is in its Region. That of the stack is created, and the others are added to it.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import Any, Final, NamedTuple
 
 from trinamo.gateway.http.protocol import DEFAULT_REGION
 from trinamo.model.settings.throughput import NO_LIMIT
+from trinamo.templates.accounting import unwatched
 from trinamo.templates.cloudformation.tables import (
     add_optional,
     add_stream_settings,
@@ -16,18 +17,16 @@ from trinamo.templates.cloudformation.tables import (
 )
 from trinamo.templates.cloudformation.template import Node
 from trinamo.templates.reading import DeclaredReplica, Request, members
-from trinamo.templates.scaling import PUT_POLICY, REGISTER, add_scaling, typed_scaling
+from trinamo.templates.scaling import TRACKING, add_target_tracking, typed_scaling
 from trinamo.templates.settings import INSIGHTS, typed
 
 CDK_REPLICA: Final = "Custom::DynamoDBReplica"
 
 _INDEXES: Final = "GlobalSecondaryIndexes"
-_TRACKING: Final = "TargetTrackingScalingPolicyConfiguration"
 _OF_CAPACITY: Final = tuple(
     f"{kind}{mode}ThroughputSettings" for kind in ("Read", "Write") for mode in ("Provisioned", "OnDemand")
 )
-_OF_TABLE: Final = ("MultiRegionConsistency", "GlobalTableWitnesses", *_OF_CAPACITY)
-_OF_REPLICA: Final = ("Region", _INDEXES, "ReplicaStreamSpecification", *_OF_CAPACITY)
+_OF_SCALING: Final = ("SeedCapacity", "MinCapacity", "MaxCapacity", TRACKING)
 
 
 class _Replica(NamedTuple):
@@ -87,10 +86,10 @@ def read_cdk_replica(resource: Node) -> None:
 
 def _read_replica(name: str, properties: Node, replica: Node) -> _Replica:
     reading = properties.template.reading
-    request = common_request(name, properties, _OF_TABLE)
+    request = common_request(name, properties)
     encryption = request.get("SSESpecification")
     with reading.optional(f"a part of a replica of table {name}"):
-        add_optional(request, replica, _OF_REPLICA)
+        add_optional(request, replica)
         if "StreamSpecification" in request and replica["ReplicaStreamSpecification"].value is not None:
             add_stream_settings(request, replica["ReplicaStreamSpecification"])
     request["SSESpecification"] = encryption  # a replica has only the key
@@ -107,9 +106,17 @@ def _read_replica(name: str, properties: Node, replica: Node) -> _Replica:
         for each in _OF_CAPACITY:
             settings[""][each] = replica[each].evaluate() or properties[each].evaluate()
         for index in replica[_INDEXES].evaluate() or ():
+            if str(index.get("IndexName")) not in settings:
+                reading.note(
+                    f"{replica[_INDEXES].source}: table {name} has no index {index.get('IndexName')}; its settings are left out"
+                )
             settings.get(str(index.get("IndexName")), {}).update(index)
         holders = _holders(request)
-        found = {index: _capacity(own, mode, replica) for index, own in settings.items()}
+        found = {}
+        for index, written in settings.items():
+            owner = f"index {index} of table {name}" if index else f"table {name}"
+            with reading.accounted(written, properties.source, owner, ("IndexName", INSIGHTS)) as watched:
+                found[index] = _capacity(watched, mode, replica)
         for index, (capacity, scaled) in found.items():
             holders[index] |= capacity | ({INSIGHTS: own} if (own := settings[index].get(INSIGHTS)) else {})
             scaling |= {(index, kind): each for kind, each in scaled.items()}
@@ -117,7 +124,7 @@ def _read_replica(name: str, properties: Node, replica: Node) -> _Replica:
     return _Replica(replica, completed(request, properties), scaling)
 
 
-def _capacity(settings: Request, mode: str, replica: Node) -> tuple[Request, dict[str, Request]]:
+def _capacity(settings: Mapping[str, Any], mode: str, replica: Node) -> tuple[Request, dict[str, Request]]:
     """Return the members of CreateTable for the capacity of a table or index, and its auto scaling. Raises `ValueError`."""
     source = replica.source
     if mode != "PROVISIONED":
@@ -128,9 +135,8 @@ def _capacity(settings: Request, mode: str, replica: Node) -> tuple[Request, dic
     units, scaled = {}, {}
     for kind in ("Read", "Write"):
         given = members(settings.get(f"{kind}ProvisionedThroughputSettings"), source)
-        scaling = typed_scaling(
-            dict(members(given.get(f"{kind}CapacityAutoScalingSettings"), source)), source
-        )
+        written = members(given.get(f"{kind}CapacityAutoScalingSettings"), source)
+        scaling = typed_scaling({name: unwatched(written.get(name)) for name in _OF_SCALING}, source)
         first = scaling.get("SeedCapacity") or scaling.get("MinCapacity")
         units[f"{kind}CapacityUnits"] = found = typed(given.get(f"{kind}CapacityUnits") or first, "Units")
         if type(found) is not int or found < 1:
@@ -143,22 +149,11 @@ def _capacity(settings: Request, mode: str, replica: Node) -> tuple[Request, dic
 def _add_scaling(replica: _Replica, region: str | None) -> None:
     reading, source = replica.node.template.reading, replica.node.source
     for (index, kind), settings in replica.scaling.items():
-        resource = f"table/{replica.request['TableName']}" + (index and f"/index/{index}")
-        metric = f"DynamoDB{kind}CapacityUtilization"
-        names = {
-            "ServiceNamespace": "dynamodb",
-            "ResourceId": resource,
-            "ScalableDimension": f"dynamodb:{'index' if index else 'table'}:{kind}CapacityUnits",
-        }
         with reading.optional("this auto scaling"):
-            limits = {name: settings.get(name) for name in ("MinCapacity", "MaxCapacity")}
-            add_scaling(reading, source, region, REGISTER, names | limits)
-            tracking = {
-                **members(settings.get(_TRACKING), source),
-                "PredefinedMetricSpecification": {"PredefinedMetricType": metric},
-            }
-            policy = {"PolicyName": f"{metric}:{resource}", "PolicyType": "TargetTrackingScaling"}
-            add_scaling(reading, source, region, PUT_POLICY, {**names, **policy, _TRACKING: tracking})
+            target = replica.request["TableName"], index, kind
+            add_target_tracking(
+                reading, source, region, target, settings, members(settings.get(TRACKING), source)
+            )
 
 
 def _holders(request: Request) -> dict[str, Request]:
@@ -187,7 +182,7 @@ def _read_scaling_updates(region: str, replica: _Replica, first: _Replica) -> It
             update = {
                 "MinimumUnits": settings.get("MinCapacity"),
                 "MaximumUnits": settings.get("MaxCapacity"),
-                "ScalingPolicyUpdate": {_TRACKING: settings.get(_TRACKING)},
+                "ScalingPolicyUpdate": {TRACKING: settings.get(TRACKING)},
             }
         of_index = [{"IndexName": index, "ProvisionedReadCapacityAutoScalingUpdate": update}]
         member = (

@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from trinamo.model.settings.policy_documents import listed
 from trinamo.permissions.policies import VERSION, is_served
-from trinamo.server.init.source import Unresolved
+from trinamo.server.init.source import Source, Unresolved
 from trinamo.templates.cloudformation import aws_policies
 from trinamo.templates.cloudformation.template import TABLES, Node, Template
 from trinamo.templates.reading import table_arn
@@ -134,11 +134,16 @@ def managed(arn: Node) -> Iterator[Tree]:
         if text == logical_id:
             yield document_of(resource["Properties"]["PolicyDocument"], logical_id)
             return
+    yield from managed_by_aws(text, arn.source)
+
+
+def managed_by_aws(text: str, source: Source) -> Iterator[Tree]:
+    """Yield the policy of AWS with this name or ARN, unless it is about other services. Raises `ValueError`."""
     of_aws = _OF_AWS.fullmatch(text)
     if of_aws is not None and of_aws[1] in aws_policies.MANAGED:
         yield allowing(of_aws[1], "*", (aws_policies.MANAGED[of_aws[1]], ("",)))
     elif of_aws is None or re.search("dynamodb|deny", text, re.IGNORECASE):
-        raise ValueError(f"{arn.source}: the statements of the policy {text} are only known on AWS")
+        raise ValueError(f"{source}: the statements of the policy {text} are only known on AWS")
 
 
 def attached(template: Template, role: str) -> Iterator[Tree]:

@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from trinamo.templates.cloudformation.template import Node
+from trinamo.templates.cloudformation.template import OF_EVERY_RESOURCE, Node
 from trinamo.templates.reading import Request, members
 from trinamo.templates.scaling import PUT_ACTION, PUT_POLICY, REGISTER, add_scaling
 
@@ -12,12 +12,15 @@ SCALING: Final = (_TARGET, "AWS::ApplicationAutoScaling::ScalingPolicy")
 _NAMES: Final = ("ResourceId", "ScalableDimension", "ServiceNamespace")
 
 
-def read_scaling(kind: str, properties: Node) -> None:
+def read_scaling(kind: str, resource: Node) -> None:
     """Read a resource of one of the types `SCALING`. Raises `ValueError`."""
+    if (names := _target_of(resource["Properties"])) is not None:
+        with resource.accounted("", *OF_EVERY_RESOURCE, *_NAMES, "ScalingTargetId", "RoleARN") as watched:
+            _read_requests(kind, watched["Properties"], names)
+
+
+def _read_requests(kind: str, properties: Node, names: Request) -> None:
     template = properties.template
-    names = _target_of(properties)
-    if names is None:
-        return
 
     def add(operation: str, node: Node, request: Request) -> None:
         add_scaling(template.reading, node.source, template.region, operation, request | names)

@@ -36,15 +36,6 @@ _OPTIONAL: Final = (
     INSIGHTS,
     RECOVERY,
 )
-_READ_SEPARATELY: Final = (
-    "TableName",
-    "PrimaryKey",
-    "Replicas",
-    "ResourcePolicy",
-    "SSESpecification",
-    "StreamSpecification",
-    "Tags",
-)
 
 
 def table_request(name: str, kind: str, properties: Node) -> Request:
@@ -55,8 +46,8 @@ def table_request(name: str, kind: str, properties: Node) -> Request:
     return completed(request, properties)
 
 
-def common_request(name: str, properties: Node, known: tuple[str, ...] = ()) -> Request:
-    """Return what all types of tables have. The caller reads the properties that are `known`. Raises `ValueError`."""
+def common_request(name: str, properties: Node) -> Request:
+    """Return what all types of tables have. Raises `ValueError`."""
     request: Request = {"TableName": name}
     for member in _NEEDED:
         if (value := properties[member].evaluate()) not in (None, []):
@@ -66,7 +57,7 @@ def common_request(name: str, properties: Node, known: tuple[str, ...] = ()) -> 
         add_stream_settings(request, properties["StreamSpecification"])
     if isinstance(keys := request.get("KeySchema"), dict) and "HashKeyElement" in keys:
         _convert_old_key(request, keys)
-    add_optional(request, properties, (*_NEEDED, *_READ_SEPARATELY, *known))
+    add_optional(request, properties)
     return request
 
 
@@ -102,12 +93,11 @@ def _convert_old_key(request: Request, keys: Request) -> None:
     request.setdefault("AttributeDefinitions", elements)
 
 
-def add_optional(request: Request, properties: Node, known: tuple[str, ...]) -> None:
-    """Add the settings that a table can do without, and note the properties that have no effect here."""
+def add_optional(request: Request, properties: Node) -> None:
+    """Add the settings that a table can do without."""
     reading = properties.template.reading
-    table = f"of table {request['TableName']}"
     for name, member in properties.entries():
-        with reading.optional(f"{name} {table}"):
+        with reading.optional(f"{name} of table {request['TableName']}"):
             if name in _OPTIONAL:
                 request[name] = member().evaluate()
             elif name == "Tags":
@@ -116,8 +106,6 @@ def add_optional(request: Request, properties: Node, known: tuple[str, ...]) -> 
                 request[name] = _encryption(member())
             elif name == "ResourcePolicy":
                 request[name] = _policy(member())
-            elif name not in known and member().chosen().value is not None:
-                raise ValueError(f"{member().source}: this has no effect here")
 
 
 def _tags(written: Node) -> list[Request]:
@@ -151,8 +139,8 @@ def _policy(written: Node) -> str | None:
 
 def _add_simple_key(request: Request, properties: Node) -> None:
     """Complete SAM's table, which has a partition key only."""
-    key = properties["PrimaryKey"].evaluate() or {}
-    name, kind = key.get("Name", "id"), key.get("Type", "String")
+    key = properties["PrimaryKey"]
+    name, kind = key["Name"].evaluate() or "id", key["Type"].evaluate() or "String"
     request["AttributeDefinitions"] = [{"AttributeName": name, "AttributeType": kind[:1]}]
     request["KeySchema"] = key_schema([name], [])
     if "ProvisionedThroughput" not in request:

@@ -7,6 +7,7 @@ may be one of the Serverless Framework, whose objects and lists are resolved whe
 import base64
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from functools import cached_property
 from typing import Any, Final
 
@@ -17,12 +18,26 @@ from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.http.protocol import DEFAULT_REGION
 from trinamo.model.requests.arns import aws_domain, aws_partition, make_arn
 from trinamo.server.init.source import Source, Unresolved
+from trinamo.templates.accounting import Watched, has_value
 from trinamo.templates.reading import Reading, advice, members, table_arn, text_of
 
 SIMPLE_TABLE: Final = "AWS::Serverless::SimpleTable"
 GLOBAL_TABLE: Final = "AWS::DynamoDB::GlobalTable"
 TABLES: Final = ("AWS::DynamoDB::Table", GLOBAL_TABLE, SIMPLE_TABLE)
 STACKS: Final = {"AWS::CloudFormation::Stack": "TemplateURL", "AWS::Serverless::Application": "Location"}
+OF_EVERY_RESOURCE: Final = (
+    *("Type", "Condition"),  # they are read before the rest
+    *(
+        "DependsOn",
+        "Metadata",
+        "DeletionPolicy",
+        "Update*Policy",
+        "Description",
+        "Connectors",
+        "IgnoreGlobals",
+    ),
+)
+"""The attributes that concern the deployment of a resource."""
 
 _STACK_NAME: Final = "stack"
 _STEPS_OF_AN_ITERATION: Final = 10  # it takes as long as so many values
@@ -54,6 +69,16 @@ class Node:
                     return member()
         return node.child(name, written.get(name))
 
+    @contextmanager
+    def accounted(self, owner: str, *irrelevant: str) -> Iterator["Node"]:
+        """Yield this node to read, as `Reading.accounted` does."""
+
+        def is_set(value: Any) -> bool:
+            return has_value(attrs.evolve(self, value=value).chosen().value)
+
+        with self.template.reading.accounted(self.value, self.source, owner, irrelevant, is_set) as watched:
+            yield attrs.evolve(self, value=watched)
+
     def chosen(self) -> "Node":
         """Return this node, or the result if it is a function. Of `Fn::If` it is the branch, not yet evaluated."""
         match self.value:
@@ -73,6 +98,8 @@ class Node:
             elif key == "Fn::Transform":
                 included = node.child(key, written[key])._included()
                 with self.template.reading.evaluating(id(included.value), node.source, included.source.name):
+                    if isinstance(written, Watched):
+                        included = attrs.evolve(included, value=written.including(included.value))
                     found = list(included.entries())
                 yield from found
             else:
@@ -254,6 +281,8 @@ class Template:
     """Returns the functions that are no resources, each with what reads its role."""
     imports: Mapping[str, str] = attrs.field(factory=dict)
     """The exports of other stacks, as far as they are known."""
+    values: Mapping[str, Any] = attrs.field(factory=dict)
+    """The values of parameters in a file beside the template. Those that the user gives come first."""
     _nested: dict[str, "Template"] = attrs.field(factory=dict, init=False)
     _conditions: dict[str, bool] = attrs.field(factory=dict, init=False)
 
@@ -373,7 +402,7 @@ class Template:
             if self.resource is not None:
                 value = self.resource["Properties"]["Parameters"][name].evaluate()
             if value is None and not self._is_of_parent(name):
-                value = self.reading.given.parameters.get(name)
+                value = self.reading.given.parameters.get(name, self.values.get(name))
             if value is None and kind.startswith("AWS::SSM::Parameter::Value"):
                 value = self.reading.require(name, source, f"the value of {name} is in AWS's Parameter Store")
             if value is None:

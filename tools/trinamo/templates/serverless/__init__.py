@@ -3,6 +3,7 @@
 Of its sibling packages it may import `cloudformation`.
 """
 
+import re
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from functools import partial
@@ -18,6 +19,10 @@ from trinamo.templates.serverless.variables import LazyList, LazyObject, Variabl
 from trinamo.templates.settings import add_trigger, table_of_stream
 
 _SECTIONS: Final = ("Resources", "Parameters", "Conditions", "Mappings", "extensions")
+_OTHER_SECTIONS: Final = (
+    *("AWSTemplateFormatVersion", "Description", "Metadata", "Outputs", "Rules", "Transform", "Globals"),
+)
+_PLUGIN_OF_TABLES: Final = re.compile(r"(?!.*(local|offline|client)).*(dynamodb-.+|-tables)")
 _STREAM_SETTINGS: Final = {
     "batchSize": "BatchSize",
     "batchWindow": "MaximumBatchingWindowInSeconds",
@@ -78,8 +83,9 @@ def read_service(reading: Reading, source: Source, tree: Request, resources: Any
     sections: dict[str, list[Any]] = {name: [] for name in _SECTIONS}
     place = source.at("resources") if resources is None else source
     for part in _objects(variables, resources or tree.get("resources"), place):
-        for name, found in sections.items():
-            found += _objects(variables, part.written.get(name), part.source.at(name))
+        with reading.accounted(part.written, part.source, "", _OTHER_SECTIONS) as written:
+            for name, found in sections.items():
+                found += _objects(variables, written.whole(name), part.source.at(name))
     merged = {name: _Merged(found) for name, found in sections.items()}
     template = Template(reading, place, merged, region, stack_name)
     template.functions = partial(_functions, template, variables, source, tree)
@@ -99,6 +105,7 @@ def read_service(reading: Reading, source: Source, tree: Request, resources: Any
                 for name in functions:
                     with reading.optional(f"an event of {name}"):
                         _read_events(template, str(name), functions[name])
+    _note_generators(reading, source, tree)
     with reading.optional("the seed"):
         for plugin in ("dynamodb", "serverless-dynamodb"):
             if isinstance(tree.get("custom"), dict) and variables.lookup("custom", plugin, "seed"):
@@ -106,6 +113,19 @@ def read_service(reading: Reading, source: Source, tree: Request, resources: Any
                 reading.note(
                     f"{place}: these items are left out: `trinamo import TABLE FILE --plain` reads them"
                 )
+
+
+def _note_generators(reading: Reading, source: Source, tree: Request) -> None:
+    """Name the plugins and the constructs of Lift that create or change tables on AWS."""
+    plugins, constructs = tree.get("plugins"), tree.get("constructs")
+    for number, plugin in enumerate(plugins if isinstance(plugins, list) else ()):
+        if _PLUGIN_OF_TABLES.fullmatch(str(plugin)):
+            reading.note(f"{source.at('plugins', number)}: plugins are not run; {plugin} is left out")
+    for name, construct in constructs.items() if isinstance(constructs, dict) else ():
+        if isinstance(construct, dict) and "dynamodb" in str(construct.get("type")):
+            reading.note(
+                f"{source.at('constructs', name)}: plugins are not run; the table {name} is left out"
+            )
 
 
 def _functions(
@@ -163,8 +183,13 @@ def _read_stream(name: str, stream: Node) -> None:
     if isinstance(stream.value, str):
         stream = Node(stream.template, {"arn": stream.value}, stream.source)
     table = None if stream["type"].value == "kinesis" else table_of_stream(stream["arn"].evaluate())
-    if table is None:
-        return
+    if table is not None:
+        with stream.accounted("", "type", "arn") as watched:
+            add_trigger(reading, stream.source, table, [name], _stream_settings(watched))
+
+
+def _stream_settings(stream: Node) -> Request:
+    reading = stream.template.reading
     settings: Request = {"BatchSize": _BATCH_SIZE, "StartingPosition": "TRIM_HORIZON"}
     for written, member in _STREAM_SETTINGS.items():
         if (value := stream[written].evaluate()) is not None:
@@ -177,4 +202,4 @@ def _read_stream(name: str, stream: Node) -> None:
         }
     if stream["destinations"].value is not None:
         reading.note(f"{stream['destinations'].source}: a trigger sends nothing to this destination")
-    add_trigger(reading, stream.source, table, [name], settings)
+    return settings

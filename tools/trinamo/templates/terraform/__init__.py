@@ -4,7 +4,7 @@
 
 `states` reads what Terraform has computed itself.
 
-Of its sibling packages it may import none.
+Of its sibling packages it may import `cloudformation`, which knows the policies of AWS.
 """
 
 import re
@@ -14,30 +14,34 @@ from pathlib import Path
 from typing import Any, Final
 
 from trinamo.server.init.source import Unresolved
-from trinamo.templates.reading import Reading, members
+from trinamo.templates.reading import DeclaredRole, Reading, members, table_arn
+from trinamo.templates.terraform.additions import ADDITIONS, RESOURCE_POLICY, read_addition
 from trinamo.templates.terraform.files import (
+    Files,
     configuration_paths,
     is_configuration,
     is_override,
     read_configuration,
     read_module,
 )
-from trinamo.templates.terraform.modules import FUNCTION, Body, Module, is_table_module, reference
+from trinamo.templates.terraform.modules import Body, Module, is_table_module, reference
 from trinamo.templates.terraform.replicas import REPLICA, read_replica, read_replica_blocks
 from trinamo.templates.terraform.resources import (
     ITEM,
     MAPPING,
     TABLE,
-    TABLE_ARGUMENTS,
-    is_without_effect,
+    accounted_table,
+    is_of_dynamodb,
     read_item,
     read_mapping,
     table_of_module,
     table_request,
     variables_of,
 )
+from trinamo.templates.terraform.roles import FUNCTION, KINDS, NAMED, Resource, Roles
 from trinamo.templates.terraform.scaling import SCALING, read_scaling, read_scaling_of_module
 from trinamo.templates.terraform.syntax import Block
+from trinamo.templates.terraform.values import known
 
 _FUNCTION_LABEL: Final = re.compile(r"(?:aws_lambda_function|module)\.([\w-]+)")
 
@@ -46,6 +50,7 @@ def read_directory(reading: Reading, directory: Path) -> None:
     """Read a root module. Raises `ValueError`."""
     module = Module(reading, read_module(reading, directory))
     _read_blocks(module, list(module.files.named.values()))
+    reading.found.roles.append(partial(_roles, reading, module.files))
 
 
 def read_file(reading: Reading, file: Block) -> None:
@@ -55,7 +60,7 @@ def read_file(reading: Reading, file: Block) -> None:
     beside = [each for each in beside if each.name != path.name]
     quiet = Reading(reading.given)
     files = read_module(quiet, path.parent, [each for each in beside if not is_override(each)])
-    if others := [block for key, block in files.named.items() if key[:2] == ("resource", TABLE)]:
+    if others := [block for block in files.named.values() if _is_left_out(block)]:
         reading.note(f"{others[0].source}: only the tables of {path} are created: give the directory for all")
     files.add(file)
     keys = {block: key for key, block in files.named.items()}
@@ -64,21 +69,38 @@ def read_file(reading: Reading, file: Block) -> None:
             files.add(read_configuration(quiet, override))
     for error in quiet.found.skipped:
         reading.note(f"{error}; this file is left out")
-    _read_blocks(Module(reading, files), [files.named[keys[block]] for block in file.blocks if block in keys])
+    module, own = Module(reading, files), [files.named[keys[block]] for block in file.blocks if block in keys]
+    _read_blocks(module, own)
+    for block in files.named.values():  # the indexes of this file's tables may be in another one
+        if _kind(block) in ADDITIONS and block not in own:
+            _read_additions(module, block, quiet=True)
+    reading.found.roles.append(partial(_roles, reading, files))
+
+
+def _kind(block: Block) -> str | None:
+    return block.labels[0] if block.kind == "resource" and block.labels else None
+
+
+def _is_left_out(block: Block) -> bool:
+    """Return whether the user misses a block of a file beside the one that is read."""
+    if _kind(block) in SCALING:
+        return "dynamodb" in (reference(block.arguments.get("scalable_dimension")) or "")
+    if block.kind == "module":
+        return "dynamo" in (reference(block.arguments.get("source")) or "")
+    return is_of_dynamodb(_kind(block)) and _kind(block) not in ADDITIONS
 
 
 def _read_blocks(module: Module, blocks: list[Block]) -> None:
     reading = module.reading
     for block in blocks:
-        kind = block.labels[0] if block.kind == "resource" and block.labels else None
+        kind = _kind(block)
         if kind == FUNCTION or (block.kind == "module" and "environment_variables" in block.arguments):
             reading.found.environments.append(partial(_variables, module, block))
         if kind == TABLE:
             for body in _instances(module, block):
                 _read_table(module, body, body)
-                for name in body:
-                    if name not in TABLE_ARGUMENTS and module.parent is None:
-                        reading.note(f"{block.source}: this has no effect here; {name} is left out")
+        elif kind in ADDITIONS:
+            _read_additions(module, block)
         elif block.kind == "module":
             with reading.part():
                 _read_call(module, block)
@@ -101,7 +123,7 @@ def _read_blocks(module: Module, blocks: list[Block]) -> None:
                     provider = module.provider(body)
                     region = body.get("region") or (None if provider is None else provider.get("region"))
                     read_replica(reading, block.source, region, body, _default_tags(module, body))
-        elif is_without_effect(kind):
+        elif is_of_dynamodb(kind) and _optional_instances(module, block):
             reading.note(f"{block.source}: this has no effect here; {'.'.join(block.labels)} is left out")
 
 
@@ -125,10 +147,27 @@ def _optional_instances(module: Module, block: Block) -> list[Body]:
 
 def _read_table(module: Module, body: Body, arguments: Mapping[str, Any]) -> None:
     reading, source = module.reading, body.block.source
-    request = table_request(reading, source, arguments, _default_tags(module, body))
-    region = module.region(body)
-    reading.add_table(source, request, region)
-    read_replica_blocks(reading, source, arguments, request, region)
+    with accounted_table(reading, source, arguments, of_module=body.block.kind == "module") as table:
+        request = table_request(reading, source, table, _default_tags(module, body))
+        region = module.region(body)
+        reading.add_table(source, request, region)
+        read_replica_blocks(reading, source, table, request, region)
+        if body.block.kind == "module":
+            with reading.optional("this resource policy"):
+                if policy := known(table.get("resource_policy")):
+                    arn = table_arn(region, request["TableName"])
+                    written = {
+                        "resource_arn": arn,
+                        "policy": str(policy).replace("__DYNAMODB_TABLE_ARN__", arn),
+                    }
+                    read_addition(reading, source, region, RESOURCE_POLICY, written)
+
+
+def _read_additions(module: Module, block: Block, *, quiet: bool = False) -> None:
+    reading, kind = module.reading, block.labels[0]
+    for body in _optional_instances(module, block):
+        with reading.optional(f"this {ADDITIONS[kind][0]}"):
+            read_addition(reading, block.source, module.region(body), kind, body, quiet=quiet)
 
 
 def _default_tags(module: Module, body: Body) -> dict[str, Any]:
@@ -140,6 +179,32 @@ def _default_tags(module: Module, body: Body) -> dict[str, Any]:
         for each in defaults if isinstance(defaults, list) else [defaults]:
             tags |= members(each.get("tags"), source)
     return tags
+
+
+def _roles(reading: Reading, files: Files) -> Iterator[DeclaredRole]:
+    """Evaluate a root module again, now with stand-ins for what is only known on AWS: policies name many other services."""
+    unknown: dict[str, ValueError] = {}
+    root = Module(Reading(reading.given), files, unknown=unknown)
+    return Roles(list(_resources_of_roles(root)), unknown).declared()
+
+
+def _resources_of_roles(module: Module) -> Iterator[Resource]:
+    for block in module.files.named.values():
+        if (kind := _kind(block)) in KINDS:
+            for body in module.instances(block).values():
+                name = module.name_on_aws(body) if kind in NAMED else None
+                yield Resource(
+                    ".".join(module.path()) or "root",
+                    str(kind),
+                    module.label_of(body),
+                    block.source,
+                    body,
+                    name,
+                )
+        elif block.kind == "module":
+            for call in module.instances(block).values():
+                if (child := module.child(call)) is not None:
+                    yield from _resources_of_roles(child)
 
 
 def _read_call(module: Module, block: Block) -> None:

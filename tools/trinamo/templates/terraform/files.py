@@ -91,6 +91,7 @@ def read_module(reading: Reading, directory: Path, paths: Iterable[Path] | None 
     if not directory.is_dir():
         raise ValueError(f"{directory}: there is no module here")
     for path in configuration_paths(directory) if paths is None else paths:
+        reading.opened.add(path.resolve())
         with reading.part():
             files.add(read_configuration(reading, path))
     return files

@@ -1,6 +1,7 @@
 """A module of Terraform: its variables, locals, resources and the modules that it calls, each evaluated on first use.
 
-Of a resource, the arguments are known, and the ARNs of tables and functions. A parameter with the address of any other
+Of a resource, the arguments are known, the ARNs of tables, functions, roles and policies, and the JSON of policy documents.
+ A parameter with the address of any other
 attribute gives its value: `data.aws_ssm_parameter.table.value`.
 """
 
@@ -18,11 +19,12 @@ from trinamo.templates.reading import TABLES_MAX, Reading, advice, table_arn
 from trinamo.templates.terraform.expansion import Expansion
 from trinamo.templates.terraform.expressions import Invalid, Scope
 from trinamo.templates.terraform.files import Files, module_directory, read_module, read_values
+from trinamo.templates.terraform.policy_documents import POLICY_DOCUMENT, policy_json
 from trinamo.templates.terraform.resources import TABLE
+from trinamo.templates.terraform.roles import FUNCTION, POLICY, ROLE
 from trinamo.templates.terraform.syntax import Block, Expression, parse_template
 from trinamo.templates.terraform.values import Set, known, number, pairs, text
 
-FUNCTION: Final = "aws_lambda_function"
 TABLE_MODULE: Final = "terraform-aws-modules/dynamodb-table/aws"
 
 _UNKNOWN: Final = object()
@@ -114,6 +116,8 @@ class Module:
     files: Files
     parent: "Module | None" = None
     call: Body | None = None
+    unknown: dict[str, ValueError] | None = None
+    """If given, a text stands for each attribute that is only known on AWS, and is added here with its error."""
     _values: dict[tuple[Any, ...], Any] = attrs.field(factory=dict, init=False)
 
     def scope(self, source: Source) -> Scope:
@@ -256,9 +260,7 @@ class Module:
             case "aws_region", "name" | "region" | "id":
                 return self.region(body) or DEFAULT_REGION
         if body is None:
-            return self.reading.require(
-                address, source, f"no file here declares {address.rpartition('.')[0]}"
-            )
+            return self._require(address, source, f"no file here declares {address.rpartition('.')[0]}")
         if kind == "module":
             value = self._output(body, name, source)
         elif kind in _RANDOM and name not in body:
@@ -270,8 +272,35 @@ class Module:
             value = self._computed(kind, body, name) or body.get(name, _UNKNOWN)
         if value is _UNKNOWN:
             reason = "is of a module that is not installed" if kind == "module" else "is only known on AWS"
-            return self.reading.require(address, source, f"{address} {reason}")
+            return self._require(address, source, f"{address} {reason}")
         return value
+
+    def _require(self, address: str, source: Source, reason: str) -> str:
+        try:
+            return self.reading.require(address, source, reason)
+        except Unresolved as error:
+            if self.unknown is None:
+                raise
+            stand_in = f"unknown-{len(self.unknown)}-value"
+            self.unknown[stand_in] = error
+            return stand_in
+
+    def name_on_aws(self, body: Body) -> str:
+        """Return the name of a role, policy or function. Where Terraform invents one, its address stands for that."""
+        if name := body.get("function_name") or body.get("name"):
+            return text(name)
+        return ".".join([*self.path(), self.label_of(body)])
+
+    def path(self) -> list[str]:
+        """Return the labels of the calls that lead to this module."""
+        if self.parent is None or self.call is None:
+            return []
+        return [*self.parent.path(), self.parent.label_of(self.call)]
+
+    def label_of(self, body: Body) -> str:
+        """Return the label of an instance, with its key if the block has `count` or `for_each`."""
+        key = next(key for key, each in self.instances(body.block).items() if each is body)
+        return body.block.labels[-1] + ("" if key is None else f".{key}")
 
     def _computed(self, kind: str, body: Body, name: str) -> str | None:
         if kind == TABLE and name in ("id", "arn", "stream_arn"):
@@ -280,6 +309,17 @@ class Module:
             return {"id": table, "arn": arn, "stream_arn": f"{arn}/stream/latest"}[name]
         if kind == FUNCTION and name in ("id", "arn", "qualified_arn"):
             return text(body["function_name"])
+        if kind == POLICY_DOCUMENT and name in ("json", "minified_json"):
+            return str(
+                self._once(("json", id(body)), body.block.source, "this policy", lambda: policy_json(body))
+            )
+        if kind in (ROLE, POLICY) and name in ("id", "name", "arn") and body.block.kind == "resource":
+            if name == "name" or (kind, name) == (ROLE, "id"):
+                return self.name_on_aws(body)
+            partition = aws_partition(self.region(None) or DEFAULT_REGION)
+            return f"arn:{partition}:iam::{DEFAULT_ACCOUNT}:{kind.removeprefix('aws_iam_')}/{self.name_on_aws(body)}"
+        if kind == POLICY and name == "arn" and "name" in body:  # a data source, mostly for a policy of AWS
+            return text(body["name"])
         if kind == "aws_appautoscaling_target" and name == "id":
             return text(body["resource_id"])
         if kind == "aws_lambda_alias" and name == "arn":
@@ -324,7 +364,7 @@ class Module:
         files = lineage[-1]._once(
             ("files", directory), call.block.source, written, lambda: read_module(self.reading, directory)
         )
-        return Module(self.reading, files, self, call)
+        return Module(self.reading, files, self, call, self.unknown)
 
     def _lineage(self) -> Iterator["Module"]:
         yield self

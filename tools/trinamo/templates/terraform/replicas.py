@@ -6,7 +6,7 @@ from typing import Any, Final
 from trinamo.server.init.source import Source
 from trinamo.templates.reading import DeclaredReplica, Reading, Request, members, text_of
 from trinamo.templates.settings import RECOVERY, read_tags
-from trinamo.templates.terraform.resources import Arguments, blocks_of, is_on
+from trinamo.templates.terraform.resources import OF_EVERY_RESOURCE, Arguments, blocks_of, is_on
 from trinamo.templates.terraform.values import known
 
 REPLICA: Final = "aws_dynamodb_table_replica"
@@ -41,7 +41,10 @@ def read_replica(
         )
     if not isinstance(region, str) or not region:
         raise ValueError(f"{source}: nothing names the Region of this replica")
-    settings = _settings(reading, arguments)
+    with reading.accounted(
+        arguments, source, "", (*OF_EVERY_RESOURCE, "global_table_arn", "tags")
+    ) as watched:
+        settings = _settings(reading, watched)
     with reading.optional("the tags of this replica"):
         own = members(known(arguments.get("tags_all") or arguments.get("tags")), source)
         holders = dict.fromkeys(default_tags, default_tags) | dict.fromkeys(own, own)

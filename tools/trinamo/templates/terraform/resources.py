@@ -1,6 +1,7 @@
 """Terraform's tables, items and event source mappings as requests. Configurations, states and plans are read alike."""
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import AbstractContextManager
 from functools import partial
 from typing import Any, Final
 
@@ -32,44 +33,39 @@ _THROUGHPUTS: Final = {
     "OnDemandThroughput": ("on_demand_throughput", "max_read_request_units", "max_write_request_units"),
     "WarmThroughput": ("warm_throughput", "read_units_per_second", "write_units_per_second"),
 }
-_WITHOUT_EFFECT: Final = (
-    "import_table",
-    "restore_source_name",
-    "restore_source_table_arn",
-    "resource_policy",
-    "resource_policy_statements",
+OF_EVERY_RESOURCE: Final = (
+    *("count", "for_each", "provider", "providers", "depends_on", "lifecycle", "timeouts"),
+    *("id", "arn", "region", "tags_all"),
 )
-TABLE_ARGUMENTS: Final = {
-    *_WITHOUT_EFFECT,
-    *("replica", "global_table_witness"),
+"""Arguments that are Terraform's own, or that AWS computes."""
+_IRRELEVANT_TO_TABLES: Final = (
+    *OF_EVERY_RESOURCE,
+    *("stream_arn", "stream_label", "tags"),  # tags_all has them
     *(
-        "name",
-        "region",
-        "hash_key",
-        "range_key",
-        "attribute",
-        "global_secondary_index",
-        "local_secondary_index",
-    ),
-    *(
-        "billing_mode",
-        "read_capacity",
-        "write_capacity",
-        "on_demand_throughput",
-        "warm_throughput",
-        "table_class",
-    ),
-    *(
-        "stream_enabled",
+        "*_capacity",
         "stream_view_type",
-        "ttl",
-        "point_in_time_recovery",
-        "server_side_encryption",
-        "tags",
-        "tags_all",
+        "attribute_name",
+        "kms_key_arn",
+        "recovery_period_in_days",
+    ),  # while off
+    *("hash_key", "range_key"),  # a state repeats key_schema in them
+)
+_INPUTS_OF_MODULE: Final = (
+    *("source", "version", "create", "create_table", "attributes", "replica_regions", "replicas"),
+    *(
+        "*_secondary_indexes",
+        "ttl_*",
+        "point_in_time_recovery_*",
+        "server_side_encryption_*",
+        "autoscaling_*",
     ),
-    *("deletion_protection_enabled", "count", "for_each", "provider", "depends_on", "lifecycle", "timeouts"),
-}
+    "ignore_changes_global_secondary_index",
+)
+"""What the registry's module turns into other arguments."""
+_IRRELEVANT_TO_MAPPINGS: Final = (
+    *OF_EVERY_RESOURCE,
+    *("tags", "metrics_config", "kms_key_arn", "function_arn", "last_*", "state*", "uuid"),
+)
 _MAPPING_SETTINGS: Final = (
     "batch_size",
     "bisect_batch_on_function_error",
@@ -84,6 +80,13 @@ _MAPPING_SETTINGS: Final = (
 )
 
 
+def accounted_table(
+    reading: Reading, source: Source, table: Arguments, *, of_module: bool = False
+) -> AbstractContextManager[Arguments]:
+    """Return the arguments of a table to read, as `Reading.accounted` does."""
+    return reading.accounted(table, source, "", _IRRELEVANT_TO_TABLES + _INPUTS_OF_MODULE * of_module)
+
+
 def table_request(reading: Reading, source: Source, table: Arguments, default_tags: Arguments) -> Request:
     """Return the request for the arguments of an `aws_dynamodb_table`. Raises `ValueError`."""
     try:
@@ -96,10 +99,10 @@ def table_request(reading: Reading, source: Source, table: Arguments, default_ta
             request[name] = read(table)
     if request.get("SSESpecification"):
         with reading.optional("the key of the encryption"):
-            key = _get(_first(table, "server_side_encryption"), "kms_key_arn")
+            key = _get(first_block(table, "server_side_encryption"), "kms_key_arn")
             request["SSESpecification"] |= {"SSEType": "KMS", "KMSMasterKeyId": key} if key else {}
     with reading.optional(f"the limit of the throughput {of_table}"):
-        request |= _limits(table, request["BillingMode"])
+        request |= limits_of(table, request["BillingMode"])
     holders = dict.fromkeys(default_tags, default_tags)  # of each tag, which is evaluated by itself
     with reading.optional(f"Tags {of_table}"):
         for each in blocks_of(table, "tags_all") or blocks_of(table, "tags"):  # a block in Terraform 0.11
@@ -108,41 +111,40 @@ def table_request(reading: Reading, source: Source, table: Arguments, default_ta
         reading, source, holders, lambda key: None if holders[key][key] is None else (key, holders[key][key])
     )
     request["Tags"] = tags or None
-    for name in _WITHOUT_EFFECT:
-        with reading.optional(f"{name} {of_table}"):
-            if _get(table, name):
-                raise ValueError(f"{source}: this has no effect here")
     return without_refused(reading, source, typed(request))
 
 
 def _needed(table: Arguments) -> Request:
     mode = _get(table, "billing_mode") or "PROVISIONED"
-    request: Request = {"TableName": _need(table, "name"), "KeySchema": _keys(table), "BillingMode": mode}
-    definitions = {_need(each, "name"): _need(each, "type") for each in blocks_of(table, "attribute")}
+    request: Request = {"TableName": needed(table, "name"), "KeySchema": keys_of(table), "BillingMode": mode}
+    definitions = {needed(each, "name"): needed(each, "type") for each in blocks_of(table, "attribute")}
     request["AttributeDefinitions"] = [
         {"AttributeName": name, "AttributeType": code} for name, code in definitions.items()
     ]
     request |= _capacity(table, mode)
     partition = [request["KeySchema"][0]["AttributeName"]]
     for index in blocks_of(table, "local_secondary_index"):
-        keys = key_schema(partition, [_need(index, "range_key")])
-        request.setdefault("LocalSecondaryIndexes", []).append(_index(index, keys))
+        keys = key_schema(partition, [needed(index, "range_key")])
+        request.setdefault("LocalSecondaryIndexes", []).append(
+            index_request(needed(index, "name"), index, keys)
+        )
     for index in blocks_of(table, "global_secondary_index"):
-        everywhere = _index(index, _keys(index)) | _capacity(index, mode) | _limits(index, mode)
+        everywhere = index_request(needed(index, "name"), index, keys_of(index))
+        everywhere |= _capacity(index, mode) | limits_of(index, mode)
         request.setdefault("GlobalSecondaryIndexes", []).append(everywhere)
     if is_on(table, "stream_enabled"):
         request["StreamSpecification"] = {
             "StreamEnabled": True,
-            "StreamViewType": _need(table, "stream_view_type"),
+            "StreamViewType": needed(table, "stream_view_type"),
         }
-    ttl = _first(table, "ttl")
+    ttl = first_block(table, "ttl")
     if is_on(ttl, "enabled") and _get(ttl, "attribute_name"):
         request[TIME_TO_LIVE] = {"Enabled": True, "AttributeName": _get(ttl, "attribute_name")}
     return request
 
 
 def _recovery(table: Arguments) -> Request | None:
-    block = _first(table, "point_in_time_recovery")
+    block = first_block(table, "point_in_time_recovery")
     if not is_on(block, "enabled"):
         return None
     return {
@@ -155,7 +157,7 @@ _OPTIONAL: Final[dict[str, Any]] = {
     "DeletionProtectionEnabled": lambda table: is_on(table, "deletion_protection_enabled") or None,
     "TableClass": lambda table: _get(table, "table_class") or None,
     "SSESpecification": lambda table: (
-        {"Enabled": True} if is_on(_first(table, "server_side_encryption"), "enabled") else None
+        {"Enabled": True} if is_on(first_block(table, "server_side_encryption"), "enabled") else None
     ),
     RECOVERY: _recovery,
 }
@@ -165,7 +167,7 @@ def _get(block: Arguments, name: str) -> Any:
     return known(block.get(name))
 
 
-def _need(block: Arguments, name: str) -> Any:
+def needed(block: Arguments, name: str) -> Any:
     value = _get(block, name)
     if value in (None, ""):
         raise KeyError(name)
@@ -182,22 +184,22 @@ def blocks_of(block: Arguments, name: str) -> list[Any]:
     return [known(each) for each in found] if isinstance(found, list) else [found]
 
 
-def _first(block: Arguments, name: str) -> Arguments:
+def first_block(block: Arguments, name: str) -> Arguments:
     return next(iter(blocks_of(block, name)), {})
 
 
-def _keys(keyed: Arguments) -> list[Request]:
+def keys_of(keyed: Arguments) -> list[Request]:
     if elements := blocks_of(keyed, "key_schema"):
-        roles = [(_need(each, "key_type"), _need(each, "attribute_name")) for each in elements]
+        roles = [(needed(each, "key_type"), needed(each, "attribute_name")) for each in elements]
         return key_schema(*([name for role, name in roles if role == wanted] for wanted in ("HASH", "RANGE")))
-    return key_schema([_need(keyed, "hash_key")], [_get(keyed, "range_key")])
+    return key_schema([needed(keyed, "hash_key")], [_get(keyed, "range_key")])
 
 
-def _index(index: Arguments, keys: list[Request]) -> Request:
-    projection = {"ProjectionType": _need(index, "projection_type")}
+def index_request(name: str, index: Arguments, keys: list[Request]) -> Request:
+    projection = {"ProjectionType": needed(index, "projection_type")}
     if names := _get(index, "non_key_attributes"):
-        projection["NonKeyAttributes"] = [known(name) for name in names]
-    return {"IndexName": _need(index, "name"), "KeySchema": keys, "Projection": projection}
+        projection["NonKeyAttributes"] = [known(each) for each in names]
+    return {"IndexName": name, "KeySchema": keys, "Projection": projection}
 
 
 def _capacity(block: Arguments, mode: str) -> Request:
@@ -207,10 +209,10 @@ def _capacity(block: Arguments, mode: str) -> Request:
     return {"ProvisionedThroughput": {"ReadCapacityUnits": read, "WriteCapacityUnits": write}}
 
 
-def _limits(block: Arguments, mode: str) -> Request:
+def limits_of(block: Arguments, mode: str) -> Request:
     found = {}
     for member, (name, *arguments) in _THROUGHPUTS.items():
-        units = typed({_camel(each): _get(_first(block, name), each) or None for each in arguments})
+        units = typed({_camel(each): _get(first_block(block, name), each) or None for each in arguments})
         if units and (mode != "PROVISIONED" or member == "WarmThroughput"):
             found[member] = units
     return found
@@ -260,14 +262,16 @@ def table_of_module(call: Arguments) -> Arguments:
     }
 
 
-def is_without_effect(kind: object) -> bool:
-    """Return whether a type of resource is one of DynamoDB's that is not read."""
-    return str(kind).startswith(("aws_dynamodb_", "awscc_dynamodb_")) and kind not in (TABLE, ITEM)
+def is_of_dynamodb(kind: object) -> bool:
+    """Return whether a type of resource is one of DynamoDB's."""
+    return str(kind).startswith(("aws_dynamodb_", "awscc_dynamodb_"))
 
 
 def read_item(reading: Reading, source: Source, arguments: Arguments) -> None:
     """Read an `aws_dynamodb_table_item`. Raises `ValueError`."""
-    written, table = arguments.get("item"), arguments.get("table_name")
+    irrelevant = (*OF_EVERY_RESOURCE, "hash_key*", "range_key*")  # the table has them
+    with reading.accounted(arguments, source, "", irrelevant) as watched:
+        written, table = watched.get("item"), watched.get("table_name")
     try:
         item = orjson.loads(written or "")
     except orjson.JSONDecodeError as error:
@@ -280,7 +284,9 @@ def read_item(reading: Reading, source: Source, arguments: Arguments) -> None:
 def variables_of(function: Arguments) -> Iterator[tuple[str, Callable[[], Any]]]:
     """Yield the environment variables of an `aws_lambda_function`, or of the registry's usual module for functions."""
     variables = (
-        _get(function, "environment_variables") or _get(_first(function, "environment"), "variables") or {}
+        _get(function, "environment_variables")
+        or _get(first_block(function, "environment"), "variables")
+        or {}
     )
     for name in variables:
         yield name, partial(_get, variables, name)
@@ -297,6 +303,13 @@ def read_mapping(reading: Reading, source: Source, mapping: Arguments, names: It
     table = table_of_stream(_get(mapping, "event_source_arn"))
     if table is None:
         return
+    with reading.accounted(mapping, source, "", ("event_source_arn", *_IRRELEVANT_TO_MAPPINGS)) as watched:
+        _add_mapping(reading, source, table, watched, names)
+
+
+def _add_mapping(
+    reading: Reading, source: Source, table: str, mapping: Arguments, names: Iterable[str]
+) -> None:
     settings = {_camel(name): _get(mapping, name) for name in _MAPPING_SETTINGS}
     for name in (
         "BatchSize",
@@ -305,7 +318,7 @@ def read_mapping(reading: Reading, source: Source, mapping: Arguments, names: It
         "TumblingWindowInSeconds",
     ):
         settings[name] = settings[name] or None  # a state has 0 for what is not set
-    if filters := blocks_of(_first(mapping, "filter_criteria"), "filter"):
+    if filters := blocks_of(first_block(mapping, "filter_criteria"), "filter"):
         settings["FilterCriteria"] = {"Filters": [{"Pattern": _get(each, "pattern")} for each in filters]}
     if blocks_of(mapping, "destination_config"):
         reading.note(f"{source}: a trigger sends nothing to this destination")

@@ -5,7 +5,8 @@ from typing import Any, Final
 
 from trinamo.server.init.source import Source
 from trinamo.templates.reading import Reading, Request, members
-from trinamo.templates.scaling import PUT_ACTION, PUT_POLICY, REGISTER, add_scaling
+from trinamo.templates.scaling import PUT_ACTION, PUT_POLICY, REGISTER, add_scaling, add_target_tracking
+from trinamo.templates.terraform.resources import OF_EVERY_RESOURCE
 from trinamo.templates.terraform.values import known
 
 SCALING: Final = {
@@ -40,6 +41,13 @@ _ARGUMENTS: Final[dict[str, _Arguments]] = {
         "scalable_target_action": _LIMITS,
     },
 }
+_IRRELEVANT: Final = (
+    *OF_EVERY_RESOURCE,
+    "name",
+    "tags",
+    "role_arn",
+    "alarm_arns",
+)  # name and tags are read apart
 _NAME_MEMBERS: Final = {PUT_POLICY: "PolicyName", PUT_ACTION: "ScheduledActionName"}
 
 
@@ -50,7 +58,8 @@ def read_scaling(
     if known(arguments.get("service_namespace")) != "dynamodb":
         return
     operation = SCALING[kind]
-    request = _request(arguments, _ARGUMENTS[operation], source)
+    with reading.accounted(arguments, source, "", _IRRELEVANT) as watched:
+        request = _request(watched, _ARGUMENTS[operation], source)
     if operation == REGISTER:
         with reading.optional("a tag of this target"):
             tags = members(known(arguments.get("tags")), source)
@@ -80,23 +89,13 @@ def read_scaling_of_module(
     defaults = {"target_value": 70, **members(call.get("autoscaling_defaults"), source)}
 
     def add(index: str, capacity: str, minimum: Any, maximum: Any, given: Mapping[str, Any]) -> None:
-        resource = f"table/{call.get('name')}" + (index and f"/index/{index}")
-        metric = f"DynamoDB{capacity}CapacityUtilization"
-        arguments = {
-            "service_namespace": "dynamodb",
-            "resource_id": resource,
-            "scalable_dimension": f"dynamodb:{'index' if index else 'table'}:{capacity}CapacityUnits",
-            "min_capacity": minimum,
-            "max_capacity": maximum,
-            "name": f"{metric}:{resource}",
-            "policy_type": "TargetTrackingScaling",
-            "target_tracking_scaling_policy_configuration": {
-                **{name: given.get(name, defaults.get(name)) for name in _TRACKING},
-                "predefined_metric_specification": {"predefined_metric_type": metric},
-            },
+        limits = {"MinCapacity": known(minimum), "MaxCapacity": known(maximum)}
+        tracking = {
+            name.title().replace("_", ""): known(given.get(name, defaults.get(name))) for name in _TRACKING
         }
-        for kind in ("aws_appautoscaling_target", "aws_appautoscaling_policy"):
-            read_scaling(reading, source, region, kind, arguments)
+        add_target_tracking(
+            reading, source, region, (str(call.get("name")), index, capacity), limits, tracking
+        )
 
     for capacity in ("Read", "Write"):
         word = capacity.lower()

@@ -7,17 +7,20 @@ from typing import Any
 from trinamo.server.init.source import Source
 from trinamo.templates.api_files import region_of_arn
 from trinamo.templates.reading import Reading, Request
+from trinamo.templates.terraform.additions import ADDITIONS, read_addition
 from trinamo.templates.terraform.replicas import REPLICA, read_replica, read_replica_blocks
 from trinamo.templates.terraform.resources import (
     ITEM,
     MAPPING,
     TABLE,
-    is_without_effect,
+    accounted_table,
+    is_of_dynamodb,
     read_item,
     read_mapping,
     table_request,
     variables_of,
 )
+from trinamo.templates.terraform.roles import FUNCTION, KINDS, Resource, Roles
 from trinamo.templates.terraform.scaling import SCALING, read_scaling
 
 
@@ -35,16 +38,35 @@ def is_state(tree: Request) -> bool:
 def read_state(reading: Reading, source: Source, tree: Request) -> None:
     """Read the managed resources of a state or plan, modules included. Raises `ValueError`."""
     instances = _flat_instances if "modules" in tree else _instances if "resources" in tree else _shown
+    of_roles: list[Resource] = []
+    reading.found.roles.append(Roles(of_roles).declared)
     for place, resource, values in instances(source, tree):
         kind = resource.get("type") if resource.get("mode") != "data" else None
+        if kind == FUNCTION:
+            reading.found.environments.append(partial(variables_of, values))
         if kind == TABLE:
             if "planned_values" in tree and "name" not in values:
                 raise ValueError(f"{place}: the name of this table is not known before the plan is applied")
             # A state has the warm throughput that AWS reported, which nobody asked for.
-            request = table_request(reading, place, _without_warm_throughput(values), {})
             named = values.get("region") or region_of_arn(values.get("arn")) or _planned_region(tree)
-            reading.add_table(place, request, reading.region(named))
-            read_replica_blocks(reading, place, values, request, reading.region(named))
+            with accounted_table(reading, place, _without_warm_throughput(values)) as table:
+                request = table_request(reading, place, table, {})
+                reading.add_table(place, request, reading.region(named))
+                read_replica_blocks(reading, place, table, request, reading.region(named))
+        elif kind in ADDITIONS:
+            arn = values.get("arn") or values.get("resource_arn")
+            named = values.get("region") or region_of_arn(arn) or _planned_region(tree)
+            if "planned_values" not in tree:
+                values = {**values, "warm_throughput": None}
+            with reading.optional(f"this {ADDITIONS[kind][0]}"):
+                read_addition(reading, place, reading.region(named), kind, values)
+        elif kind in KINDS:
+            name = values.get("function_name") or values.get("name")
+            module = str(resource.get("module") or resource.get("address", "").rpartition(f".{kind}")[0])
+            label = str(resource.get("name"))
+            of_roles.append(
+                Resource(module.replace("module.", "") or "root", kind, label, place, values, name)
+            )
         elif kind == REPLICA:
             with reading.optional("this replica"):
                 read_replica(
@@ -53,8 +75,6 @@ def read_state(reading: Reading, source: Source, tree: Request) -> None:
         elif kind == MAPPING and reading.given.wants_triggers:
             with reading.optional("this event source mapping"):
                 read_mapping(reading, place, values)
-        elif kind == "aws_lambda_function":
-            reading.found.environments.append(partial(variables_of, values))
         elif kind == ITEM:
             with reading.optional("this item"):
                 read_item(reading, place, values)
@@ -62,7 +82,7 @@ def read_state(reading: Reading, source: Source, tree: Request) -> None:
             named = values.get("region") or _region_of(values.get("arn")) or _planned_region(tree)
             with reading.optional("this auto scaling"):
                 read_scaling(reading, place, reading.region(named), kind, values)
-        elif is_without_effect(kind):
+        elif is_of_dynamodb(kind):
             reading.note(f"{place}: this has no effect here; {kind} is left out")
 
 
@@ -93,7 +113,7 @@ def _flat_instances(source: Source, tree: Request) -> Iterator[tuple[Source, Req
     """Yield the resources of a state of Terraform 0.11 or older."""
     for number, module in enumerate(tree["modules"]):
         for address, resource in module.get("resources", {}).items():
-            if address.startswith(("aws_dynamodb_", MAPPING)):
+            if address.startswith(("aws_dynamodb_", MAPPING, *SCALING)):
                 yield (
                     source.at("modules", number, "resources", address),
                     resource,

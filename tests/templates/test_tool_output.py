@@ -1,0 +1,133 @@
+"""What CDK, Amplify and NoSQL Workbench write beside their tables."""
+
+import json
+
+import boto3
+import pytest
+
+from cli.calls import run_in_process
+from templates.declaring import KEYED, Project, resource
+from trinamo.cli.serve.initial import read_init
+from trinamo.templates.policy_files import describe_principal
+from trinamo.testing import cluster_in_thread
+
+ACCOUNT = "210987654321"
+MAPPING = {
+    "FunctionName": {"Ref": "LoansCount0A1B2C3D"},
+    "EventSourceArn": {"Fn::GetAtt": ["Books", "StreamArn"]},
+    "StartingPosition": "LATEST",
+}
+RESOURCES = {
+    "Books": resource("books", StreamSpecification={"StreamViewType": "KEYS_ONLY"}),
+    "LoansCount0A1B2C3D": {
+        "Type": "AWS::Lambda::Function",
+        "Metadata": {"aws:cdk:path": "App/Loans/Count/Resource"},
+    },
+    "Mapping": {"Type": "AWS::Lambda::EventSourceMapping", "Properties": MAPPING},
+}
+STACK = {"environment": f"aws://{ACCOUNT}/eu-west-3", "properties": {"templateFile": "App.template.json"}}
+ASSEMBLY = {
+    "cdk.out/manifest.json": {"artifacts": {"App": STACK}},
+    "cdk.out/App.template.json": {"Resources": RESOURCES},
+    "cdk.out/Ancient.template.json": {"Resources": {"Books": resource("books"), "Maps": resource("maps")}},
+    "cdk.out/assembly-Gone/Old.template.json": {"Resources": {"Old": resource("old")}},
+}
+
+
+@pytest.mark.parametrize("path", ["cdk.out", "."])
+def test_templates_that_the_manifest_does_not_list_are_named_and_not_read(path, tmp_path):
+    initial = Project(tmp_path, ASSEMBLY).read(path)
+    assert {(table.name, "StreamSpecification" in table.creation) for table in initial.tables} == {
+        ("books", True)
+    }
+    [note] = initial.notes
+    assert "Ancient.template.json, " in note
+    assert "assembly-Gone/Old.template.json are left out: not in manifest.json" in note
+
+
+def test_a_table_is_also_in_the_account_of_its_stack_and_like_reads_the_assembly(tmp_path):
+    Project(tmp_path, ASSEMBLY)
+    with cluster_in_thread(nodes=1) as cluster:
+        cluster.load(tmp_path / "cdk.out")
+        like = ("table", "create", "--endpoint", cluster.url, "--like", str(tmp_path / "cdk.out"))
+        assert run_in_process(*like, "--name", "copy").status == 0
+        found = {}
+        for key, region in ((ACCOUNT, "eu-west-3"), (ACCOUNT, "us-east-1"), ("a", "eu-west-3")):
+            keys = {"aws_access_key_id": key, "aws_secret_access_key": "b"}
+            client = boto3.client("dynamodb", region, endpoint_url=cluster.url, **keys)
+            found[key, region] = client.list_tables()["TableNames"]
+            client.close()
+    assert list(found.values()) == [["books"], [], ["books"]]
+
+
+@pytest.mark.parametrize("name", ["LoansCount0A1B2C3D", "LoansCount", "Count"])
+def test_a_function_of_cdk_has_the_names_that_its_author_wrote(name, tmp_path, capsys):
+    Project(tmp_path, ASSEMBLY)
+    _, specs = read_init([tmp_path / "cdk.out"], [], [f"{name}=http://127.0.0.1:1/"], [], shared=False)
+    assert {spec.table for spec in specs} == {"books"}
+    assert f"triggers get no changes of table books in the account {ACCOUNT}" in capsys.readouterr().err
+
+
+def test_amplify_has_values_beside_its_template_and_parameters_come_first(tmp_path):
+    declared = {"name": {"Type": "String"}, "env": {"Type": "String", "Default": "none"}}
+    template = {"Parameters": declared, "Resources": {"T": resource({"Fn::Sub": "${name}-${env}"})}}
+    values = {"name": "books", "env": "dev", "authRoleName": {"Ref": "AuthRoleName"}}
+    project = Project(tmp_path, {"books-cloudformation-template.json": template, "parameters.json": values})
+    assert (project.names(), project.names(env="test")) == (["books-dev"], ["books-test"])
+    assert project.read(".").notes == []
+
+
+def model(**more):
+    key = {"PartitionKey": {"AttributeName": "isbn", "AttributeType": "S"}}
+    return {"DataModel": [{"TableName": "books", "KeyAttributes": key, **more}]}
+
+
+def test_a_model_has_auto_scaling_unless_it_is_on_demand(tmp_path):
+    limits = {"MinCapacity": 2, "MaxCapacity": 20, "ServiceRole": "any"}
+    settings = {
+        "ProvisionedThroughput": {"ReadCapacityUnits": 2, "WriteCapacityUnits": 2},
+        "AutoScalingWrite": {
+            "ScalableTargetRequest": limits,
+            "ScalingPolicyConfiguration": {"TargetValue": 55},
+        },
+    }
+    modes = ("PROVISIONED", "PAY_PER_REQUEST")
+    project = Project(
+        tmp_path, {f"{m}.json": model(BillingMode=m, ProvisionedCapacitySettings=settings) for m in modes}
+    )
+    scaled, on_demand = (project.read(f"{mode}.json") for mode in modes)
+    (_, target), (_, policy) = scaled.tables[0].updates
+    assert (target["ScalableDimension"], target["MaxCapacity"]) == ("dynamodb:table:WriteCapacityUnits", 20)
+    assert policy["TargetTrackingScalingPolicyConfiguration"]["TargetValue"] == 55
+    assert (scaled.notes, on_demand.notes, on_demand.tables[0].updates) == ([], [], [])
+
+
+def test_plain_json_in_a_map_of_a_model_gets_its_types_for_init_and_for_import(tmp_path):
+    written = {"M": {"lent": False, "pages": [7, None], "title": {"S": "Emma"}, "shelf": {"row": "b"}}}
+    path = Project(tmp_path, {"m.json": model(TableData=[{"isbn": {"S": "1"}, "about": written}])}).main
+    expected = {
+        "lent": {"BOOL": False},
+        "pages": {"L": [{"N": "7"}, {"NULL": True}]},
+        "title": {"S": "Emma"},
+        "shelf": {"M": {"row": {"S": "b"}}},
+    }
+    with cluster_in_thread(nodes=1) as cluster:
+        cluster.load(path, {"TableName": "copy", **KEYED})
+        assert run_in_process("import", "copy", str(path), "--endpoint", cluster.url).status == 0
+        for name in ("books", "copy"):
+            assert cluster.request("Scan", {"TableName": name})["Items"][0]["about"] == {"M": expected}
+
+
+def test_an_item_that_is_rejected_is_named_with_its_attribute():
+    good = [{"isbn": {"S": str(number)}} for number in range(30)]
+    wrong = {"pages": {"isbn": {"S": "x"}, "pages": {"N": "many"}}, "isbn": {"title": {"S": "Emma"}}}
+    with cluster_in_thread(nodes=1) as cluster:
+        for name, item in wrong.items():
+            with pytest.raises(ValueError, match=rf"\(item 31, attribute {name}\)$"):
+                cluster.load({"tables": [{"TableName": name, **KEYED}], "items": {name: [*good, item]}})
+
+
+def test_a_broken_json_file_is_reported_as_json(tmp_path):
+    path = Project(tmp_path, {"p.json": json.dumps({"Version": "1", "Statement": []}, indent=1)[2:]}).main
+    with pytest.raises(ValueError, match=r"p\.json:1: this is not JSON"):
+        describe_principal(path)

@@ -1,0 +1,66 @@
+"""Names the files below a directory that may have tables, items or parameters, and that no reader has opened."""
+
+import os
+import re
+from collections.abc import Collection, Iterator
+from contextlib import suppress
+from itertools import islice
+from pathlib import Path
+from typing import Final
+
+from trinamo.templates import cdk
+from trinamo.templates.accounting import shortened
+
+_FILES_MAX: Final = 2_000  # the directory may be the root of a large repository
+_BYTES_MAX: Final = 256 << 10
+_OF_TOOLS: Final = ("node_modules", "venv", "vendor", "site-packages", "__pycache__", "cdk.out")
+_OF_ITEMS: Final = (".csv", ".tsv", ".jsonl", ".ndjson", ".ion")
+_OF_TABLES: Final = (".json", ".yaml", ".yml", ".template", ".tf", ".tofu", ".tfstate", ".config")
+_TABLE: Final = re.compile(
+    rb'AWS::DynamoDB::|::SimpleTable|"aws_dynamodb_table"|/dynamodb-table/|KeySchema|KeyAttributes|"PutRequest"'
+)
+
+
+def unread_files(directory: Path, read: Collection[Path]) -> Iterator[str]:
+    """Yield at most one note for each kind of file. `read` has the resolved paths of the files and directories that were read."""
+
+    def note(paths: list[Path], reason: str) -> Iterator[str]:
+        names = [str(path.relative_to(directory)) for path in paths if path.resolve() not in read]
+        if names:
+            yield f"{directory}: {shortened(names)} {'is' if len(names) == 1 else 'are'} left out: {reason}"
+
+    assembly = directory if cdk.is_assembly(directory) else directory / "cdk.out"
+    yield from note(
+        cdk.templates_in(assembly), "not in manifest.json, so left over from an earlier `cdk synth`"
+    )
+    if assembly == directory:
+        return
+    beside = sorted(path for path in directory.iterdir() if path.is_file())
+    items = [path for path in beside if Path(path.name.lower().removesuffix(".gz")).suffix in _OF_ITEMS]
+    yield from note(items, "`trinamo import` reads such items")
+    yield from note(list(filter(_has_parameters, beside)), "give such values with --parameter")
+    others = [path for path in islice(_files_below(directory), _FILES_MAX) if path.resolve() not in read]
+    yield from note(list(filter(_has_table, others)), "name such a file, or its directory, to have it read")
+
+
+def _files_below(directory: Path) -> Iterator[Path]:
+    for parent, directories, files in os.walk(directory):
+        directories[:] = sorted(each for each in directories if each[0] != "." and each not in _OF_TOOLS)
+        yield from (Path(parent, name) for name in sorted(files))
+
+
+def _has_parameters(path: Path) -> bool:
+    if path.suffix == ".tfvars":
+        return path.name != "terraform.tfvars" and not path.name.endswith(".auto.tfvars")
+    return path.name == "samconfig.toml" and b"parameter_overrides" in _beginning(path)
+
+
+def _has_table(path: Path) -> bool:
+    return path.suffix.lower() in _OF_TABLES and bool(_TABLE.search(_beginning(path)))
+
+
+def _beginning(path: Path) -> bytes:
+    if path.is_file():  # a pipe would block
+        with suppress(OSError), path.open("rb") as file:
+            return file.read(_BYTES_MAX).replace(b"\0", b"")  # for UTF-16
+    return b""
