@@ -35,6 +35,7 @@ class TableSchema:
     lagging_regions: frozenset[str]
     """The Regions of its replicas, unless these are strongly consistent."""
     mean_item_size: float
+    """0 if the engine does not count items."""
 
     @classmethod
     def of(cls, table: Tree) -> "TableSchema":
@@ -54,7 +55,7 @@ class TableSchema:
             },
             (table.get("BillingModeSummary") or {}).get("BillingMode") == "PAY_PER_REQUEST",
             frozenset(() if strong else (each["RegionName"] for each in table.get("Replicas") or ())),
-            (table.get("TableSizeBytes") or 0) / (table.get("ItemCount") or 1),
+            (table.get("TableSizeBytes") or 0) / count if (count := table.get("ItemCount")) else 0.0,
         )
 
     def partition_key(self, index: str | None = None) -> tuple[str, ...] | None:

@@ -28,13 +28,15 @@ class Client(Caller):
     async def tables(self) -> AsyncIterator[Table]:
         """Iterate over all tables, ordered by name."""
         parameters: dict[str, Any] = {}
-        while True:
+        names: list[str] = []
+        while True:  # Alternator lists them in no order, and stops early if the caller deletes one meanwhile
             answer = await self.call("ListTables", parameters)
-            for name in answer["TableNames"]:
-                yield Table(self, name)
+            names += answer["TableNames"]
             if "LastEvaluatedTableName" not in answer:
-                return
+                break
             parameters = {"ExclusiveStartTableName": answer["LastEvaluatedTableName"]}
+        for name in sorted(names):
+            yield Table(self, name)
 
     def transaction(self, *, token: str | None = None) -> Transaction:
         """Return a transaction, whose writes are performed together at the end of its `async with` block.

@@ -93,11 +93,10 @@ class _Shards:
     def learn(self, listed: list[dict[str, Any]]) -> None:
         """Replace the known shards by those that the service has listed."""
         self.parents = {shard["ShardId"]: shard.get("ParentShardId") for shard in listed}
-        self.listed = {shard["ShardId"]: shard["SequenceNumberRange"] for shard in listed}
+        self.listed = {shard["ShardId"]: shard.get("SequenceNumberRange", {}) for shard in listed}
         if self.start is not None:
             for shard in listed:
-                closed = "EndingSequenceNumber" in shard["SequenceNumberRange"]
-                if self.start == "oldest" or not closed:
+                if self.start == "oldest" or not self.is_closed(shard["ShardId"]):
                     self.at[shard["ShardId"]] = LATEST if self.start == "latest" else BEGINNING
             self.start = None
         else:
@@ -281,19 +280,19 @@ class Stream:
         request: dict[str, Any] = {"StreamArn": self._arn}
         while True:
             described = (await self._client.call("DescribeStream", request))["StreamDescription"]
-            listed += described["Shards"]
+            listed += described.get("Shards", ())
             if "LastEvaluatedShardId" not in described:
                 break
             request["ExclusiveStartShardId"] = described["LastEvaluatedShardId"]
         self._shards.learn(listed)
-        status: str = described["StreamStatus"]
+        status: str = described.get("StreamStatus", "ENABLED")
         return status
 
     async def _take_iterator(self, shard: str) -> str:
         """Return an iterator at the current position in a shard."""
         position = self._shards.at[shard]
         request = {"StreamArn": self._arn, "ShardId": shard}
-        if position == BEGINNING and shard in self._shards.listed:
+        if position == BEGINNING and "StartingSequenceNumber" in self._shards.listed.get(shard, ()):
             position = AT + self._shards.listed[shard]["StartingSequenceNumber"]
         if position in (BEGINNING, OLDEST):  # for a shard that is not listed, the service raises an error
             request["ShardIteratorType"] = "TRIM_HORIZON"

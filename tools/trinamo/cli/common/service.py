@@ -108,7 +108,7 @@ class Service:
             page = self.call("ListTables", start)
             names += page["TableNames"]
             if "LastEvaluatedTableName" not in page:
-                return names
+                return sorted(names)  # Alternator lists them in no order
             start = {"ExclusiveStartTableName": page["LastEvaluatedTableName"]}
 
     @contextmanager
