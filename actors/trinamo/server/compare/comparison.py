@@ -23,7 +23,7 @@ from trinamo.server.compare.answers import ANY, Mismatch, Rule, error_tree, mism
 from trinamo.server.compare.differences import Compared, Differences
 from trinamo.server.compare.mirror import Mirror
 from trinamo.server.compare.pages import Reads, TooLarge, has_more, is_first, read_pages, whole_request
-from trinamo.server.upstream.forwarder import NoAnswer, tree_of
+from trinamo.server.upstream.answers import NoAnswer, tree_of
 from trinamo.server.upstream.history import Write
 from trinamo.server.upstream.names import Tree, accesses_of, effect_of, name_of, tables_in
 from trinamo.server.upstream.removal import Patience

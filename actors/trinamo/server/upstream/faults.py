@@ -5,9 +5,8 @@ from trinamo.gateway.http.protocol import ApiRequest
 from trinamo.gateway.request_faults import BillingOf, Effects, choose_effects, perform_with_effects
 from trinamo.model.values.sizes import item_size
 from trinamo.server.layers.effects import canceled, limited, perform_in_part
-from trinamo.server.upstream.forwarder import tree_of
+from trinamo.server.upstream.answers import Send, tree_of
 from trinamo.server.upstream.names import Tree, name_of
-from trinamo.server.upstream.prefix import Send
 from trinamo.world import Clock
 
 

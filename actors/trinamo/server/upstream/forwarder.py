@@ -1,50 +1,34 @@
 """Signs requests anew and sends them to the engine.
 
 1. A request is sent once. If it certainly was not sent the answer is a 503, and if it may have been performed a 500.
-2. Answers and errors return byte for byte, except that credentials are taken out of errors: DynamoDB's quote the session token.
+2. Answers and errors return byte for byte, with two exceptions. Credentials are taken out of errors, since DynamoDB's quote the
+   session token. And ARNs that do not have AWS's form are translated (`trinamo.server.upstream.arns`).
 """
 
 import json
 import os
 from collections.abc import AsyncIterator
 from contextlib import AsyncExitStack, asynccontextmanager
-from http import HTTPStatus
 from typing import Any, Final
 
 import orjson
 
 from trinamo.client.aws.http import HttpTransport, redacted
 from trinamo.client.connection import over_http
-from trinamo.client.errors import NoCredentials, Unreachable, error_of
+from trinamo.client.errors import NoCredentials, Unreachable
 from trinamo.client.network.transport import Lost, Unsent
 from trinamo.model.requests.errors import ApiError, serialization
 from trinamo.model.requests.signing import Credentials
 from trinamo.server.remote import Remote
+from trinamo.server.upstream.answers import ForwardedError, NoAnswer, tree_of
+from trinamo.server.upstream.arns import Arns
 from trinamo.server.upstream.environment import ForwardingEnvironment, TrioScheduler
 
 CHECK_S: Final = 10.0
-_STATUSES: Final = frozenset(status.value for status in HTTPStatus if status >= 400)
 
 
 class RemoteFailed(OSError):
     """The endpoint cannot be used. `str(error)` is one line for the user."""
-
-
-class ForwardedError(ApiError):
-    """An error of the engine, with the body that it sent."""
-
-    def __init__(self, status: int, body: bytes) -> None:
-        read = error_of(status, body)
-        known = status if status in _STATUSES else HTTPStatus.BAD_GATEWAY.value
-        super().__init__(read.code, read.message or None, status=known, members=read.members)
-        self._body = body
-
-    def body(self) -> bytes:
-        return self._body
-
-
-class NoAnswer(ApiError):
-    """The engine has not answered."""
 
 
 class Forwarder:
@@ -54,14 +38,20 @@ class Forwarder:
         self._remote = remote
         self._transport = transport
         self.region = transport.destination.region
+        self.arns = Arns(self._exchange, self.region)
         self.is_like_dynamodb = False
         """Whether its answers have the header of DynamoDB and Trinamo. Others may refuse to count capacity by index."""
 
     def __repr__(self) -> str:
         return f"<Forwarder to {self._remote.target}>"
 
-    async def send(self, operation: str, parameters: dict[str, Any], seconds: float | None = None) -> bytes:
+    async def send(self, operation: str, parameters: dict[str, Any]) -> bytes:
         """Return the body of the answer. Raises `ApiError`."""
+        return await self.arns.send(operation, parameters)
+
+    async def _exchange(
+        self, operation: str, parameters: dict[str, Any], seconds: float | None = None
+    ) -> bytes:
         target, body = self._remote.target, json_of(parameters)
         try:
             response = await self._transport.exchange(operation, body, seconds or self._remote.answer_s)
@@ -85,7 +75,7 @@ class Forwarder:
     async def find_problem(self, seconds: float = CHECK_S) -> str | None:
         """Return why the engine cannot be used, None if it can. The credentials need no right to list tables."""
         try:
-            await self.send("ListTables", {"Limit": 1}, min(seconds, self._remote.answer_s))
+            await self._exchange("ListTables", {"Limit": 1}, min(seconds, self._remote.answer_s))
         except NoAnswer as error:
             return f"{self._remote.target} cannot be used: {str(error.message).partition(': ')[2]}"
         except ApiError as error:
@@ -126,17 +116,6 @@ async def open_forwarder(remote: Remote) -> AsyncIterator[Forwarder]:
         if (problem := await forwarder.find_problem()) is not None:
             raise RemoteFailed(problem)
         yield forwarder
-
-
-def tree_of(answer: bytes) -> dict[str, Any]:
-    """Return the tree of an answer, which may be empty. Raises `ApiError`."""
-    try:
-        tree: dict[str, Any] = orjson.loads(answer or b"{}")
-    except orjson.JSONDecodeError as error:
-        raise NoAnswer(
-            "InternalServerError", f"the engine's answer is no JSON: {error}", status=500
-        ) from None
-    return tree
 
 
 def json_of(parameters: dict[str, Any]) -> bytes:

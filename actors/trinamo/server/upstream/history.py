@@ -7,8 +7,8 @@ import orjson
 from trinamo.access.batches import unprocessed_request
 from trinamo.base.log import Logger
 from trinamo.model.requests.errors import ApiError, is_safe_to_retry
+from trinamo.server.upstream.answers import tree_of
 from trinamo.server.upstream.engine import RemoteEngine
-from trinamo.server.upstream.forwarder import tree_of
 from trinamo.server.upstream.names import Tree, created_table
 from trinamo.server.upstream.removal import WAIT_MAX_S, Patience
 from trinamo.world import Clock

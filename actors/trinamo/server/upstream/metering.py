@@ -5,7 +5,9 @@ from typing import Final
 import orjson
 
 from trinamo.access.operations import Trait, operations_with
-from trinamo.server.upstream.forwarder import tree_of
+from trinamo.model.requests.capacity import read_units
+from trinamo.model.values.sizes import item_size
+from trinamo.server.upstream.answers import tree_of
 from trinamo.server.upstream.names import Tree
 
 _WITH_CAPACITY: Final = operations_with(Trait.ITEMS)
@@ -16,6 +18,20 @@ def asking_capacity(operation: str, parameters: Tree, *, by_index: bool) -> Tree
     if operation not in _WITH_CAPACITY or parameters.get("ReturnConsumedCapacity") not in (None, "NONE"):
         return parameters
     return {**parameters, "ReturnConsumedCapacity": "INDEXES" if by_index else "TOTAL"}
+
+
+def with_estimated_capacity(operation: str, parameters: Tree, answer: bytes) -> bytes:
+    """Return the response as the meter gets it. Alternator reports no capacity for Query and Scan. Raises `ApiError`.
+
+    The estimate assumes that all scanned items have the mean size of those that were returned.
+    """
+    if operation not in ("Query", "Scan") or b'"ConsumedCapacity"' in answer:
+        return answer
+    page = tree_of(answer)
+    items = page.pop("Items", None) or ()
+    size = sum(map(item_size, items)) * page.get("ScannedCount", len(items)) // (len(items) or 1)
+    units = read_units(max(size, 1), consistent=parameters.get("ConsistentRead") is True)
+    return orjson.dumps(page | {"ConsumedCapacity": {"CapacityUnits": units}})
 
 
 def without_capacity(answer: bytes) -> bytes:

@@ -6,21 +6,18 @@ and messages. Each reset changes it: the streams and the idempotency tokens of d
 
 import hashlib
 import re
-from collections.abc import Awaitable, Callable
 from typing import Any, Final, NamedTuple
 
 import orjson
 
 from trinamo.model.requests.errors import ApiError
-from trinamo.server.upstream.forwarder import ForwardedError, tree_of
+from trinamo.server.upstream.answers import NOT_FOUND, ForwardedError, Send, tree_of
 from trinamo.server.upstream.names import ARN, Tree, with_tables
-
-Send = Callable[[str, Tree], Awaitable[bytes]]
-"""Performs an operation and returns the body of its answer. Raises `ApiError`."""
 
 _NAME: Final = re.compile(r"[a-zA-Z0-9_.-]{3,255}")
 _TOKEN_SIZE_MAX: Final = 36  # DynamoDB: of a ClientRequestToken
 _PAGE_MAX: Final = 100
+_RESTARTS_MAX: Final = 10  # of one listing
 
 
 class _Listing(NamedTuple):
@@ -45,7 +42,7 @@ _LISTINGS: Final = {
     "ListExports": _Listing("ExportSummaries"),
     "ListImports": _Listing("ImportSummaryList", limit="PageSize"),
     "ListContributorInsights": _Listing("ContributorInsightsSummaries"),
-    "ListBulkOperations": _Listing("BulkOperationSummaries"),
+    "ListBulkOperations": _Listing("BulkOperationsSummaryList"),
 }
 
 
@@ -101,17 +98,36 @@ class Prefix:
             del request[listing.limit]
         else:
             limit = _PAGE_MAX  # the engine has the error for an invalid one
+        for _ in range(_RESTARTS_MAX):
+            if (found := await self._read_pages(operation, dict(request), listing)) is not None:
+                return orjson.dumps(_page(found, listing, start, limit))
+        raise ApiError("ServiceUnavailable", "the engine's tables change too fast to be listed", status=503)
+
+    async def _read_pages(self, operation: str, request: Tree, listing: _Listing) -> list[Any] | None:
+        """Return the elements that have the prefix, None if the listing was cut short."""
         found: list[Any] = []
         while True:
             page = tree_of(await self._send(operation, request))
+            if operation == "ListTables" and not page.get("TableNames") and await self._is_gone(request):
+                return None
             texts = map(orjson.dumps, page.get(listing.elements) or ())
             found += (
                 orjson.loads(text.replace(self._encoded, b"")) for text in texts if self._encoded in text
             )
             last = page.get(listing.last)
             if last is None or last == request.get(listing.start):
-                return orjson.dumps(_page(found, listing, start, limit))
+                return found
             request[listing.start] = last
+
+    async def _is_gone(self, request: Tree) -> bool:
+        """Whether the table after which a page begins was deleted. Alternator then ends the listing."""
+        if (name := request.get("ExclusiveStartTableName")) is None:
+            return False
+        try:
+            await self._send("DescribeTable", {"TableName": name})
+        except ApiError as error:
+            return error.code == NOT_FOUND
+        return False
 
 
 def _page(elements: list[Any], listing: _Listing, start: object, limit: int) -> Tree:

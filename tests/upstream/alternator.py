@@ -1,0 +1,303 @@
+"""A stand-in for ScyllaDB's Alternator: a Trinamo behind a layer that adds Alternator's differences.
+
+It follows Alternator's source and documentation (2026.4.0-dev), and was not compared with a running server. It has the
+default configuration, so it checks no signatures and no grants. Vector search, which is Alternator's own API, is missing.
+"""
+
+import re
+import threading
+from contextlib import asynccontextmanager, contextmanager, suppress
+from copy import deepcopy
+
+import orjson
+import trio
+
+from cluster.clusters import running
+from trinamo.model.requests.errors import ApiError
+from upstream.alternator_streams import DELAY_S, Streams, invalid, not_found
+from upstream.relay import Relay
+
+WITH_CAPACITY = ("GetItem", "PutItem", "UpdateItem", "DeleteItem", "BatchGetItem", "BatchWriteItem")
+IGNORED = (
+    "DeletionProtectionEnabled",
+    "TableClass",
+    "OnDemandThroughput",
+    "WarmThroughput",
+    "ResourcePolicy",
+)
+INDEXES = {"GlobalSecondaryIndexes": 221, "LocalSecondaryIndexes": 220}  # the longest names, with the table's
+OF_INDEX = ("IndexName", "KeySchema", "Projection", "IndexStatus", "Backfilling")
+TAG = re.compile(r"[A-Za-z0-9\s+=._:/-]*")
+OWN_TAGS = ("system:write_isolation", "system:initial_tablets")
+EXPIRY_S = 86_400
+
+
+def arn_of(name):
+    return f"arn:scylla:alternator:alternator_{name}:scylla:table/{name}"
+
+
+class Alternator(Relay):
+    """`ask` performs an operation as Alternator does. Its time is that of Trio, so a test can use a virtual clock."""
+
+    def __init__(self, engine, url, delay_s=DELAY_S, shards=8):
+        super().__init__(engine, url)
+        self._inner = engine.ask
+        self.ask = self._perform
+        self.streams = Streams(delay_s, shards)
+        self._expiry = {}  # the TTL attribute of each table
+        self._writing = trio.Lock()
+
+    async def _perform(self, operation, request):
+        try:
+            method = getattr(self, f"_{operation}", None) or getattr(self.streams, operation, None)
+            if method is None:
+                raise ApiError("UnknownOperationException", f"Unsupported operation {operation}")
+            names = [request.get("TableName", ""), *request.get("RequestItems", ())]
+            if any(":" in name or len(name) > 192 for name in names):
+                raise invalid("TableName must be 3 to 192 letters, digits and _.-")
+            asked = request.get("ReturnConsumedCapacity", "TOTAL")
+            if operation in WITH_CAPACITY and asked != "TOTAL":
+                raise invalid(f"{asked} consumed capacity is not supported")
+            response = await method(deepcopy(request))
+        except ApiError as error:
+            raise _Error(error.code, error.message, status=error.status, members=error.members) from None
+        if isinstance(response.get("ConsumedCapacity"), dict):
+            response["ConsumedCapacity"] = {"CapacityUnits": response["ConsumedCapacity"]["CapacityUnits"]}
+        return response
+
+    # -- tables
+
+    async def _CreateTable(self, request):
+        if request.get("SSESpecification", {}).get("Enabled"):
+            raise invalid("SSESpecification not supported")
+        _check_tags(request.get("Tags", ()))
+        for kind, size_max in INDEXES.items():
+            for index in request.get(kind, ()):
+                _prepare_index(request["TableName"], index, size_max)
+        stream = request.pop("StreamSpecification", None)
+        kept = {name: value for name, value in request.items() if name not in IGNORED}
+        created = (await self._inner("CreateTable", kept))["TableDescription"]
+        self.streams.create(created, stream)
+        return {"TableDescription": self._described(created)}
+
+    async def _DescribeTable(self, request):
+        return {"Table": self._described((await self._inner("DescribeTable", request))["Table"])}
+
+    async def _UpdateTable(self, request):
+        for member in "ProvisionedThroughput", "ReplicaUpdates", "SSESpecification":
+            if member in request:
+                raise invalid(f"{member} not supported")
+        name, updates = request["TableName"], request.get("GlobalSecondaryIndexUpdates", [])
+        if len(updates) > 1 or any("Update" in each for each in updates):
+            raise invalid("one GSI can be created or deleted")
+        await self._inner("DescribeTable", {"TableName": name})
+        if updates:
+            if "Create" in updates[0]:
+                _prepare_index(name, updates[0]["Create"], INDEXES["GlobalSecondaryIndexes"])
+            members = "TableName", "AttributeDefinitions", "GlobalSecondaryIndexUpdates"
+            await self._inner("UpdateTable", {each: request[each] for each in members if each in request})
+        if "StreamSpecification" in request:
+            self.streams.change(name, request["StreamSpecification"])
+        return {"TableDescription": (await self._DescribeTable({"TableName": name}))["Table"]}
+
+    async def _DeleteTable(self, request):
+        deleted = self._described((await self._inner("DeleteTable", request))["TableDescription"])
+        self.streams.delete(request["TableName"])
+        self._expiry.pop(request["TableName"], None)
+        return {"TableDescription": deleted}
+
+    async def _ListTables(self, request):
+        names, start, limit = self.streams.tables[::-1], request.get("ExclusiveStartTableName"), 100
+        if start is not None:
+            names = names[names.index(start) + 1 :] if start in names else []
+        page = names[: request.get("Limit", limit)]
+        return {"TableNames": page} | ({"LastEvaluatedTableName": page[-1]} if page != names else {})
+
+    def _described(self, table):
+        name = table["TableName"]
+        kept = "TableName", "TableId", "TableStatus", "KeySchema", "AttributeDefinitions", "CreationDateTime"
+        described = {each: table[each] for each in (*kept, "ProvisionedThroughput") if each in table}
+        described |= {"TableArn": arn_of(name), "TableSizeBytes": 1 << 20}  # an estimate from files
+        described["BillingModeSummary"] = table.get("BillingModeSummary", {"BillingMode": "PROVISIONED"})
+        for kind in INDEXES.keys() & table.keys():
+            described[kind] = [
+                {each: index[each] for each in OF_INDEX if each in index}
+                | {"IndexArn": f"{arn_of(name)}/index/{index['IndexName']}"}
+                for index in table[kind]
+            ]
+        return described | self.streams.described(name)
+
+    async def _DescribeEndpoints(self, _):
+        return {"Endpoints": [{"Address": self.url.removeprefix("http://"), "CachePeriodInMinutes": 1440}]}
+
+    async def _DescribeContinuousBackups(self, request):
+        await self._inner("DescribeTable", request)
+        recovery = {"PointInTimeRecoveryDescription": {"PointInTimeRecoveryStatus": "DISABLED"}}
+        return {"ContinuousBackupsDescription": {"ContinuousBackupsStatus": "DISABLED", **recovery}}
+
+    # -- tags and TTL
+
+    async def _by_arn(self, operation, request):
+        name = request["ResourceArn"].rpartition("/")[2]
+        if request["ResourceArn"] != arn_of(name):
+            raise not_found(f"ResourceArn {request['ResourceArn']}")
+        arn = (await self._inner("DescribeTable", {"TableName": name}))["Table"]["TableArn"]
+        return await self._inner(operation, request | {"ResourceArn": arn})
+
+    async def _TagResource(self, request):
+        _check_tags(request["Tags"])
+        return await self._by_arn("TagResource", request)
+
+    async def _UntagResource(self, request):
+        return await self._by_arn("UntagResource", request)
+
+    async def _ListTagsOfResource(self, request):
+        return await self._by_arn("ListTagsOfResource", request)
+
+    async def _UpdateTimeToLive(self, request):
+        name, setting = request["TableName"], request["TimeToLiveSpecification"]
+        await self._inner("DescribeTable", {"TableName": name})
+        self._expiry[name] = setting["AttributeName"] if setting["Enabled"] else None
+        return {"TimeToLiveSpecification": setting}
+
+    async def _DescribeTimeToLive(self, request):
+        await self._inner("DescribeTable", request)
+        attribute = self._expiry.get(request["TableName"])
+        on = {"TimeToLiveStatus": "ENABLED", "AttributeName": attribute}
+        return {"TimeToLiveDescription": on if attribute else {"TimeToLiveStatus": "DISABLED"}}
+
+    async def expire_daily(self):
+        while True:
+            await trio.sleep(EXPIRY_S)
+            for name, attribute in list(self._expiry.items()):
+                for item in (await self._inner("Scan", {"TableName": name}))["Items"]:
+                    if float(item.get(attribute, {}).get("N", "inf")) <= self.engine.wall_clock.now():
+                        await self._DeleteItem({"TableName": name, "Key": self.streams.key_of(name, item)})
+
+    # -- items
+
+    async def _GetItem(self, request):
+        return await self._inner("GetItem", request)
+
+    async def _BatchGetItem(self, request):
+        return await self._inner("BatchGetItem", request)
+
+    async def _Query(self, request):
+        return await self._inner("Query", request | {"ReturnConsumedCapacity": "NONE"})
+
+    async def _Scan(self, request):
+        """The partitions come in another order: the second half of them is first."""
+        request["ReturnConsumedCapacity"] = "NONE"
+        if "TotalSegments" in request:
+            return await self._inner(
+                "Scan", request | {"Segment": request["TotalSegments"] - 1 - request["Segment"]}
+            )
+        try:
+            first = await self._inner("Scan", request | {"Segment": 1, "TotalSegments": 2})
+        except ApiError:  # the start key is in the other half
+            return await self._inner("Scan", request | {"Segment": 0, "TotalSegments": 2})
+        if "LastEvaluatedKey" in first:
+            return first
+        request.pop("ExclusiveStartKey", None)
+        if "Limit" in request:
+            request["Limit"] -= first["ScannedCount"]
+        rest = await self._inner("Scan", request | {"Segment": 0, "TotalSegments": 2})
+        return rest | {name: first[name] + rest[name] for name in first}
+
+    async def _write(self, operation, request):
+        name = request["TableName"]
+        if not self.streams.is_enabled(name):
+            return await self._inner(operation, request)
+        async with self._writing:
+            read = {
+                "TableName": name,
+                "Key": self.streams.key_of(name, request.get("Item") or request["Key"]),
+            }
+            old = await self._inner("GetItem", read)
+            response = await self._inner(operation, request)
+            new = await self._inner("GetItem", read)
+            self.streams.add(name, operation, read["Key"], old.get("Item"), new.get("Item"))
+        return response
+
+    async def _PutItem(self, request):
+        return await self._write("PutItem", request)
+
+    async def _UpdateItem(self, request):
+        return await self._write("UpdateItem", request)
+
+    async def _DeleteItem(self, request):
+        return await self._write("DeleteItem", request)
+
+    async def _BatchWriteItem(self, request):
+        if sum(map(len, request["RequestItems"].values())) > 100:
+            raise invalid("too many items in a batch")
+        consumed = []
+        for name, writes in request["RequestItems"].items():
+            units = 0
+            for write in writes:
+                [(kind, members)] = write.items()
+                single = {"TableName": name, "ReturnConsumedCapacity": "TOTAL", **members}
+                response = await self._write(kind.replace("Request", "Item"), single)
+                units += response["ConsumedCapacity"]["CapacityUnits"]
+            consumed.append({"TableName": name, "CapacityUnits": units})
+        return {"UnprocessedItems": {}} | (
+            {"ConsumedCapacity": consumed} if "ReturnConsumedCapacity" in request else {}
+        )
+
+
+class _Error(ApiError):
+    def body(self):
+        kind = f"com.amazonaws.dynamodb.v20120810#{self.code}"
+        return orjson.dumps({"__type": kind, "message": self.message or self.code, **(self.members or {})})
+
+
+def _check_tags(tags):
+    for tag in tags:
+        is_reserved = tag["Key"].startswith("system:") and tag["Key"] not in OWN_TAGS
+        if is_reserved or not TAG.fullmatch(tag["Key"] + tag["Value"]):
+            raise invalid("a tag has an invalid character or a reserved key")
+
+
+def _prepare_index(table, index, size_max):
+    if len(index["KeySchema"]) > 2 or len(table + index["IndexName"]) > size_max:
+        raise invalid("the key or the name of an index is too long")
+    index["Projection"] = {"ProjectionType": "ALL"}
+
+
+@asynccontextmanager
+async def alternator(**settings):
+    """Yield an `Alternator` on loopback."""
+    async with running(nodes=1, shared=True) as engine, trio.open_nursery() as nursery:
+        [listener] = await trio.open_tcp_listeners(0, host="127.0.0.1")
+        stand_in = Alternator(engine, f"http://127.0.0.1:{listener.socket.getsockname()[1]}", **settings)
+        await nursery.start(trio.serve_listeners, stand_in.serve, [listener])
+        nursery.start_soon(stand_in.expire_daily)
+        yield stand_in
+        nursery.cancel_scope.cancel()
+
+
+@contextmanager
+def alternator_in_thread(**settings):
+    """Yield an `Alternator` for other processes. `request` is its blocking `ask`. By default its streams have no delay."""
+    ready, found = threading.Event(), []
+
+    async def serve():
+        try:
+            async with alternator(**{"delay_s": 0, **settings}) as stand_in:
+                found.extend([stand_in, trio.lowlevel.current_trio_token(), trio.Event()])
+                ready.set()
+                await found[2].wait()
+        finally:
+            ready.set()
+
+    thread = threading.Thread(target=trio.run, args=(serve,))
+    thread.start()
+    ready.wait()
+    stand_in, token, ended = found
+    stand_in.request = lambda *words: trio.from_thread.run(stand_in.ask, *words, trio_token=token)
+    try:
+        yield stand_in
+    finally:
+        with suppress(trio.RunFinishedError):
+            token.run_sync_soon(ended.set)
+        thread.join()
