@@ -33,7 +33,7 @@ from trinamo.server.nodes.single_node import SingleNode
 from trinamo.server.sandboxes.sandboxes import Sandboxes
 from trinamo.server.service.engine import ServiceEngine
 from trinamo.server.triggers.checkpoints import Checkpoints
-from trinamo.server.triggers.shard_reader import TriggerContext
+from trinamo.server.triggers.shard_reader import RemoteStreams, TriggerContext
 from trinamo.server.triggers.triggers import Triggers
 from trinamo.world import Clock, Random, SystemClock, seeded_random, system_random
 
@@ -68,8 +68,11 @@ class Cluster:
         self.faults = ClusterFaults(self, self.injector, lambda id_: id_ in self.sandboxes)
         ask = partial(self.ask, background=True)  # Lambda reads streams for free
         checkpoints = Checkpoints(None if config.data is None and single is None else ask)
+        self.stream_delay_s: Callable[[], float] = lambda: 0.0
+        """Returns how long the engine may take to publish a change in a stream. An upstream replaces it."""
+        remote = None if config.upstream is None else RemoteStreams(lambda: self.stream_delay_s())
         self.triggers = Triggers(
-            TriggerContext(ask, self.clock, self.wall_clock.now, self.random, checkpoints)
+            TriggerContext(ask, self.clock, self.wall_clock.now, self.random, checkpoints, remote)
         )
         self.functions = {**functions_of_process(self), **self.usage.functions}
         self.layers = Layers()

@@ -7,7 +7,7 @@ Finished streams also have an item, under their ARN. All sequence numbers have t
 after them, so a checkpoint always increases as a string.
 """
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterable
 from typing import Any, Final
 
 from trinamo.base.log import Logger
@@ -38,6 +38,12 @@ class Checkpoints:
         self._checkpoints.clear()
         self._unsaved.clear()
         self._loaded.clear()
+
+    def forget(self, trigger: str, shards: Iterable[str]) -> None:
+        """Remove some checkpoints of a trigger. This is for an upstream, whose checkpoints are only in memory."""
+        assert self._ask is None
+        for shard in shards:
+            self._checkpoints.pop((trigger, shard), None)
 
     async def read(self, trigger: str, shard: str) -> str | None:
         """Return the last sequence number that a trigger has finished in a shard, `FINISHED`, or None if it has not begun."""

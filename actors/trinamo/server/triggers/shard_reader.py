@@ -4,6 +4,7 @@ A batch is delivered when it has as many records as the mapping allows, when its
 window, or before the event would be too large. While a shard has no new records, the pause between two reads doubles.
 """
 
+import math
 from collections.abc import Awaitable, Callable
 from typing import Any, Final
 
@@ -23,6 +24,8 @@ WAIT_S: Final = 0.25  # between two checks for a table, a stream or new shards
 FAILURES_BEFORE_WARNING: Final = 20  # in a row, which takes five seconds: longer than an election
 POLL_MIN_S: Final = 0.005
 POLL_MAX_S: Final = 0.1  # Lambda reads a shard four times a second; here a read is cheap
+REMOTE_SHARD_READS_MAX: Final = 5  # a second: AWS allows no more
+REMOTE_READS_MAX: Final = 100  # a second, for all shards of a trigger: Alternator has hundreds
 RECORDS_AT_ONCE: Final = 1_000  # GetRecords
 EVENT_SIZE_MAX: Final = 6 << 20  # Lambda: bytes of a call. A single record that is larger is delivered alone.
 _ENVELOPE_SIZE: Final = len(b'{"Records":[]}')
@@ -33,6 +36,20 @@ _ITERATOR_INVALID: Final = ("ExpiredIteratorException", "ValidationException", _
 _FOREVER: Final = 1 << 62  # greater than every generation
 
 _log = Logger("trinamo.node")
+
+
+@attrs.frozen
+class RemoteStreams:
+    """How the streams of another engine are read. Requests may be billed there, and records may come late."""
+
+    delay_s: Callable[[], float]
+    """Returns how long the engine may take to publish a change."""
+    list_s: float = 1.0
+    """Between two checks for a table, a stream or new shards."""
+
+    def read_s(self, shards: int) -> float:
+        """Return the least time between two reads of a shard, if a trigger reads so many."""
+        return max(1 / REMOTE_SHARD_READS_MAX, shards / REMOTE_READS_MAX)
 
 
 @attrs.frozen
@@ -47,6 +64,8 @@ class TriggerContext:
     wall: Callable[[], float]
     random: Random
     checkpoints: Checkpoints
+    remote: RemoteStreams | None = None
+    """None if the streams are those of our own nodes."""
 
 
 @attrs.define
@@ -120,7 +139,10 @@ class ShardReader:
         deliver: Callable[[list[Record], str, str], Awaitable[None]],
         progress: Progress,
         skipped: Skipped,
+        shards: Callable[[], int] = lambda: 1,
     ) -> None:
+        self._shards = shards  # returns how many the trigger reads
+        self._next_read_at = -math.inf
         self._context = context
         self._trigger = trigger
         self._mapping = mapping
@@ -162,6 +184,7 @@ class ShardReader:
         task_status.started()
         pause_s = POLL_MIN_S
         while not self._ended:
+            await self._keep_rate()
             generation = self._progress.generation
             self.is_idle = False
             records = await self._read()
@@ -179,6 +202,12 @@ class ShardReader:
         await self._deliver()
         await self._context.checkpoints.finish(self._trigger, self.shard_id, self._wait)
         self._record_idle(_FOREVER)
+
+    async def _keep_rate(self) -> None:
+        """Wait until the next read of another engine is due. `wake` does not shorten this."""
+        if (remote := self._context.remote) is not None:
+            await self._context.clock.sleep_until(max(self._next_read_at, self._now()))
+            self._next_read_at = self._now() + remote.read_s(self._shards())
 
     async def _wait(self) -> None:
         await self._pause.wait(WAIT_S)
@@ -279,6 +308,6 @@ class ShardReader:
         self._failures.count = 0
         self._iterator = answer.get("NextShardIterator")
         self._ended = self._iterator is None
-        records: list[Record] = answer["Records"]
+        records: list[Record] = answer.get("Records") or []
         self._read_all = not records
         return records

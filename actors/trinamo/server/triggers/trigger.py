@@ -59,6 +59,7 @@ class Trigger:
         self._streams_at_start: set[str] | None = None
         self._idle_since = -1  # the last generation in which there was no stream or shard left to begin
         self._readers: dict[str, ShardReader] = {}
+        self._open_shards = 0  # the readers that have not reached the end of their shard
 
     def __repr__(self) -> str:
         return f"<Trigger {self.name} of {self.table} {self.statistics}>"
@@ -105,6 +106,16 @@ class Trigger:
         If the function raises an exception in every call for the same records, and these are retried without limit, the
         exception is raised here. So is the error of a URL that cannot be reached.
         """
+        clock, remote = self._context.clock, self._context.remote
+        began = clock.monotonic()
+        await self._wait_idle()  # the responses to its reads also tell which engine this is
+        if remote is not None and remote.delay_s() and not self._scope.cancel_called:
+            # Until the engine has published all earlier changes, an empty read proves nothing.
+            await clock.sleep_until(max(began + remote.delay_s(), clock.monotonic()))
+            await self._wait_idle()
+
+    async def _wait_idle(self) -> None:
+        """Return when every shard has been read to its present end, by reads that began after this call."""
         self._progress.generation += 1
         generation = self._progress.generation
         self._pause.end()
@@ -137,21 +148,21 @@ class Trigger:
                 await self._wait()
 
     async def _wait(self) -> None:
-        await self._pause.wait(WAIT_S)
+        remote = self._context.remote
+        await self._pause.wait(WAIT_S if remote is None else remote.list_s)
 
     async def _find_stream(self) -> str | None:
         """Return the oldest stream of the table that is not finished, None if there is none now."""
         generation = self._progress.generation
         try:
-            streams = (await self._context.ask("ListStreams", {"TableName": self.table}))["Streams"]
-            found: list[str] = [
-                stream["StreamArn"] for stream in sorted(streams, key=lambda each: each["StreamLabel"])
-            ]
+            found = await self._list_streams()
             if self._streams_at_start is None:
                 self._streams_at_start = set(found)
             for stream_arn in found:
                 if await self._read_checkpoint(stream_arn) != FINISHED:
                     return stream_arn
+            if found and self._context.remote is not None and await self._reopen_latest(found):
+                return None
         except ApiError as error:
             if error.code != _NOT_FOUND:  # it may wait for its table for any time
                 self._failures.record(error)
@@ -159,6 +170,28 @@ class Trigger:
         self._failures.count = 0
         self._record_idle(generation)
         return None
+
+    async def _list_streams(self) -> list[str]:
+        """Return the ARNs of the table's streams, the oldest first. Raises `ApiError`."""
+        try:
+            streams = (await self._context.ask("ListStreams", {"TableName": self.table})).get("Streams") or ()
+        except ApiError as error:
+            if error.code != _NOT_FOUND:
+                raise
+            return []  # other engines say so if there is no table
+        return [each["StreamArn"] for each in sorted(streams, key=lambda each: each.get("StreamLabel", ""))]
+
+    async def _reopen_latest(self, finished: list[str]) -> bool:
+        """Return whether the table still writes to a finished stream. That stream is then read again.
+
+        Alternator may keep the ARN when a stream is enabled again. And a stream that was not found has not ended.
+        """
+        table = (await self._context.ask("DescribeTable", {"TableName": self.table})).get("Table") or {}
+        latest = table.get("LatestStreamArn")
+        if latest not in finished or not (table.get("StreamSpecification") or {}).get("StreamEnabled"):
+            return False
+        self._context.checkpoints.forget(self.name, [str(latest)])
+        return True
 
     def _record_idle(self, generation: int) -> None:
         self._idle_since = generation
@@ -169,14 +202,18 @@ class Trigger:
         self._readers = {}
         new = self._streams_at_start is None or stream_arn not in self._streams_at_start
         from_start = new or self.mapping.starting_position is StartingPosition.TRIM_HORIZON
+        listed: set[str] = set()
         async with trio.open_nursery() as nursery:
             while True:
                 generation = self._progress.generation
                 try:
                     status, shards = await self._shards(stream_arn)
+                    listed = {shard["ShardId"] for shard in shards}
                     waits = await self._read_shards(stream_arn, shards, nursery, from_start=from_start)
                 except ApiError as error:
                     if error.code == _NOT_FOUND:
+                        if self._context.remote is not None:  # it may be the table's current stream
+                            self._failures.record(error)
                         break
                     self._failures.record(error)
                     await self._wait()
@@ -190,6 +227,10 @@ class Trigger:
                     self._record_idle(generation)
                 await self._wait()
             nursery.cancel_scope.cancel()
+        if self._context.remote is not None:  # the next stream may have the same ARN and ids of shards
+            self._context.checkpoints.forget(self.name, listed | self._readers.keys())
+            if listed and self._streams_at_start is not None:
+                self._streams_at_start.discard(stream_arn)
         self._readers = {}
         await self._context.checkpoints.finish(self.name, stream_arn, self._wait)
 
@@ -201,10 +242,10 @@ class Trigger:
         request: dict[str, Any] = {"StreamArn": stream_arn}
         while True:
             found = (await self._context.ask("DescribeStream", request))["StreamDescription"]
-            shards += found["Shards"]
+            shards += found.get("Shards") or ()
             last = found.get("LastEvaluatedShardId")
             if last is None:
-                return found["StreamStatus"], shards
+                return found.get("StreamStatus", "ENABLED"), shards
             request["ExclusiveStartShardId"] = last
 
     async def _read_shards(
@@ -225,7 +266,7 @@ class Trigger:
                 await self._finish_expired(known)
             at = await self._read_checkpoint(id_)
             latest = at is None and not from_start
-            if latest and "EndingSequenceNumber" in shard["SequenceNumberRange"]:
+            if latest and "EndingSequenceNumber" in shard.get("SequenceNumberRange", ()):
                 await self._context.checkpoints.finish(self.name, id_, self._wait)
                 continue
             await self._begin(stream_arn, id_, at, nursery, latest=latest)
@@ -251,11 +292,16 @@ class Trigger:
             deliver=self._invoker.deliver,
             progress=self._progress,
             skipped=self._skipped,
+            shards=lambda: self._open_shards,
         )
         self._readers[shard_id] = reader
 
         async def read(*, task_status: trio.TaskStatus[None]) -> None:
-            await reader.run(task_status=task_status)
+            self._open_shards += 1
+            try:
+                await reader.run(task_status=task_status)
+            finally:
+                self._open_shards -= 1
             self._pause.end()  # its children can be read now
 
         await nursery.start(read)

@@ -19,11 +19,12 @@ from trinamo.model.requests.operations import HOST, SERVICES
 from trinamo.model.tables.specs import TableAddress
 from trinamo.server.control.live_cluster import needs_nodes
 from trinamo.server.service.cluster import Cluster
+from trinamo.server.upstream.answers import tree_of
 from trinamo.server.upstream.engine import RemoteEngine, open_engine
 from trinamo.server.upstream.faults import send_with_faults
-from trinamo.server.upstream.forwarder import json_of, tree_of
+from trinamo.server.upstream.forwarder import json_of
 from trinamo.server.upstream.history import Write, WriteLog
-from trinamo.server.upstream.metering import asking_capacity, without_capacity
+from trinamo.server.upstream.metering import asking_capacity, with_estimated_capacity, without_capacity
 from trinamo.server.upstream.names import Tree, effect_of, name_of, tables_in
 from trinamo.usage.answers import count_answer
 from trinamo.usage.charges import consumed_units
@@ -49,6 +50,7 @@ class Upstream:
     @asynccontextmanager
     async def open(self) -> AsyncIterator[None]:
         async with open_engine(self._remote, self._cluster.clock) as self._engine:
+            self._cluster.stream_delay_s = self._engine.stream_delay_s
             yield
 
     async def start(self, nursery: trio.Nursery) -> None:
@@ -79,7 +81,7 @@ class Upstream:
     async def _send_counted(self, request: ApiRequest, operation: str, parameters: Tree) -> bytes:
         asked = asking_capacity(operation, parameters, by_index=self._engine.forwarder.is_like_dynamodb)
         answer = await self._send(operation, asked)
-        self._count(request, answer)
+        self._count(request, with_estimated_capacity(operation, parameters, answer))
         return answer if asked is parameters else without_capacity(answer)
 
     def _count(self, request: ApiRequest, answer: bytes | ApiError) -> None:
