@@ -87,6 +87,7 @@ ROUTES = {
     "DELETE faults": Entry(OWN, "faults"),
     "POST nodes": Entry(WHOLE, "nodes"),
     "DELETE nodes/{id}": Entry(WHOLE, "nodes/n9", status=400),
+    "GET initial-tables": Entry(WHOLE, "initial-tables"),
     "POST sandboxes": Entry(WHOLE, "sandboxes"),
     "GET sandboxes": Entry(WHOLE, "sandboxes"),
     "GET sandboxes/{id}": Entry(WHOLE, "sandboxes/1", status=404),

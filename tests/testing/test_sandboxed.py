@@ -1,6 +1,8 @@
 """`dynamodb_endpoint` with pytest-xdist and advice: each process has a sandbox of the server."""
 
 import json
+import subprocess
+import sys
 
 import pytest
 
@@ -14,6 +16,7 @@ TESTS = """
 import subprocess
 import sys
 
+import app
 import boto3
 import pytest
 from botocore.exceptions import ClientError
@@ -51,21 +54,77 @@ def test_subprocess(dynamodb_cluster):
 
 
 def test_counter(dynamodb_url):
-    add = {"UpdateExpression": "ADD n :n", "ExpressionAttributeValues": {":n": {"N": "1"}}}
-    client.update_item(TableName="notes", Key={"pk": {"S": "counter"}}, **add)
+    client.update_item(TableName="notes", Key={"pk": {"S": "arranged"}}, **app.ADD)
+    app.count(client)
+    app.count_roughly(client)
+"""
+APP = """\
+ADD = {"UpdateExpression": "ADD n :n", "ExpressionAttributeValues": {":n": {"N": "1"}}}
+
+def count(client):
+    client.update_item(TableName="notes", Key={"pk": {"S": "counter"}}, **ADD)
+
+def count_roughly(client):
+    client.update_item(TableName="notes", Key={"pk": {"S": "views"}}, **ADD)  # chaos: accept lost_answer
+"""
+COUNTING = """
+import app
+import boto3
+
+client = boto3.client("dynamodb", "us-east-1", endpoint_url={url!r})
+
+
+def test_counter(dynamodb_url):
+    app.count(client)
+    assert client.get_item(TableName="notes", Key={{"pk": {{"S": "counter"}}}})["Item"]["n"] == {{"N": "1"}}
+
+
+def test_initial_items(dynamodb_url):
+    assert client.scan(TableName="notes")["Items"] == [{{"pk": {{"S": "initial"}}}}]
 """
 
 
 @pytest.mark.slow
 def test_workers_have_their_own_sandboxes_and_the_server_gives_advice(tmp_path):
-    write(tmp_path, {"test_a.py": TESTS, "notes.json": json.dumps(TABLE)})
+    write(tmp_path, {"test_a.py": TESTS, "app.py": APP, "notes.json": json.dumps(TABLE)})
     with serving("--init", str(tmp_path / "notes.json")) as server:
         printed = pytest_run(tmp_path, f"-odynamodb_endpoint={server.url}", "-n2", "--dynamodb-advice")
         assert "6 passed in" in printed, printed
-        assert "applied-twice" in printed, printed
+        assert "app.py:4: advice: A retry would apply this update twice" in printed, printed
+        assert "code:     client.update_item(" in printed, printed
+        assert "1 finding:" in printed, printed
         assert "test_a.py::test_counter" in printed, printed
         assert server.view("sandboxes") == {"sandboxes": []}
         assert server.view("usage")["totals"]["requests"] == 0
+
+
+def write_counting(folder, url):
+    init = {"tables": [TABLE], "items": {"notes": [{"pk": {"S": "initial"}}]}}
+    write(folder, {"test_a.py": COUNTING.format(url=url), "app.py": APP, "init.json": json.dumps(init)})
+
+
+@pytest.mark.slow
+def test_chaos_examines_the_tests_of_a_running_server_on_its_initial_tables(tmp_path):
+    write_counting(tmp_path, None)
+    with serving("--init", str(tmp_path / "init.json")) as server:
+        write_counting(tmp_path, server.url)
+        printed = pytest_run(tmp_path, f"-odynamodb_endpoint={server.url}", "--dynamodb-chaos")
+        assert "app.py:4: confirmed" in printed, printed
+        assert "1 failed, 1 passed" in printed, printed
+        assert server.view("usage")["totals"]["requests"] == 0
+
+
+@pytest.mark.slow
+def test_under_trinamo_run_the_plugin_is_an_adapter_for_the_server_of_the_run(tmp_path):
+    write_counting(tmp_path, None)
+    command = [sys.executable, "-m", "trinamo.cli.main", "run", "--init", "init.json", "--advice", "--"]
+    done = subprocess.run(
+        [*command, sys.executable, "-m", "pytest"], cwd=tmp_path, capture_output=True, text=True, check=False
+    )
+    printed = done.stdout + done.stderr
+    assert "2 passed" in printed, printed
+    assert "app.py:4: advice" in printed, printed
+    assert "test_a.py::test_counter" in printed, printed
 
 
 @pytest.mark.slow

@@ -4,14 +4,14 @@ import os
 from collections.abc import Iterable, Mapping
 
 from trinamo.server.init.loader import InitialLoader
-from trinamo.server.init.tables import tell
+from trinamo.server.init.tables import InitialTable, tell
 from trinamo.templates import Declared, Given
 from trinamo.templates.initial_data import read_initial
 
 
 async def load_tables(
     loader: InitialLoader,
-    tables: Iterable[Declared],
+    tables: Iterable[Declared | InitialTable],
     parameters: Mapping[str, str] | None,
     *,
     shared: bool,
@@ -19,6 +19,8 @@ async def load_tables(
 ) -> None:
     """`region` is that of clients which name none, if not only variables say it. Raises `ValueError` with one line."""
     environment = os.environ if region is None else {**os.environ, "AWS_REGION": region}
-    initial = read_initial(tables, Given(parameters or {}, environment), shared=shared)
+    tables = list(tables)
+    declared = [each for each in tables if not isinstance(each, InitialTable)]
+    initial = read_initial(declared, Given(parameters or {}, environment), shared=shared)
     tell(initial.notes)
-    await loader.load(initial.tables)
+    await loader.load([*(each for each in tables if isinstance(each, InitialTable)), *initial.tables])

@@ -11,6 +11,7 @@ its settings and the syntax of its tests (`trinamo.testing.pytest_hooks.detectio
 effect is in `trinamo.testing.pytest_hooks.run`, which is loaded then.
 """
 
+import os
 import sys
 from collections.abc import Iterator
 from pathlib import Path
@@ -26,11 +27,14 @@ from trinamo.testing.pytest_hooks.settings import (
     declare_settings,
     read_remote,
     read_settings,
+    server_of_run,
+    wants_chaos,
 )
 
 if TYPE_CHECKING:
     from trinamo.client import Client
     from trinamo.testing.pytest_hooks.advice import AdviceHooks
+    from trinamo.testing.pytest_hooks.caller_headers import CallerHeaders
     from trinamo.testing.pytest_hooks.findings import Finder
     from trinamo.testing.pytest_hooks.remote import RemoteRun
     from trinamo.testing.pytest_hooks.run import Run
@@ -41,6 +45,7 @@ if TYPE_CHECKING:
 
 _RUN = pytest.StashKey["Run"]()
 _CALLS = pytest.StashKey["Calls"]()
+_HEADERS = pytest.StashKey["CallerHeaders"]()
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -115,13 +120,19 @@ def pytest_configure(config: pytest.Config) -> None:
             lambda: config.stash[_RUN].shared.cluster if _RUN in config.stash else None
         )
         config.pluginmanager.register(expensive, "trinamo-usage")
+    if (
+        server_of_run()
+        and os.environ.get("TRINAMO_CALLERS") == "1"
+        and (url := read_settings(config).endpoint)
+    ):
+        _caller_headers(config, url)
     _configure_finders(config)
 
 
 def _configure_finders(config: pytest.Config) -> None:
     finders: list[Finder] = []
     advice: AdviceHooks | SandboxAdviceHooks | None = None
-    if _wants_chaos(config.option):
+    if wants_chaos(config.option):
         from trinamo.testing.chaos.hooks import ChaosHooks
         from trinamo.testing.chaos.summary import Summary
 
@@ -133,11 +144,11 @@ def _configure_finders(config: pytest.Config) -> None:
         from trinamo.testing.pytest_hooks import advice as in_process
         from trinamo.testing.pytest_hooks import sandbox_advice
 
-        if read_settings(config).endpoint is None:
+        if (url := read_settings(config).endpoint) is None:
             advice = watching = in_process.AdviceHooks(calls_of(config))
             _run_of(config).shared.on_start.append(watching.watch)
         else:
-            advice = sandbox_advice.SandboxAdviceHooks(_run_of(config).shared)
+            advice = sandbox_advice.SandboxAdviceHooks(_run_of(config).shared, _caller_headers(config, url))
         config.pluginmanager.register(advice, "trinamo-advice")
         finders.append(advice)
     for name in ("sarif", "baseline", "update-baseline"):
@@ -151,14 +162,20 @@ def _configure_finders(config: pytest.Config) -> None:
         config.pluginmanager.register(report, "trinamo-findings")
 
 
-def _wants_chaos(options: object) -> bool:
-    only = getattr(options, "dynamodb_chaos_only", None)
-    return getattr(options, "dynamodb_chaos", None) is True or isinstance(only, str)
+def _caller_headers(config: pytest.Config, url: str) -> "CallerHeaders":
+    if _HEADERS not in config.stash:
+        from trinamo.testing.pytest_hooks.caller_headers import CallerHeaders
+
+        headers = config.stash[_HEADERS] = CallerHeaders(calls_of(config), url)
+        config.pluginmanager.register(headers, "trinamo-caller-headers")
+        if _RUN in config.stash:
+            headers.attach(config.stash[_RUN].shared)
+    return config.stash[_HEADERS]
 
 
 def _examines_requests(options: object) -> bool:
     """Whether an option is given that finds nothing unless requests reach the cluster."""
-    return _wants_chaos(options) or any(
+    return wants_chaos(options) or any(
         getattr(options, f"dynamodb_{name}", None) is True for name in ("advice", "usage")
     )
 
@@ -204,7 +221,7 @@ def pytest_load_initial_conftests(early_config: pytest.Config) -> None:
         _run_of(config, project, only_moto=switches and not uses_trinamo)
     if switches:
         _switch(config)
-    if _wants_chaos(config.known_args_namespace):
+    if wants_chaos(config.known_args_namespace):
         calls_of(config)  # it must see who makes a client
 
 
@@ -246,6 +263,8 @@ def _run_of(config: pytest.Config, project: Project | None = None, *, only_moto:
         config.add_cleanup(run.close)
         config.pluginmanager.register(run, "trinamo-run")
         config.pluginmanager.register(Freezing(run.shared), "trinamo-freezing")
+        if _HEADERS in config.stash:
+            config.stash[_HEADERS].attach(run.shared)
         if remote is not None:
             remote.attach(run.shared)
             config.pluginmanager.register(remote, "trinamo-remote")

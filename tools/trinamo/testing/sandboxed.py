@@ -22,16 +22,22 @@ _OF_ONE_ACCOUNT: Final = (
 )
 _OF_THE_SERVER: Final = ("acting", "clock", "nodes", "policy", "split")
 _OF_ALL_ACCOUNTS: Final = ("DELETE usage", "POST advice", "DELETE advice")
-_NAME_SIZE_MAX: Final = 200
+_NAME_SIZE_MAX: Final = 1_000
 _TTL_S: Final = 3_600  # a process may run many tests that do not use DynamoDB
 
 
 class SandboxedCluster(RunningCluster):
-    """`on_report` gets the report of each test. Without it, the server's adviser does not examine the sandbox."""
+    """`on_report` gets the report of each test. Without it, the server's adviser does not examine the sandbox.
 
-    def __init__(self, url: str, region: str, on_report: Callable[[Tree], None] | None) -> None:
+    The next reset, or the end, takes the members of `ended_test` out and sends them.
+    """
+
+    def __init__(
+        self, url: str, region: str, on_report: Callable[[Tree], None] | None, ended_test: Tree | None = None
+    ) -> None:
         super().__init__(url, None, region)
         self._on_report = on_report
+        self._ended_test = {} if ended_test is None else ended_test
         self._operator = self._credentials
         self._snapshots: set[str] = set()
 
@@ -45,11 +51,11 @@ class SandboxedCluster(RunningCluster):
 
     def __exit__(self, *exception: object) -> None:
         self._remove_snapshots()
-        self._report(self._as_operator("DELETE", f"sandboxes/{self._id}", {}))
+        self._end_test("DELETE", f"sandboxes/{self._id}", {})
 
     def reset(self, snapshot: str | None = None) -> None:
         """Return to a snapshot, or to the server's initial tables. Remove the faults of the sandbox."""
-        self._report(self._as_operator("POST", f"sandboxes/{self._id}/reset", {"name": _test()}))
+        self._end_test("POST", f"sandboxes/{self._id}/reset", {"name": _test()})
         if snapshot is None:
             self._remove_snapshots()
         else:
@@ -64,7 +70,10 @@ class SandboxedCluster(RunningCluster):
         while self._snapshots:
             self.remove_snapshot(self._snapshots.pop())
 
-    def _report(self, report: Tree) -> None:
+    def _end_test(self, method: str, name: str, body: Tree) -> None:
+        body = body | self._ended_test
+        self._ended_test.clear()
+        report = self._as_operator(method, name, body)
         if self._on_report is not None:
             self._on_report(report)
 
@@ -80,8 +89,8 @@ class SandboxedCluster(RunningCluster):
             or (route == "POST faults" and not _selects_requests(body))
         ):
             raise ControlRefused(
-                f"{body.get('verb', route)} would affect the whole server, and with pytest-xdist or --dynamodb-advice"
-                " a test has only a sandbox of dynamodb_endpoint: add -o dynamodb_endpoint="
+                f"{body.get('verb', route)} would affect the whole server, and with pytest-xdist, advice or chaos a test"
+                " has only a sandbox of it: run pytest without `trinamo run`, and with -o dynamodb_endpoint="
             )
         match route:
             case "POST faults":

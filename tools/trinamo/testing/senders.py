@@ -1,7 +1,7 @@
 """Tells a layer of the cluster which line has sent a request.
 
 The calls of botocore, aiobotocore and `trinamo.client` are noted in the caller's thread while they last. A layer finds the
-call that has the parameters of its request, so nothing is added to requests. The patches stay for the life of the process.
+call that has the parameters of its request, so nothing is added to requests for it. The patches stay for the life of the process.
 """
 
 import functools
@@ -63,6 +63,8 @@ class Calls:
         self.sources = sources
         self.repeating = False
         """Whether a test is running again, for chaos."""
+        self.headers_for: Callable[[Call, str], Mapping[str, str]] = lambda _call, _endpoint: {}
+        """Returns the headers to add to a request of botocore, for a server in another process."""
         self._open: dict[Call, None] = {}
         _patch_clients()
         _calls = self
@@ -80,7 +82,7 @@ class Calls:
         return min(found, key=lambda call: call.stack.under_test, default=None)
 
     @contextmanager
-    def noted(self, operation: str, body: bytes, *, retries_off: bool = False) -> Iterator[None]:
+    def noted(self, operation: str, body: bytes, *, retries_off: bool = False) -> Iterator[Call]:
         try:
             parameters = orjson.loads(body)
         except orjson.JSONDecodeError:  # the cluster will refuse it
@@ -91,7 +93,7 @@ class Calls:
         latest_call.set(call)
         self._open[call] = None
         try:
-            yield
+            yield call
         finally:
             del self._open[call]
 
@@ -110,7 +112,8 @@ def _noted_in_botocore(client: Any, model: Any, request: Mapping[str, Any]) -> I
         return
     once = (client.meta.config.retries or {}).get("total_max_attempts") == 1
     retries_off = once and vars(client).get(_MAKER, False) and "AWS_MAX_ATTEMPTS" not in os.environ
-    with _calls.noted(model.name, request["body"], retries_off=retries_off):
+    with _calls.noted(model.name, request["body"], retries_off=retries_off) as call:
+        request["headers"].update(_calls.headers_for(call, client.meta.endpoint_url.rstrip("/")))
         yield
 
 

@@ -63,6 +63,10 @@ class SharedCluster:
         """Whether tests have a sandbox of the server at `endpoint`, and not all of it."""
         self.on_report: Callable[[dict[str, Any]], None] | None = None
         """Gets the sandbox's report on each test, with the findings of the server's adviser."""
+        self.ended_test: dict[str, str] = {}
+        """The `test` and the `outcome` that the next reset of the sandbox reports."""
+        self.fill: Callable[[BlockingCluster], None] = lambda _: None
+        """Creates what every test begins with, before the tables of its options. Raises `WrongOptions`."""
         self._sandbox_variables: dict[str, str] = {}
         self._lock = threading.RLock()
         self._resources = ExitStack()
@@ -259,10 +263,12 @@ class SharedCluster:
         """Return the cluster, with the data of the latest baseline and nothing else."""
         kind = options.kind(self.defaults.kind(Kind()))
         if self._cluster is None or (kind != self._kind and not self._baselines):
-            return self._start(kind)
+            self.fill(cluster := self._start(kind))
+            return cluster
         self._require_kind(kind)
         if not self._baselines:
             self._cluster.reset()
+            self.fill(self._cluster)
         elif (latest := self._baselines[-1]).snapshot is None:
             latest.snapshot = self._cluster._take_baseline()
             if self._socket is not None:  # as after a reset, the least policy is that of the test alone
@@ -339,7 +345,7 @@ class SharedCluster:
         from trinamo.testing.sandboxed import SandboxedCluster
 
         cluster = self._running.enter_context(
-            SandboxedCluster(self.url, environment.region(), self.on_report)
+            SandboxedCluster(self.url, environment.region(), self.on_report, self.ended_test)
         )
         key, secret = self.router.account, self.router.secret = cluster.keys.key, cluster.keys.secret
         self._sandbox_variables = {"AWS_ACCESS_KEY_ID": key, "AWS_SECRET_ACCESS_KEY": secret}

@@ -75,6 +75,24 @@ class InitialTable:
         return self.region is None or DEFAULT_REGION in self.replicas.regions
 
 
+def tree_of_table(table: InitialTable) -> dict[str, Any]:
+    """Return a table as JSON, for `table_of_tree`."""
+    return {
+        "name": table.name,
+        "region": table.region,
+        "creation": table.creation,
+        "updates": list(table.updates),
+        "items": list(table.items),
+        "replicas": attrs.asdict(table.replicas),
+    }
+
+
+def table_of_tree(tree: dict[str, Any]) -> InitialTable:
+    others = [InitialReplica(**each) for each in tree["replicas"]["others"]]
+    replicas = InitialReplicas(**tree["replicas"] | {"others": others})
+    return InitialTable(Source("--init of the server"), **tree | {"replicas": replicas})
+
+
 def tell(lines: Iterable[str]) -> None:
     """Write lines about initial tables to stderr, which may be closed."""
     with suppress(OSError):

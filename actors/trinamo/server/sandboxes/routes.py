@@ -61,9 +61,15 @@ def sandbox_routes(sandboxes: Sandboxes) -> list[Route]:
         body = _checked("the reset of a sandbox", request, "checkpoint", "name", "outcome", "test")
         return await sandboxes.reset(request.path["id"], **body)
 
+    async def initial_tables(_: ControlRequest) -> Tree:
+        from trinamo.server.init.tables import tree_of_table
+
+        return {"tables": [tree_of_table(each) for each in sandboxes.initial_tables]}
+
     scope = Scope.WHOLE_CLUSTER
     found = not_found_if_empty("there is no such sandbox: it may have been deleted, or have expired")
     return [
+        Route("GET", "initial-tables", initial_tables, scope),
         Route("POST", "sandboxes", create, scope),
         Route("GET", "sandboxes", show, scope),
         Route("GET", "sandboxes/{id}", _empty_if_missing(report), scope, respond=found),

@@ -67,11 +67,6 @@ class ChaosHooks:
     """Raises `pytest.UsageError`."""
 
     def __init__(self, config: pytest.Config, shared: SharedCluster, calls: Calls) -> None:
-        if config.getini("dynamodb_endpoint"):
-            raise pytest.UsageError(
-                "--dynamodb-chaos needs the cluster in the process of the tests: add -o dynamodb_endpoint=,"
-                " or start that server with --chaos"
-            )
         self._kinds, self._number = _read_only(config.getoption("--dynamodb-chaos-only"))
         self._shared = shared
         self._calls = calls

@@ -13,6 +13,7 @@ import sys
 from collections.abc import Generator, Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 from typing import TYPE_CHECKING, Any, Final, Literal
+from urllib.parse import urlsplit
 
 import pytest
 
@@ -56,6 +57,8 @@ class Run:
         self.shared = shared_cluster(settings.defaults, settings.endpoint)
         self._resources.callback(self.shared.close)
         self.shared.router.kept = settings.other_endpoints
+        if settings.copied is not None:
+            self._copy_server(settings.copied)
         # The project sets these variables only if they are not set, so ours must not come first.
         self._defaults = {} if project is None else project.default_variables()
         self._dotenv = {} if project is None else project.dotenv_variables()
@@ -74,6 +77,14 @@ class Run:
 
     def close(self) -> None:
         self._resources.close()
+
+    def _copy_server(self, url: str) -> None:
+        """The cluster in this process stands in for the server, also for clients that name its URL."""
+        from trinamo.testing.server_copy import ServerCopy
+
+        self.shared.fill = ServerCopy(url).load_into
+        self.shared.router.takes_others = True
+        self.shared.router.replaced_ports.add(urlsplit(url).port or 0)
 
     def _guard(self) -> None:
         self.shared.guard(variables=_ENDPOINT_VARIABLES.isdisjoint(self._defaults | self._dotenv))

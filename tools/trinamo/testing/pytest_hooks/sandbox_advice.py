@@ -9,31 +9,33 @@ from trinamo.advice.findings import merged
 from trinamo.advice.text import findings_of
 from trinamo.findings.model import Finding
 from trinamo.findings.text import counted
+from trinamo.testing.pytest_hooks.caller_headers import CallerHeaders
 from trinamo.testing.shared_cluster import SharedCluster
 
 _OUTPUT: Final = "dynamodb_sandbox_advice"  # of a worker of xdist
 
 
 class SandboxAdviceHooks:
-    """The server sees only requests, so its findings name tests but no lines of code."""
+    """The caller header tells the server the tests and the lines."""
 
     name = "advice"
 
-    def __init__(self, shared: SharedCluster) -> None:
-        self._shared = shared
+    def __init__(self, shared: SharedCluster, headers: CallerHeaders) -> None:
+        self._lines = headers.lines
         self._findings: list[dict[str, Any]] = []
         self._tests: set[str] = set()
-        shared.uses_sandbox, shared.on_report = True, self._add
+        shared.on_report = self._add
 
     def _add(self, report: dict[str, Any]) -> None:
         if report["requests"]:
             self._tests.add(report["name"])
-        source = {"test": report["name"], "lines": [], "related": []}
-        self._findings += [each | {"account": "", "sources": [source]} for each in report["findings"]]
+        for source in (source for finding in report["findings"] for source in finding["sources"]):
+            for line in (*source["lines"], *source["related"]):
+                if (sent := self._lines.get((line["path"], line["line"]))) is not None:
+                    line.update(sent.tree())
+        self._findings += report["findings"]
 
-    @pytest.hookimpl(tryfirst=True)
     def pytest_sessionfinish(self, session: pytest.Session) -> None:
-        self._shared.stop()  # the report of the last test comes with the end of the sandbox
         if (output := getattr(session.config, "workeroutput", None)) is not None:
             output[_OUTPUT] = self._findings, list(self._tests)
 
@@ -52,4 +54,3 @@ class SandboxAdviceHooks:
 
     def summary(self) -> Iterator[str]:
         yield f"the adviser of dynamodb_endpoint examined {counted(self.tests, 'test')}"
-        yield "  it sees no lines of code, and also examines the requests of test code and fixtures"

@@ -1,5 +1,6 @@
 """The plugin's settings, in `[tool.pytest.ini_options]` of pyproject.toml or wherever else pytest reads its own."""
 
+import os
 from pathlib import Path
 from typing import Final, NamedTuple
 from urllib.parse import urlsplit
@@ -28,6 +29,8 @@ class ProjectSettings(NamedTuple):
     defaults: Options
     endpoint: str | None
     other_endpoints: frozenset[str]
+    copied: str | None = None
+    """With chaos, this is the `endpoint`, whose initial tables the cluster in the process gets."""
 
 
 class GivenRemote(NamedTuple):
@@ -57,6 +60,16 @@ def asks_for_switch(config: pytest.Config) -> bool:
     )
 
 
+def wants_chaos(options: object) -> bool:
+    only = getattr(options, "dynamodb_chaos_only", None)
+    return getattr(options, "dynamodb_chaos", None) is True or isinstance(only, str)
+
+
+def server_of_run() -> str | None:
+    """Return the URL of the server if pytest is the command of `trinamo run`. Users set TRINAMO_URL for other commands too."""
+    return os.environ.get("TRINAMO_URL") if os.environ.get("TRINAMO_RUN") else None
+
+
 def read_settings(config: pytest.Config) -> ProjectSettings:
     """Raises `pytest.UsageError`."""
     try:
@@ -72,7 +85,8 @@ def read_settings(config: pytest.Config) -> ProjectSettings:
             values["dynamodb_account"] or None,
             _s3(values["dynamodb_s3"], config.rootpath) if values["dynamodb_s3"] else None,
         ).checked()
-        endpoint = _url("dynamodb_endpoint", url) if (url := values["dynamodb_endpoint"]) else None
+        url = server_of_run() or values["dynamodb_endpoint"]
+        endpoint = _url("dynamodb_endpoint", url) if url else None
         others = frozenset(
             _url("dynamodb_other_endpoints", url) for url in values["dynamodb_other_endpoints"]
         )
@@ -82,6 +96,8 @@ def read_settings(config: pytest.Config) -> ProjectSettings:
         raise pytest.UsageError("dynamodb_mode cannot change a running server: start that with --mode")
     if endpoint is not None and defaults.s3 is not None:
         raise pytest.UsageError("dynamodb_s3 cannot change a running server: start that with --s3")
+    if wants_chaos(config.option) or wants_chaos(config.known_args_namespace):
+        return ProjectSettings(any(values.values()), defaults, None, others, copied=endpoint)
     return ProjectSettings(any(values.values()), defaults, endpoint, others)
 
 
@@ -100,6 +116,10 @@ def read_remote(config: pytest.Config) -> GivenRemote | None:
     field, target = ("compare", compare) if upstream is None else ("upstream", upstream)
     if target is None:
         return None
+    if server_of_run():
+        raise pytest.UsageError(
+            f"--dynamodb-{field} cannot change the server of `trinamo run`: give it --{field}"
+        )
     if config.getini("dynamodb_endpoint"):
         raise pytest.UsageError(
             f"--dynamodb-{field} cannot change a running server: add -o dynamodb_endpoint="

@@ -49,7 +49,7 @@ class SdkRouter:
         self.correct_table: Callable[[Mapping[str, Any]], Mapping[str, Any]] | None = None
         """Returns the parameters to send in place of those of a CreateTable call."""
         self.replaced_ports: set[int] = set()
-        """Those of moto's servers in this process, whose DynamoDB the cluster replaces."""
+        """Those of moto's servers in this process, and of a copied server, whose DynamoDB the cluster replaces."""
         self.kept: Collection[str] = ()
         """The endpoints whose requests are never routed."""
         self.account: str | None = None
@@ -62,6 +62,10 @@ class SdkRouter:
     @property
     def is_routing(self) -> bool:
         return self.users > 0 or self.takes_all is not None
+
+    def takes(self, endpoint: str) -> bool:
+        """Whether the requests for an endpoint go to the cluster now."""
+        return self.is_routing and not self._is_kept(endpoint)
 
     def route(self, client: Any, request: dict[str, Any]) -> Any:
         """Change the URL of a request if necessary, and return the client that is to send it."""
