@@ -27,10 +27,16 @@ plugins:
           paths: [../../actors, ../../client, ../../runtime, ../../tools]
           options:
             show_root_heading: true
-            filters: ['!^_']
+            heading_level: 3
+            filters: ['!^_', '!^(actions|clause|dice|of|render)$']  # private, or used only between the client's own classes
+            inherited_members: true
+            show_if_no_docstring: true
+            show_bases: false
+            show_attribute_values: false
+            show_signature_annotations: true
             show_root_full_path: false
             show_source: false
-            members_order: source
+            members_order: alphabetical
             docstring_section_style: list
             separate_signature: true
 markdown_extensions:
@@ -44,7 +50,7 @@ markdown_extensions:
 nav:
   - Trinamo: index.md
   - Get started:
-      - First steps: first-steps.md
+      - Installation: install.md
       - Tutorial: tutorial.md
       - Examples: examples.md
   - Run your tests:
