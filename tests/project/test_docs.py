@@ -48,36 +48,37 @@ def test_the_tests_on_the_pages_pass(tmp_path: Path) -> None:
     assert ended.returncode == 0, ended.stdout + ended.stderr
 
 
-TUTORIAL = re.compile(
-    r"<!-- file: (?P<name>\S+) -->\n```python\n(?P<code>.*?)^```$", re.DOTALL | re.MULTILINE
+STEP = re.compile(
+    r"<!-- (?P<kind>file|append to|prints|fails with): (?P<what>.+?) -->\n```\w+\n(?P<code>.*?)^```$"
+    r"(?:[^`<]|`[^`])*(?:```text\n(?P<shown>.*?)^```$)?",
+    re.DOTALL | re.MULTILINE,
 )
 
 
 @pytest.mark.slow
-def test_the_tests_of_the_tutorial_pass(tmp_path: Path) -> None:
-    """Save all its files, and run its last command, without AWS variables in the environment."""
-    files = list(TUTORIAL.finditer((DOCS / "tutorial.md").read_text()))
-    assert [match["name"] for match in files] == [
-        "cart.py",
-        "test_cart.py",
-        "test_async_cart.py",
-        "test_broken_cart.py",
-    ]
-    for match in files:
-        (tmp_path / match["name"]).write_text(match["code"])
-    command = [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider"]
+def test_the_tutorial_goes_as_it_says(tmp_path: Path) -> None:
+    """Follow its steps in order, without AWS variables in the environment. `test_readme.py` covers its server."""
+    steps = list(STEP.finditer((DOCS / "tutorial.md").read_text()))
+    assert len(steps) == 8
+    assert sum(step["shown"] is not None for step in steps) == 1
     environment = {name: value for name, value in os.environ.items() if not name.startswith("AWS_")}
-    ended = subprocess.run(
-        command,
-        cwd=tmp_path,
-        env=environment,
-        capture_output=True,
-        text=True,
-        timeout=SECONDS_MAX,
-        check=False,
-    )
-    assert ended.returncode == 0, ended.stdout + ended.stderr
-    assert "6 passed" in ended.stdout
+    for step in steps:
+        if step["kind"] in ("file", "append to"):
+            with (tmp_path / step["what"]).open("a") as file:
+                file.write(step["code"])
+            continue
+        ended = subprocess.run(
+            [sys.executable, "-m", *step["code"].split()],
+            cwd=tmp_path,
+            env=environment,
+            capture_output=True,
+            text=True,
+            timeout=SECONDS_MAX,
+            check=False,
+        )
+        assert ended.returncode == (step["kind"] == "fails with"), ended.stdout + ended.stderr
+        assert step["what"] in ended.stdout
+        assert (step["shown"] or "") in ended.stdout
 
 
 @pytest.mark.slow
@@ -93,7 +94,11 @@ def test_the_website_is_built_without_broken_links(tmp_path: Path) -> None:
     assert ended.returncode == 0, ended.stdout + ended.stderr
     client = (tmp_path / "site/reference/client/index.html").read_text()
     assert 'id="trinamo.client.connect"' in client
-    assert (tmp_path / "site/differences/index.html").exists()
+    testing = (tmp_path / "site/reference/testing/index.html").read_text()
+    for name in ("acting_as", "least_policy", "throttle", "dynamodb_faults"):
+        assert re.search(rf'id="trinamo[\w.]+\.{name}"', testing), name
+    for internal in ("__all__", "_MODULES", "It may import"):
+        assert internal not in client + testing
 
 
 @pytest.mark.slow

@@ -1,4 +1,4 @@
-"""The README and the first steps are correct: their blocks run in order and print what is shown. The tables of flags and
+"""The README and the tutorial's server are correct: their blocks run in order and print what is shown. The tables of flags and
 operations match the program.
 
 A block with the comment `<!-- not run: why -->` before it is skipped. `<!-- serves URL -->` marks the command that starts the
@@ -16,6 +16,7 @@ import tempfile
 import urllib.error
 import urllib.request
 from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
 import attrs
@@ -25,13 +26,14 @@ from dynamodb.support.compatibility import every_operation
 
 ROOT = Path(__file__).resolve().parents[2]
 README = (ROOT / "README.md").read_text()
-PAGES = README + (ROOT / "docs/first-steps.md").read_text()
+PAGES = README + (ROOT / "docs/tutorial.md").read_text().split("## 6. Run a server")[1]
+PATH = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
 BLOCK = re.compile(
     r"(?:<!-- (?P<note>.*?) -->\n)?```(?P<language>\w+)\n(?P<code>.*?)^```$", re.DOTALL | re.MULTILINE
 )
 READY = re.compile(r"trinamo ready: (?P<url>http://\S+) \(3 nodes, in memory\)\n")
 BLOCK_SECONDS_MAX = 60
-# A first start may set up `.venv`.
+# A first start of `tools/dev` may set up `.venv`.
 READY_SECONDS_MAX = 300
 
 
@@ -75,8 +77,15 @@ def server() -> Iterator[Server]:
     """The server that the README starts, on a free port."""
     block, again = [block for block in blocks() if block.serves]
     assert (again.code, again.serves) == (block.code, block.serves)
-    command = ["bash", "-euc", f"exec {block.code.strip()} --port 0"]
-    with subprocess.Popen(command, cwd=ROOT, stdout=subprocess.PIPE, text=True) as running:
+    with started(block.code.strip(), block) as running:
+        yield running
+
+
+@contextmanager
+def started(program: str, block: Block) -> Iterator[Server]:
+    command = ["bash", "-euc", f"exec {program} --port 0"]
+    environment = {**os.environ, "PATH": PATH}
+    with subprocess.Popen(command, cwd=ROOT, env=environment, stdout=subprocess.PIPE, text=True) as running:
         assert running.stdout is not None
         try:
             readable, _, _ = select.select([running.stdout], [], [], READY_SECONDS_MAX)
@@ -102,7 +111,7 @@ def run(block: Block, server: Server) -> str:
     ended = subprocess.run(
         command,
         cwd=ROOT,
-        env={**os.environ, "TRINAMO_URL": server.url},  # for `trinamo`, whose default is the documented URL
+        env={**os.environ, "PATH": PATH, "TRINAMO_URL": server.url},
         capture_output=True,
         text=True,
         timeout=BLOCK_SECONDS_MAX,
@@ -132,10 +141,16 @@ def run_tests(block: Block) -> str:
 @pytest.mark.slow
 def test_blocks_run_in_order_and_print_what_is_shown(server: Server) -> None:
     ran = [block for block in blocks() if block.is_run and not block.serves]
-    assert len(ran) >= 4
+    assert len(ran) >= 5
     for block in ran:
         output = run(block, server)
         assert block.output in {None, output}, f"{block.code} printed {output!r}"
+
+
+@pytest.mark.slow
+def test_a_checkout_starts_the_same_server() -> None:
+    with started("tools/dev", next(block for block in blocks() if block.serves)) as server:
+        assert call(server, "ListTables") == (200, {"TableNames": []})
 
 
 def test_skipped_blocks_have_a_reason() -> None:
