@@ -17,18 +17,24 @@ def refusal(root: Path, version: str) -> str:
 
 
 def test_a_release_has_the_version_of_the_project_and_a_dated_changelog(tmp_path: Path) -> None:
-    (tmp_path / "tools").mkdir()
-    for name in ("tools/release", "pyproject.toml"):
+    for name in ("tools/release", "pyproject.toml", "client/javascript/package.json"):
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_bytes((ROOT / name).read_bytes())
     (tmp_path / "tools/release").chmod(0o755)
     (tmp_path / "CHANGELOG.md").write_text(f"## {VERSION} (unreleased)\n")
     assert f"pyproject.toml is {VERSION}, not 99.0.0" in refusal(tmp_path, "99.0.0")
     assert f"no section '## {VERSION} (YYYY-MM-DD)'" in refusal(tmp_path, VERSION)
+    (tmp_path / "client/javascript/package.json").write_text('{"version": "0.0.1"}')
+    assert f"package.json is 0.0.1, not {VERSION}" in refusal(tmp_path, VERSION)
 
 
 def test_the_workflow_tests_before_it_publishes() -> None:
     workflow = yaml.safe_load((ROOT / ".github/workflows/release.yml").read_text())
-    steps = [step.get("run") or step["uses"] for step in workflow["jobs"]["packages"]["steps"]]
-    publishing = next(number for number, step in enumerate(steps) if "publish" in step)
-    assert steps.index("tools/test") < publishing
-    assert workflow["jobs"]["image"]["needs"] == "packages"
+    jobs = workflow["jobs"]
+    assert {"run": ".ci/run"} in jobs["build"]["steps"]
+    assert {name: job.get("needs") for name, job in jobs.items()} == {
+        "build": None,
+        "pypi": "build",
+        "npm": "pypi",
+        "image": "build",
+    }
