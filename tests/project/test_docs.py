@@ -129,6 +129,6 @@ def test_every_example_is_listed() -> None:
 
 
 def test_every_fault_is_described() -> None:
-    table = (DOCS / "faults.md").read_text().split("| verb |", 1)[1].split("\n\n", 1)[0]
+    table = (DOCS / "faults.md").read_text().split("| Verb |", 1)[1].split("\n\n", 1)[0]
     described = {verb for row in table.splitlines() for verb in re.findall(r"`(\w+)`", row.split("|")[1])}
     assert described == {*KNOWN, *EVENT_NAMES.values()}
