@@ -281,14 +281,17 @@ async def test_a_small_answer_is_not_compressed() -> None:
     assert response.status == 200
 
 
-async def test_a_large_error_is_compressed_as_well() -> None:
+async def test_a_large_error_is_not_compressed() -> None:
+    """The SDK for Java would lose the type and the item of a ConditionalCheckFailedException."""
+
     async def handle(_: object) -> ApiError:
         return ApiError("ValidationException", "x" * 10_000)
 
     async with running(handle) as site:
         response = await site.connect().ask(post(headers=("Accept-Encoding: gzip",)))
     assert response.status == 400
-    assert b'"message":"xxx' in gzip.decompress(response.body)
+    assert "content-encoding" not in response.headers
+    assert b'"message":"xxx' in response.body
 
 
 # 2 to 6. The order of checks: each request also fails every later check

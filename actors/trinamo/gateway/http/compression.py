@@ -2,7 +2,8 @@
 
 A request with `Content-Encoding: gzip` is decompressed up to the size limit of a request, so a decompression bomb takes
 16 MB for a moment. A response is compressed if the client accepts gzip and the body is large enough. SDKs that check
-the CRC ask for `identity` and get plain bodies.
+the CRC ask for `identity` and get plain bodies. Errors are never compressed: DynamoDB sends their bodies plain too,
+and the SDK for Java cannot read them otherwise.
 """
 
 import functools

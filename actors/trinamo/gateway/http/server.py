@@ -281,7 +281,7 @@ class HttpServer(ConnectionServer[HttpConnection]):
         else:
             return self._render(request, outcome, keep_alive, headers)
         self._log_request(request, started, subject, outcome, asked)
-        if len(body) >= COMPRESSED_SIZE_MIN and takes_gzip(request):
+        if len(body) >= COMPRESSED_SIZE_MIN and status == 200 and takes_gzip(request):
             body = await compress(body)
             headers += GZIP_LINE
         return self._renderer.render(status, content_type or JSON, body, keep_alive, headers)
