@@ -1,4 +1,4 @@
-"""The plugin, the cluster in memory and the client work without what only POSIX has, as on Windows."""
+"""The plugin, the server in memory, `trinamo run` and the client work without what only POSIX has, as on Windows."""
 
 import os
 import subprocess
@@ -11,7 +11,12 @@ SITECUSTOMIZE = r"""
 import asyncio, os, re, select, selectors, shutil, signal, socket, subprocess, sys, time, trio, types
 
 selectors.select = trio._core._io_epoll.select = types.SimpleNamespace(**vars(select))
-shutil.os = types.SimpleNamespace(**vars(os))
+shutil.os = subprocess.os = types.SimpleNamespace(**vars(os))
+subprocess.signal = types.SimpleNamespace(**vars(signal))
+# Programs are found by the endings in PATHEXT.
+shutil.sys = types.SimpleNamespace(**vars(sys) | {"platform": "win32"})
+shutil._winapi = types.SimpleNamespace(NeedCurrentDirectoryForExePath=lambda _: False)
+os.environ["PATHEXT"] = os.pathsep.join([".exe", ".cmd"])
 asyncio.selector_events._HAS_SENDMSG = False
 socket.socketpair = lambda pair=socket.socketpair, family=socket.AF_UNIX: pair(family)
 POSIX_ONLY = {
@@ -31,7 +36,7 @@ for name in "resource", "fcntl", "termios", "pwd", "grp", "pty", "tty":
 """
 
 TESTS = """
-import asyncio, select, sys
+import asyncio, os, pathlib, select, subprocess, sys
 import boto3, pytest, trio
 import trinamo.testing
 from trinamo.cli.main import run
@@ -73,6 +78,42 @@ def test_a_cluster_in_the_same_loop():
     trio.run(main)
 
 
+TRINAMO = [sys.executable, "-m", "trinamo.cli.main"]
+CHECK = '''
+import boto3, json, os, urllib.request
+request = urllib.request.Request(os.environ["TRINAMO_URL"] + "/_trinamo/sandboxes", b"{}", {"Content-Type": "application/json"})
+box = json.load(urllib.request.urlopen(request))
+client = boto3.client("dynamodb", aws_access_key_id=box["AccessKeyId"], aws_secret_access_key=box["SecretAccessKey"])
+client.put_item(TableName="Notes", Item={"id": {"S": "a"}})
+assert client.scan(TableName="Notes", ConsistentRead=True)["Count"] == 1
+'''
+
+
+@pytest.fixture
+def project(monkeypatch):
+    tmp_path = pathlib.Path.cwd()  # the fixture of this name needs getuid on Linux
+    monkeypatch.setenv("PATH", str(tmp_path), prepend=os.pathsep)
+    (tmp_path / "template.yaml").write_text("Resources: {Notes: {Type: 'AWS::Serverless::SimpleTable'}}")
+    (tmp_path / "check.cmd").write_text(f"#!{sys.executable}{CHECK}")
+    (tmp_path / "check.cmd").chmod(0o755)
+
+
+def test_the_server_in_memory(project):
+    with subprocess.Popen([*TRINAMO, "dev", "--port", "0", "--init", "template.yaml"], stdout=subprocess.PIPE) as server:
+        try:
+            url = server.stdout.readline().split()[2].decode()
+            subprocess.run(["check.cmd"], env=os.environ | {"TRINAMO_URL": url, "AWS_ENDPOINT_URL_DYNAMODB": url, "AWS_DEFAULT_REGION": "us-east-1"}, check=True)
+        finally:
+            server.terminate()
+    assert server.returncode == 0
+
+
+def test_run_with_a_cmd_file(project):
+    flags = "--init", "template.yaml", "--usage", "--policy", "--sarif", "found.sarif"
+    ended = subprocess.run([*TRINAMO, "run", *flags, "--", "check"], capture_output=True, text=True)
+    assert (ended.returncode, "dynamodb:Scan" in ended.stderr) == (0, True), ended.stderr
+
+
 def test_a_large_snapshot_goes_to_a_file():
     spool = Spool()
     spool.append(bytes(MEMORY_MAX))
@@ -91,4 +132,4 @@ def test_the_plugin_the_cluster_and_the_client_need_nothing_of_posix(tmp_path, m
     monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
     command = [sys.executable, "-m", "pytest", "-q", "--tb=short", "-p", "trinamo.testing.plugin"]
     ended = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=300, check=False)
-    assert "5 passed" in ended.stdout, ended.stdout + ended.stderr
+    assert "7 passed" in ended.stdout, ended.stdout + ended.stderr

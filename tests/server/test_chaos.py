@@ -7,6 +7,7 @@ import subprocess
 import boto3
 import pytest
 from botocore.config import Config as ClientConfig
+from botocore.exceptions import ClientError
 
 from dynamodb.support.server import command, serving, wait_until
 
@@ -52,6 +53,27 @@ def test_a_correct_program_is_disturbed_and_right(flags):
         assert logged == MET
         if "--log" in flags:
             wait_until(lambda: met(written(server)) == MET, "stderr has the same marks", 60)
+
+
+def disturbances(seed, nodes):
+    """Return what chaos does to each of a fixed sequence of requests."""
+    with serving("--chaos", "--chaos-rate", "0.5", "--seed", seed, "--nodes", nodes) as server:
+        keys = {"aws_access_key_id": "any", "aws_secret_access_key": "any", "region_name": "us-east-1"}
+        once = ClientConfig(retries={"total_max_attempts": 1})
+        table = boto3.resource("dynamodb", endpoint_url=server.url, config=once, **keys).create_table(**TABLE)
+        seen = []
+        for number in range(40):
+            try:
+                table.put_item(Item={"id": number})
+                seen.append(("Item" in table.get_item(Key={"id": number}), table.scan()["Count"]))
+            except ClientError as error:
+                seen.append((error.operation_name, error.response["Error"]["Code"]))
+        table.meta.client.close()
+        return seen
+
+
+def test_a_seed_repeats_the_disturbances_whatever_the_nodes_draw():
+    assert disturbances("7", "3") == disturbances("7", "1") != disturbances("8", "1")
 
 
 @pytest.mark.parametrize(

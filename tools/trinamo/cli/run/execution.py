@@ -8,6 +8,7 @@ import os
 import shutil
 import signal
 import subprocess
+import sys
 import tempfile
 from collections.abc import Mapping, Sequence
 from contextlib import ExitStack, suppress
@@ -124,6 +125,7 @@ class Command:
                 stdout=output,
                 stderr=output,
                 start_new_session=self._has_own_group,
+                close_fds=False,  # only inherited ones are inheritable, such as those of make's jobserver
             )
         except FileNotFoundError:
             raise CannotExecute(f"{name}: command not found", NOT_FOUND) from None
@@ -135,6 +137,12 @@ class Command:
         if self._has_own_group:
             with suppress(OSError):
                 os.killpg(self._process.pid, signal.SIGKILL)
+        elif (
+            sys.platform == "win32" and self._process.poll() is None
+        ):  # a .cmd file runs as a child of cmd.exe
+            subprocess.run(
+                ["taskkill", "/F", "/T", "/PID", str(self._process.pid)], capture_output=True, check=False
+            )
         self._process.kill()
 
     async def _end_sandboxes(self) -> None:
