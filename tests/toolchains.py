@@ -17,7 +17,7 @@ REQUIRED = "TRINAMO_REQUIRE_TOOLCHAINS"
 TOOLCHAINS = {
     "node": (("node", "npm"), ("node", "--version"), (20, 19)),
     "java": (("javac", "mvn"), ("javac", "-version"), (17, 0)),
-    "go": (("go",), ("go", "version"), (1, 24)),
+    "go": (("go",), ("go", "version"), (1, 25)),
 }
 
 

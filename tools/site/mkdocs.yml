@@ -56,6 +56,8 @@ nav:
   - Run your tests:
       - Python and pytest: testing.md
       - Coming from moto or DynamoDB Local: moto.md
+      - Java: java.md
+      - Go: go.md
       - Any command with trinamo run: run.md
       - Sandboxes: sandboxes.md
       - Tables from templates: templates.md

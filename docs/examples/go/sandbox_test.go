@@ -1,0 +1,48 @@
+package shop
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"net/http"
+	"os"
+	"testing"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/dynamodb"
+)
+
+// sandbox returns a client with its own copy of the tables, which ends with the test.
+func sandbox(t *testing.T) *dynamodb.Client {
+	if os.Getenv("TRINAMO_RUN") == "" { // reading it also keeps `go test` from caching the result
+		t.Fatal("run the tests with: trinamo run --init template.yaml -- go test ./...")
+	}
+	var box struct{ ID, AccessKeyID, SecretAccessKey string }
+	control(t, "POST", "sandboxes", map[string]any{"name": t.Name()}, &box)
+	t.Cleanup(func() {
+		outcome := map[bool]string{false: "passed", true: "failed"}[t.Failed()]
+		control(t, "DELETE", "sandboxes/"+box.ID, map[string]any{"outcome": outcome}, new(any))
+	})
+	keys := aws.Credentials{AccessKeyID: box.AccessKeyID, SecretAccessKey: box.SecretAccessKey}
+	return dynamodb.New(dynamodb.Options{
+		BaseEndpoint: aws.String(os.Getenv("TRINAMO_URL")),
+		Region:       os.Getenv("AWS_REGION"),
+		Credentials:  aws.CredentialsProviderFunc(func(context.Context) (aws.Credentials, error) { return keys, nil }),
+		HTTPClient:   callerHeader{}, // optional: findings then name lines of code
+	})
+}
+
+// control sends a request to Trinamo's control API.
+func control(t *testing.T, method, path string, body, result any) {
+	text, _ := json.Marshal(body)
+	request, _ := http.NewRequest(method, os.Getenv("TRINAMO_URL")+"/_trinamo/"+path, bytes.NewReader(text))
+	request.Header.Set("Content-Type", "application/json")
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK || json.NewDecoder(response.Body).Decode(result) != nil {
+		t.Fatalf("%s %s: %s", method, path, response.Status)
+	}
+}
