@@ -1,5 +1,7 @@
 """Trinamo in front of the stand-in for Alternator, in virtual time."""
 
+import json
+import re
 from contextlib import asynccontextmanager
 
 import pytest
@@ -168,6 +170,39 @@ async def test_usage_has_an_estimate_for_a_scan_without_consumed_capacity(autoju
         with cluster.usage() as used:
             page = await cluster.request("Scan", {**PARCELS, **half, "ConsistentRead": True})
         assert (used.read_units, "ConsumedCapacity" in page) == (4, False)
+
+
+# -- initial tables ---------------------------------------------------------------------------------------------
+
+
+async def test_each_setting_that_the_engine_lacks_is_named_and_the_others_are_made(
+    autojump_clock, tmp_path, capsys
+):
+    statement = {"Effect": "Deny", "Principal": "*", "Action": "dynamodb:Scan", "Resource": "*"}
+    declared = table(
+        "routes",
+        SSESpecification={"Enabled": True},
+        Tags=TAGS,
+        DeletionProtectionEnabled=True,
+        TableClass="STANDARD_INFREQUENT_ACCESS",
+        ResourcePolicy=json.dumps({"Version": "2012-10-17", "Statement": [statement]}),
+        GlobalSecondaryIndexes=[INDEX | {"Projection": {"ProjectionType": "KEYS_ONLY"}}],
+        TimeToLiveSpecification={"AttributeName": "ends", "Enabled": True},
+        PointInTimeRecoverySpecification={"PointInTimeRecoveryEnabled": True},
+        ContributorInsightsSpecification={"Enabled": True},
+    )
+    async with fronted(tmp_path) as (engine, cluster):
+        assert capsys.readouterr().err == ""
+        await cluster.load(declared)
+        assert re.findall(r"; (.*) of table routes is left out", capsys.readouterr().err) == [
+            *("SSESpecification", "DeletionProtectionEnabled", "TableClass"),
+            *("the projection of the index by-id", "ResourcePolicy"),
+            *("UpdateContinuousBackups", "UpdateContributorInsights"),
+        ]
+        assert (await engine.ask("ListTagsOfResource", {"ResourceArn": arn_of("routes")}))["Tags"] == TAGS
+        assert "ends" in str(await engine.ask("DescribeTimeToLive", {"TableName": "routes"}))
+        with pytest.raises(ValueError, match="SSESpecification not supported"):  # no omission helps
+            await cluster.load(declared | {"TableName": "others", "AttributeDefinitions": []})
 
 
 # -- triggers -------------------------------------------------------------------------------------------------

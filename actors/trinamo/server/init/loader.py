@@ -4,6 +4,7 @@
    the first start. So if a start is killed while it writes items, the remaining ones are never written.
 2. Tables and items are written with the operations of the API, and have the same errors. They are never throttled.
 3. A table can do without a replica, or a setting of one. So if that is refused, it only gets a line on stderr.
+4. So does a setting that another engine lacks, whether that engine rejects or ignores it.
 """
 
 from collections.abc import Iterator, Sequence
@@ -20,6 +21,7 @@ from trinamo.model.requests.limits import BATCH_WRITES_MAX
 from trinamo.model.requests.operations import AUTO_SCALING, service_of
 from trinamo.model.values.validation import read_attributes
 from trinamo.server.calls import call
+from trinamo.server.init.lacking import OPTIONAL, ignored_settings, omissions
 from trinamo.server.init.tables import LATEST_STREAM, TABLE_ARN, InitialReplica, InitialTable, tell
 from trinamo.world import Clock
 
@@ -89,8 +91,11 @@ class InitialLoader:
             try:
                 await self._update(table, operation, request)
             except ApiError as error:
-                if error.code != _UNKNOWN or service_of(operation) != AUTO_SCALING:
+                if error.code != _UNKNOWN:
                     raise
+                if service_of(operation) != AUTO_SCALING:
+                    _leave_out(table, "the server lacks this operation", f"{operation} of table {table.name}")
+                    continue
                 _leave_out(table, "the server has no auto scaling", f"that of table {table.name}")
                 break  # only auto scaling follows
         added = []
@@ -137,13 +142,45 @@ class InitialLoader:
     async def _create(self, table: InitialTable) -> bool:
         """Create a table and wait until it is ACTIVE. Return False if it already existed."""
         try:
-            await self._ask("CreateTable", deepcopy(table.creation))
+            request = await self._send_creation(table)
         except ApiError as error:
             if error.code == _EXISTS:
                 return False
             raise
-        await self._wait_until_active(table)
+        described = await self._wait_until_active(table)
+        if self.is_remote:
+            for setting in ignored_settings(request, described) + await self._ignored_policy(
+                request, described
+            ):
+                _leave_out(table, "the server ignores this setting", f"{setting} of table {table.name}")
         return True
+
+    async def _send_creation(self, table: InitialTable) -> dict[str, Any]:
+        """Create a table with as many settings as the engine takes, and return that request. Raises the first `ApiError`."""
+        first: ApiError | None = None
+        for omitted in omissions([name for name in OPTIONAL if self.is_remote and table.creation.get(name)]):
+            request = {name: value for name, value in table.creation.items() if name not in omitted}
+            try:
+                await self._ask("CreateTable", deepcopy(request))
+            except ApiError as error:
+                if error.code != "ValidationException":
+                    raise
+                first = first or error
+                continue
+            for name in omitted:
+                _leave_out(table, first, f"{name} of table {table.name}")
+            return request
+        assert first is not None
+        raise first
+
+    async def _ignored_policy(self, request: dict[str, Any], described: dict[str, Any]) -> list[str]:
+        """Return `["ResourcePolicy"]` if the request has one, and the engine has no such policies."""
+        if request.get("ResourcePolicy"):
+            try:
+                await self._ask("GetResourcePolicy", {"ResourceArn": described.get(TABLE_ARN)})
+            except ApiError as error:
+                return ["ResourcePolicy"] if error.code == _UNKNOWN else []
+        return []
 
     async def _wait_until_active(self, table: InitialTable) -> dict[str, Any]:
         """Return the description of a table. A replica has more time for each item that it must get."""

@@ -65,9 +65,8 @@ def list_(as_json: bool, target: Target) -> None:
             (
                 each["TableName"],
                 _key_text(each),
-                each["TableStatus"],
-                f"{each.get('ItemCount', 0):,}",
-                f"{each.get('TableSizeBytes', 0):,}",
+                each.get("TableStatus", "-"),
+                *(f"{each[name]:,}" if name in each else "-" for name in ("ItemCount", "TableSizeBytes")),
             )
             for each in described
         ],

@@ -1,0 +1,33 @@
+"""The settings of a declared table that another engine rejects or ignores. Pure."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any, Final
+
+from trinamo.access.schemas import TableSchema
+
+OPTIONAL: Final = ("SSESpecification", "Tags", "VectorIndexes")
+"""The fields of CreateTable that are left out if another engine rejects the table. Nothing that guards a table is among them."""
+
+_DESCRIBED: Final = ("DeletionProtectionEnabled", "OnDemandThroughput", "WarmThroughput")
+
+
+def omissions(present: Sequence[str]) -> Iterator[Sequence[str]]:
+    """Yield the settings to leave out of each attempt: none, then each one alone, then more and more of them."""
+    yield ()
+    yield from ([name] for name in present)
+    yield from (present[:end] for end in range(2, len(present) + 1))
+
+
+def ignored_settings(request: Mapping[str, Any], described: Mapping[str, Any]) -> list[str]:
+    """Return the settings of a CreateTable request that the description of its table does not show."""
+    ignored = [name for name in _DESCRIBED if request.get(name) and not described.get(name)]
+    table_class = (described.get("TableClassSummary") or {}).get("TableClass", "STANDARD")
+    if (request.get("TableClass") or "STANDARD") != table_class:
+        ignored.append("TableClass")
+    found = TableSchema.of(described).indexes
+    for name, index in TableSchema.of(request).indexes.items():
+        if name not in found:
+            ignored.append(f"the index {name}")
+        elif found[name].projection != index.projection:
+            ignored.append(f"the projection of the index {name}")
+    return ignored
