@@ -1,6 +1,7 @@
 """A reset of a sandbox that undoes the writes of a test, and the cases in which it must replace the tables."""
 
 import gc
+from collections import Counter
 
 import pytest
 import trio
@@ -142,9 +143,11 @@ async def test_the_objects_of_the_server_do_not_grow_with_the_number_of_tests(au
             await box.delete()
         await trio.sleep(5)
         gc.collect()
-        return sum(type(each) is not Entry for each in gc.get_objects())  # logs are cut at a higher bound
+        kinds = Counter(map(type, gc.get_objects()))
+        del kinds[Entry]  # logs are cut at a higher bound
+        return sum(count for kind, count in kinds.items() if str(kind.__module__).startswith("trinamo."))
 
     async with database(nodes=1) as db:
         await Client(db.cluster).control("POST", "advice")
         early = await objects_after(3)
-        assert await objects_after(12) - early < 12 * 5
+        assert await objects_after(12) - early < 12

@@ -395,6 +395,22 @@ async def test_an_ordinary_account_with_the_prefix_of_sandboxes_keeps_its_tables
         assert await Client(out.cluster, account).notes() == ["mine"]
 
 
+@pytest.mark.parametrize("settings", NAMESPACES[:2], ids=str)
+@pytest.mark.parametrize("account", ["000735123456", "000735000000"])
+async def test_an_ordinary_account_with_the_prefix_is_no_sandbox(autojump_clock, settings, account):
+    async with outside(nodes=1, **settings) as out:
+        await out.sandbox()
+        ordinary = Client(out.cluster, account)
+        assert (await ordinary.Scan(TableName=f"{ARN}notes"))["Count"] == 1
+        if not settings:
+            await ordinary.CreateTable(**TABLE)
+        snapshot = await out.cluster.snapshots.take()
+        await ordinary.put("later")
+        assert ("later" in await out.notes()) == bool(settings)
+        await out.cluster.snapshots.restore(snapshot)
+        assert "later" not in await ordinary.notes()
+
+
 async def test_bad_requests_get_one_line(autojump_clock):
     async with outside() as out:
         for body, line in (

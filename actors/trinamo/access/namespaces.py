@@ -2,7 +2,7 @@
 
 `table_address` turns a name or an ARN into an address. A `Namespace` says which of these addresses are the same table.
 
-A sandbox is an account with a reserved prefix. It keeps its own tables even where all other accounts share theirs.
+A sandbox is an account that keeps its own tables even where all other accounts share theirs.
 """
 
 from typing import Final, NamedTuple
@@ -14,8 +14,14 @@ SANDBOX_PREFIX: Final = (
 )
 
 
-def is_sandbox(account: str) -> bool:
-    return account.startswith(SANDBOX_PREFIX)
+class SandboxAccounts:
+    """The accounts that a process knows as sandboxes, also ended ones. An ordinary account may have the same prefix."""
+
+    def __init__(self) -> None:
+        self.known: set[str] = set()
+
+    def __repr__(self) -> str:
+        return f"<SandboxAccounts {len(self.known)}>"
 
 
 class Namespace(NamedTuple):
@@ -23,17 +29,23 @@ class Namespace(NamedTuple):
 
     account: str | None = None
     region: str | None = None
+    sandboxes: SandboxAccounts = SandboxAccounts()  # nobody adds to the default
+
+    def is_sandbox(self, account: str) -> bool:
+        return account in self.sandboxes.known
 
     def locate(self, address: TableAddress) -> TableAddress:
         """Return the address of a table in the catalog."""
         if self.account is None and self.region is None:
             return address
-        account = address.account if self.account is None or is_sandbox(address.account) else self.account
+        account = (
+            address.account if self.account is None or self.is_sandbox(address.account) else self.account
+        )
         return TableAddress(account, self.region or address.region, address.name)
 
     def of(self, account: str) -> "Namespace":
         """Return the namespace as a caller's policies see it. In a sandbox, the ARN in a policy may have any account."""
-        return self._replace(account=account) if is_sandbox(account) else self
+        return self._replace(account=account) if self.is_sandbox(account) else self
 
     def seen_from(self, region: str) -> "Namespace":
         """Return the namespace as the callers of a Region see it: tables that all Regions share are in theirs."""

@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from trinamo.access.accesses import Access
-from trinamo.access.namespaces import Namespace, is_sandbox
+from trinamo.access.namespaces import Namespace
 from trinamo.access.operations import Trait, row_of
 from trinamo.access.statements import attributes_of
 from trinamo.faults.fields import InvalidFault
@@ -25,7 +25,7 @@ def split_table_arn(fields: Fields, namespace: Namespace) -> dict[str, Any]:
     if not account:
         return dict(fields)
     found = {**fields, "table": name}
-    if namespace.account is None or is_sandbox(account):
+    if namespace.account is None or namespace.is_sandbox(account):
         found["account"] = account
     if namespace.region is None:
         found["region"] = region

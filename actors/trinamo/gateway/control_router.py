@@ -29,7 +29,6 @@ from urllib.parse import parse_qsl
 import attrs
 import orjson
 
-from trinamo.access.namespaces import is_sandbox
 from trinamo.gateway.caller import Caller
 from trinamo.gateway.control_routes import (
     BadControlRequest,
@@ -42,7 +41,7 @@ from trinamo.gateway.control_routes import (
     json_response,
 )
 from trinamo.gateway.http.background import OPERATOR_HEADER
-from trinamo.gateway.http.keyring import KeyHolder
+from trinamo.gateway.http.keyring import KeyHolder, SandboxCaller
 from trinamo.gateway.http.protocol import CONTROL_PREFIX, JSON, ApiRequest, json_type
 from trinamo.gateway.http.requests import HttpRequest
 from trinamo.gateway.http.responses import Answer
@@ -172,9 +171,8 @@ class ControlRouter:
         if isinstance(caller, KeyHolder) and caller.is_restricted:
             raise _Rejected(403, "a key with a policy cannot use the control API")
         key = caller.key if isinstance(caller, KeyHolder) else ""
-        return Signer(
-            caller.account, key, is_confined=not self._policy.one_owner or is_sandbox(caller.account)
-        )
+        in_sandbox = caller.in_sandbox if isinstance(caller, KeyHolder) else isinstance(caller, SandboxCaller)
+        return Signer(caller.account, key, is_confined=not self._policy.one_owner or in_sandbox)
 
     def _has_token(self, request: HttpRequest) -> bool:
         token, sent = self._policy.token, request.headers.get(request.layout.authorization, b"")

@@ -8,7 +8,6 @@ No policy lets a request leave its sandbox.
 from collections.abc import Callable
 from typing import Any, cast
 
-from trinamo.access.namespaces import is_sandbox
 from trinamo.gateway.database import Database
 from trinamo.gateway.http.protocol import ApiRequest, JudgedRequest
 from trinamo.model.requests.errors import ApiError
@@ -16,11 +15,9 @@ from trinamo.model.streams.streams import StreamName
 from trinamo.model.tables.specs import TableAddress
 
 
-def isolated(database: Database, request: ApiRequest) -> Database:
+def isolated(database: Database, request: ApiRequest, *, in_sandbox: bool) -> Database:
     """Return the database as the account of a request may use it. Addresses that it may not use raise an `ApiError`."""
-    granted = (
-        request.granted if isinstance(request, JudgedRequest) and not is_sandbox(request.account) else ()
-    )
+    granted = request.granted if isinstance(request, JudgedRequest) and not in_sandbox else ()
 
     def check(argument: object) -> None:
         address = argument.address if isinstance(argument, StreamName) else argument

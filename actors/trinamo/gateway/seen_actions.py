@@ -8,7 +8,7 @@ from collections.abc import Callable, Hashable, Sequence
 from typing import Any, Final, Protocol
 
 from trinamo.access.accesses import Access, Call
-from trinamo.access.namespaces import SEPARATE, Namespace, is_sandbox
+from trinamo.access.namespaces import SEPARATE, Namespace
 from trinamo.access.operations import Trait, operations_with
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 
@@ -66,7 +66,7 @@ class SeenActions:
         needs = [each for each in found if isinstance(each, Need)]
         for need in needs:
             action = request.account, need.action, need.lasting_resource
-            if is_sandbox(request.account):  # one policy covers the tests of all sandboxes
+            if self._namespace.is_sandbox(request.account):  # one policy covers the tests of all sandboxes
                 home = self._namespace.account or DEFAULT_ACCOUNT
                 action = home, need.action, need.lasting_resource.replace(request.account, home, 1)
             if len(self.actions) < ACTIONS_MAX:

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final
 import attrs
 import trio
 
-from trinamo.access.namespaces import Namespace, is_sandbox
+from trinamo.access.namespaces import Namespace, SandboxAccounts
 from trinamo.actor import ActorSystem, supervise
 from trinamo.base import OperatingError
 from trinamo.base.log import Logger
@@ -75,11 +75,12 @@ class NodeConfig(NodeSettings):
     """The buckets of exports, imports and bulk puts."""
     consumed: Consumption = unknown_consumption
     """The load on the tables, for auto scaling."""
+    sandboxes: SandboxAccounts = attrs.Factory(SandboxAccounts)
 
     @property
     def namespace(self) -> Namespace:
         account = self.shared_account if self.shared or self.one_account else None
-        return Namespace(account, _SHARED_REGION if self.shared else None)
+        return Namespace(account, _SHARED_REGION if self.shared else None, self.sandboxes)
 
 
 class Node:
@@ -215,8 +216,8 @@ class Node:
         database: Database = self.database if faulty is None else faulty
         if self._throttling is not None and not request.background:
             database = self._throttling.around(database)
-        if self.config.isolated or is_sandbox(request.account):
-            database = isolated(database, request)
+        if (in_sandbox := self._namespace.is_sandbox(request.account)) or self.config.isolated:
+            database = isolated(database, request, in_sandbox=in_sandbox)
         self._requests += 1
         try:
             return await perform(

@@ -47,6 +47,7 @@ class TableRecords:
         self.view = catalog.view
         self._clock = clock
         self._catalog = catalog
+        self.is_sandbox = namespace.is_sandbox
         self.resolve = namespace.locate
         """Returns the address of a table in the catalog."""
 

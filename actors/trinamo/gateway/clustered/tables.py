@@ -10,7 +10,6 @@ from typing import Final
 
 import attrs
 
-from trinamo.access.namespaces import is_sandbox
 from trinamo.cluster import Catalog, Router, TableRecord
 from trinamo.cluster import Tables as Records
 from trinamo.cluster.announcements import UNCONFIRMED_MAX_S
@@ -221,7 +220,7 @@ class ClusterTables:
                 continue
             if found.account == wanted.account:
                 hint = f"there is one in {found.region}, and this request is for {wanted.region}"
-            elif self._isolated or is_sandbox(found.account) or is_sandbox(wanted.account):
+            elif self._isolated or any(map(self._records.is_sandbox, (found.account, wanted.account))):
                 continue
             else:
                 hint = (

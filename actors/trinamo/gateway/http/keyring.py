@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final
 
 import attrs
 
-from trinamo.access.namespaces import SANDBOX_PREFIX, is_sandbox
+from trinamo.access.namespaces import SandboxAccounts
 from trinamo.gateway.caller import DEFAULT_ACCOUNT, Caller
 from trinamo.gateway.http.sigv4 import Credentials, Secret
 from trinamo.model.requests.errors import ApiError
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 ISSUED_PREFIX: Final = "TRINAMOKEY"  # not AWS's AKIA, which scanners for secrets would report
 _ISSUED: Final = re.compile(ISSUED_PREFIX + "[A-Z2-7]{10}")
 SANDBOX_KEY_PREFIX: Final = "TRINAMOBOX"
-NO_SANDBOX: Final = SANDBOX_PREFIX.ljust(12, "0")  # the account of the keys whose sandboxes have ended
+NO_SANDBOX: Final = "ended"  # stands for the account of the keys whose sandboxes have ended
 _ENDED_MAX: Final = 10_000  # far more than can end during one request or one sweep
 _ACCOUNT: Final = re.compile(r"[0-9]{12}")
 _REGION: Final = re.compile(r"[A-Za-z0-9_-]{1,64}")  # any word: local clients use `local` and `localhost`
@@ -46,6 +46,7 @@ class KeyHolder(Caller):
 
     key: str
     is_restricted: bool
+    in_sandbox: bool
 
 
 class SandboxCaller(Caller):
@@ -55,11 +56,12 @@ class SandboxCaller(Caller):
 class Keyring:
     """The keys with principals. `secrets` is changed in place."""
 
-    def __init__(self) -> None:
+    def __init__(self, sandboxes: SandboxAccounts | None = None) -> None:
         self.secrets: dict[str, PrincipalSecret] = {}
         self.accounts: dict[str, str] = {}
         """The account of each key of `--auth`."""
         self.sandbox_keys: dict[str, AccountSecret] = {}
+        self._sandboxes = (sandboxes or SandboxAccounts()).known
         self._ended: dict[str, None] = {}
 
     def __repr__(self) -> str:
@@ -75,29 +77,33 @@ class Keyring:
 
     def add_sandbox(self, key: str, secret: AccountSecret) -> None:
         self.sandbox_keys[key] = secret
+        self._sandboxes.add(secret.account)
         self._ended.pop(secret.account, None)
 
     def remove_sandbox(self, key: str) -> None:
         self._ended[self.sandbox_keys.pop(key).account] = None
         if len(self._ended) > _ENDED_MAX:
-            del self._ended[next(iter(self._ended))]
+            del self._ended[oldest := next(iter(self._ended))]
+            self._sandboxes.discard(oldest)
 
     def has_ended(self, account: str) -> bool:
-        """Whether this was the account of a sandbox. The prefix cannot tell, since earlier releases allowed any account."""
+        """Whether this was the account of a sandbox."""
         return account == NO_SANDBOX or account in self._ended
 
     def identify(self, key: str, region: str) -> Caller | None:
         """Return the caller, who is a `KeyHolder` if the key has or had a principal. None if the Region is invalid."""
         if key.startswith(SANDBOX_KEY_PREFIX):
-            found = self.sandbox_keys.get(key)
-            key = NO_SANDBOX if found is None else found.account
+            if (found := self.sandbox_keys.get(key)) is None:
+                return SandboxCaller(NO_SANDBOX, region) if _REGION.fullmatch(region) else None
+            key = found.account
         caller, secret = caller_of(self.accounts.get(key, key), region), self.secrets.get(key)
         if caller is None:
             return None
         if secret is None and not is_issued(key):
-            return SandboxCaller(*caller) if is_sandbox(caller.account) else caller
+            return SandboxCaller(*caller) if caller.account in self._sandboxes else caller
         holder = KeyHolder(caller.account if secret is None else secret.principal.account, caller.region)
         holder.key, holder.is_restricted = key, secret is None or secret.principal.is_restricted
+        holder.in_sandbox = holder.account in self._sandboxes
         return holder
 
 

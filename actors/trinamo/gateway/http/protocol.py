@@ -145,7 +145,7 @@ class Entrance:
     """What the ports of a process share with its permissions."""
 
     def __init__(self, namespace: Namespace = SEPARATE) -> None:
-        self.keyring = Keyring()
+        self.keyring = Keyring(namespace.sandboxes)
         self.seen = SeenActions(namespace)
         self.admitted: WeakSet[JudgedRequest] = WeakSet()
         """The requests that are on their way to be judged."""

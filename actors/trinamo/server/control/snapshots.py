@@ -15,13 +15,13 @@ from typing import Any, Final
 import attrs
 import trio
 
-from trinamo.access.namespaces import is_sandbox
 from trinamo.base import OperatingError
 from trinamo.cluster import JobLedger, TableRecord
 from trinamo.cluster.records import decode_record, encode_record
 from trinamo.cluster.scalable_targets import copy_targets, replace_targets
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.model.scaling.targets import ScalableTarget
+from trinamo.node.node import Node
 from trinamo.server.control.live_cluster import LiveCluster, elsewhere, everywhere, live_node
 from trinamo.supervisor.tables.spare_renewal import renew_spares
 from trinamo.supervisor.tables.table_snapshots import (
@@ -121,7 +121,7 @@ class Snapshots:
         id_ = f"s{self._taken}"
         if self._cluster.processes is not None:
             id_ += f"-{node.world.random.getrandbits(32):08x}"
-        chosen = _copied(account, region)
+        chosen = _copied(node, account, region)
         for record in filter(chosen, list(node.view.tables.values())):
             await node.database.replicas.receive(record)
         spool = Spool(self._directory)
@@ -145,7 +145,8 @@ class Snapshots:
         """Restore the tables of a snapshot, and remove tables that were created after it. Raises `BadControlRequest`."""
         try:
             snapshot = self._snapshots.get(id_) or await self._fetch(id_)
-            node, chosen = live_node(self._cluster), _copied(snapshot.account, snapshot.region)
+            node = live_node(self._cluster)
+            chosen = _copied(node, snapshot.account, snapshot.region)
             await _before_removal(self._cluster, snapshot.account, snapshot.region)
             await restore_snapshot(node.catalog, node.router, snapshot.copies, chosen, node.world.clock)
             await replace_targets(
@@ -224,9 +225,9 @@ class Snapshots:
         await elsewhere(self._cluster, "clear snapshots")
 
 
-def _copied(account: str | None, region: str | None) -> Chosen:
+def _copied(node: Node, account: str | None, region: str | None) -> Chosen:
     """Return a filter for the tables of a snapshot. Sandboxes come and go, so one of all accounts leaves them alone."""
-    chosen = tables_of(account, region)
+    chosen, is_sandbox = tables_of(account, region), node.config.namespace.is_sandbox
     return chosen if account is not None else lambda record: chosen(record) and not is_sandbox(record.owner)
 
 

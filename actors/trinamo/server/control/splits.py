@@ -4,7 +4,6 @@ from collections.abc import Sequence
 from functools import partial
 from typing import Any, Final
 
-from trinamo.access.namespaces import is_sandbox
 from trinamo.base import OperatingError
 from trinamo.cluster import PartitionRecord
 from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope, Tree
@@ -66,6 +65,7 @@ async def split_table(
     named = (each for each in node.view.tables.values() if each.spec.name == table and each.is_visible)
     named = (each for each in named if (region or not each.is_journal) and account in (None, each.owner))
     named = (each for each in named if node.config.shared or region in (None, each.region))
+    is_sandbox = node.config.namespace.is_sandbox
     record = min(named, key=lambda each: is_sandbox(each.owner), default=None)  # each sandbox has a copy
     if record is None:
         raise BadControlRequest(f"there is no table {table!r}" + (f" in {region}" if region else ""))

@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from trinamo.access.namespaces import is_sandbox
+from trinamo.access.namespaces import Namespace
 from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope, Tree
 from trinamo.server.control.usage import ClusterUsage
 from trinamo.usage.costs import RUNS, RUNS_MAX
@@ -13,7 +13,7 @@ _PARAMETERS: Final = ("table", "account", "region", "runs", "series", "recording
 _NAME_SIZE_MAX: Final = 64
 
 
-def usage_routes(usage: ClusterUsage, *, shared: bool) -> list[Route]:
+def usage_routes(usage: ClusterUsage, namespace: Namespace, *, shared: bool) -> list[Route]:
     """In a `shared` cluster all accounts and Regions have the same tables, and so the same usage. Sandboxes have their own."""
 
     async def show(request: ControlRequest) -> Tree:
@@ -28,7 +28,7 @@ def usage_routes(usage: ClusterUsage, *, shared: bool) -> list[Route]:
                 f"there is no recording {query['recording']!r}; only the last {RECORDINGS_MAX} are kept"
             )
         selection = {name: query.get(name) for name in (("table",) if shared else _PARAMETERS[:3])}
-        if is_sandbox(query.get("account", "")):
+        if namespace.is_sandbox(query.get("account", "")):
             selection["account"] = query["account"]
         series = query.get("series", "0") not in ("0", "false")
         parts = PARTS if series else ("counts", "minutes", "keys")

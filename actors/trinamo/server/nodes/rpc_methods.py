@@ -192,6 +192,10 @@ async def _release_requests(cluster: CalledCluster, parameters: Parameters) -> N
 
 
 async def _perform(cluster: CalledCluster, parameters: Parameters) -> Any:
+    if (
+        parameters.get("sandbox_name") is not None
+    ):  # a process that has just started may not know the sandbox yet
+        cluster.node_config.sandboxes.known.add(parameters["account"])
     return await perform_for_another(cluster.require_nodes().router, parameters)
 
 

@@ -15,7 +15,7 @@ from weakref import WeakKeyDictionary
 import attrs
 import trio
 
-from trinamo.access.namespaces import SANDBOX_PREFIX, is_sandbox
+from trinamo.access.namespaces import SANDBOX_PREFIX
 from trinamo.base.log import Logger
 from trinamo.gateway.control_routes import BadControlRequest, Tree
 from trinamo.gateway.http.keyring import SANDBOX_KEY_PREFIX
@@ -35,7 +35,7 @@ SANDBOXES_MAX: Final = 256  # four for each core of a large machine; each table 
 TTL_S: Final = 900.0  # longer than a pause in a debugger
 SWEEP_S: Final = 1.0
 SWEEP_MAX_S: Final = 10.0
-_ACCOUNTS: Final = 10 ** (12 - len(SANDBOX_PREFIX)) - 1  # the first one is `NO_SANDBOX`
+_ACCOUNTS: Final = 10 ** (12 - len(SANDBOX_PREFIX)) - 1
 
 _log = Logger("trinamo.sandboxes")
 
@@ -216,10 +216,10 @@ class Sandboxes:
 
     def _accounts_with_tables(self) -> set[str]:
         records = (each for node in self._cluster.nodes for each in node.view.tables.values())
-        return {each.owner for each in records if is_sandbox(each.owner)}
+        return {each.owner for each in records if each.owner.startswith(SANDBOX_PREFIX)}
 
     def _next_account(self) -> str:
-        taken = self._sandboxes.keys() | self._accounts_with_tables()
+        taken = {*self._sandboxes, *self._accounts_with_tables(), *self._keyring.accounts.values()}
         number = self._random.getrandbits(32) if self._number is None else self._number + 1
         while (account := f"{SANDBOX_PREFIX}{number % _ACCOUNTS + 1:0{12 - len(SANDBOX_PREFIX)}}") in taken:
             number += 1

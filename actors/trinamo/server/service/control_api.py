@@ -43,7 +43,7 @@ def routes_of(cluster: Cluster) -> RouteTable:
         *past_routes(cluster, cluster.config.region, partial(authorize, cluster.permissions)),
         *region_routes(cluster),
         *trigger_routes(cluster.account, partial(everywhere, cluster, "show")),
-        *usage_routes(cluster.usage, shared=cluster.config.shared),
+        *usage_routes(cluster.usage, cluster.node_config.namespace, shared=cluster.config.shared),
         *cluster.advising.routes(),
         *permission_routes(cluster.permissions),
     ]

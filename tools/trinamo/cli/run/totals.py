@@ -2,7 +2,6 @@
 
 from typing import TYPE_CHECKING, Any
 
-from trinamo.access.namespaces import is_sandbox
 from trinamo.gateway.seen_actions import ACTIONS_MAX
 from trinamo.usage.snapshot import Snapshot
 from trinamo.usage.tally import OTHERS, SUMS_MAX
@@ -33,7 +32,7 @@ class UsageTotals:
         for sums, more in (whole.counts, part.counts), (whole.minutes, part.minutes):
             for (resource, *rest), amount in more.items():
                 table = resource.table
-                if is_sandbox(table.account):
+                if self._cluster.node_config.namespace.is_sandbox(table.account):
                     table = table._replace(account=self._cluster.account)
                 key = resource._replace(table=table), *rest
                 if key not in sums and len(sums) >= SUMS_MAX:  # each test may have tables with new names

@@ -6,6 +6,7 @@
 """
 
 import json
+import re
 from collections.abc import Awaitable, Callable, Sequence
 from typing import Any, Final
 
@@ -32,6 +33,7 @@ REGION: Final = "us-east-1"
 BUCKET: Final = "exports"  # a simulated cluster has it in memory
 ACCESS_KEY: Final = "AccessKeyId"
 """A parameter that stands for the signature of a request, for a key that has a policy or a sandbox."""
+_ID: Final = re.compile(r"/\d+")  # of a sandbox, in the path of a control request
 _UNKNOWN: Final = "InternalServerError"
 _CONDITION_FAILED: Final = ("ConditionalCheckFailedException", "DuplicateItemException")
 
@@ -175,7 +177,7 @@ class RequestSender:
         self._count(outcome)
         now = self.context.now()
         if isinstance(outcome, Done | ConditionFailed):
-            classes = self._latencies.setdefault(operation, {})
+            classes = self._latencies.setdefault(_ID.sub("/ID", operation), {})
             number = latency_class(now - begin)
             classes[number] = classes.get(number, 0) + 1
         self.context.note(f"{now:.6f} {sender} {operation} {json.dumps(parameters)}: {outcome}")

@@ -10,7 +10,7 @@ from typing import Any, ClassVar, Final
 
 import attrs
 
-from trinamo.access.namespaces import is_sandbox
+from trinamo.access.namespaces import SANDBOX_PREFIX
 from trinamo.base import NodeId
 from trinamo.model.tables.specs import TableAddress
 from trinamo.server.init.source import Source
@@ -24,7 +24,9 @@ INITIAL: Final = InitialTable(Source(TABLE), TABLE, None, declare(TABLE, "k"), (
 TTL_S: Final = 4.0
 PATIENCE_S: Final = 8.0
 EXPIRED_WITHIN_S: Final = 20.0
-_ACTS: Final = ("put",) * 6 + ("scan",) * 5 + ("reset", "reset", "checkpoint", "foreign", "delete", "abandon")
+_ACTS: Final = (
+    ("put",) * 6 + ("scan",) * 5 + ("remove", "reset", "reset", "checkpoint", "foreign", "delete", "abandon")
+)
 _ENDED: Final = "UnrecognizedClientException"
 
 
@@ -41,7 +43,7 @@ class Box:
 
 
 class Sandboxes(Workload):
-    """Each item is written once, in one sandbox."""
+    """Each item is put once, in one sandbox."""
 
     tables: ClassVar = ()
     needs_whole_cluster: ClassVar = True
@@ -57,6 +59,8 @@ class Sandboxes(Workload):
         match self.context.rng.choice(_ACTS):
             case "put":
                 await self._put(client, node, box)
+            case "remove":
+                await self._remove(client, node, box)
             case "scan":
                 await self._scan(client, node, box)
             case "checkpoint":
@@ -97,7 +101,7 @@ class Sandboxes(Workload):
     async def _accounts_with_tables(self) -> list[str]:
         assert self.context.control is not None, "this workload needs a control plane"
         tables = (await self.context.control("GET cluster", {}))["tables"]
-        return [each["account"] for each in tables if is_sandbox(each["account"])]
+        return [each["account"] for each in tables if each["account"].startswith(SANDBOX_PREFIX)]
 
     async def _write_and_read(self, node: NodeId) -> bool:
         box = self._boxes.get("recovery") or await self._open("recovery")
@@ -133,6 +137,14 @@ class Sandboxes(Workload):
             (box.items if isinstance(outcome, Done) else box.in_doubt).add(key)
         return isinstance(outcome, Done)
 
+    async def _remove(self, client: str, node: NodeId, box: Box) -> None:
+        key = self.context.rng.choice(sorted(box.items | {"initial"}))
+        outcome = await self._send(client, node, box, "DeleteItem", TableName=TABLE, Key={"k": {"S": key}})
+        if isinstance(outcome, Done):
+            box.items.discard(key)
+        elif not isinstance(outcome, Refused):
+            box.in_doubt.add(key)
+
     async def _scan(self, client: str, node: NodeId, box: Box) -> bool:
         outcome = await self._send(client, node, box, "Scan", TableName=TABLE, ConsistentRead=True)
         if outcome == Refused("ResourceNotFoundException"):
@@ -140,6 +152,6 @@ class Sandboxes(Workload):
         if not isinstance(outcome, Done):
             return False
         seen = {item["k"]["S"] for item in outcome.answer["Items"]} - box.in_doubt
-        if seen != box.items:
+        if seen != box.items - box.in_doubt:
             self.violations.append(f"the sandbox {box.id} has {sorted(seen)}, not {sorted(box.items)}")
         return True
