@@ -8,6 +8,7 @@ import trio
 
 from dynamodb.support.backing_up import ALL, database, defined, keys
 from server.test_sandboxes import INITIAL, NAMESPACES, Client, code_of
+from trinamo.model.tables.specs import table_address
 from trinamo.raft import Entry
 from trinamo.server.init.source import Source
 from trinamo.server.init.tables import InitialTable
@@ -142,6 +143,7 @@ async def test_the_objects_of_the_server_do_not_grow_with_the_number_of_tests(au
             await box.do("reset")
             await box.delete()
         await trio.sleep(5)
+        table_address.cache_clear()
         gc.collect()
         kinds = Counter(map(type, gc.get_objects()))
         del kinds[Entry]  # logs are cut at a higher bound

@@ -1,0 +1,25 @@
+"""Bugs by which a sandbox gets something of another one, or of an earlier test."""
+
+from sim.planted.bug import Bug
+from sim.planted.scenarios import whole_cluster
+from trinamo.node.node import Node
+from trinamo.server.sandboxes.reverts import _difference
+
+BUGS = (
+    Bug(
+        "a sandbox may use the ARN of another one",
+        Node.handle,
+        old="database = isolated(database, request, in_sandbox=in_sandbox)",
+        new="pass",
+        scenario=whole_cluster("sandboxes"),
+        reason="has read arn",
+    ),
+    Bug(
+        "a reset of a sandbox keeps the new items of its test",
+        _difference,
+        old="writes.append(Delete(row.key))",
+        new="pass",
+        scenario=whole_cluster("sandboxes"),
+        reason=r"the sandbox \d+ has \[",
+    ),
+)
