@@ -327,3 +327,46 @@ def test_each_file_of_a_directory_is_read_or_named_unless_it_is_about_something_
         "prod.tfvars is left out: give such values with --parameter",
         "loans/db/template.yaml is left out: name such a file, or its directory, to have it read",
     ]
+
+
+def test_a_repeated_key_is_named_if_a_table_or_a_part_of_one_is_lost(tmp_path):
+    text = """
+        Description: Bücherei für Köln, Düsseldorf und München
+        Resources:
+          Books: {Type: AWS::DynamoDB::Table}
+          Queue: {Type: AWS::SQS::Queue, Properties: {Delay: 1, Delay: 2}}
+          Books:
+            Type: AWS::DynamoDB::Table
+            Properties: {Tags: [{Key: a, Value: b}],
+              Tags: [], KEYS}
+    """
+    files = {"t.yaml": text, "s.yml": "service: s\nresources: ${file(t.yaml)}"}
+    for path in files:
+        assert Project(tmp_path, files).read(path).notes == [
+            "t.yaml:4: Books is repeated in line 6; this one is left out",
+            "t.yaml:8: Tags is repeated in line 9; this one is left out",
+        ]
+
+
+@pytest.mark.parametrize("other", ["db", "db/loans.json"])
+def test_a_file_below_a_directory_is_not_named_if_it_is_given_too(other, tmp_path):
+    Project(tmp_path, {"books.json": stack(B=resource("books")), "db/loans.json": stack(L=resource("loans"))})
+    initial = read_initial([tmp_path, tmp_path / other], Given({}))
+    assert (len(initial.tables), initial.notes) == (2, [])
+
+
+def test_what_aws_reports_about_a_table_needs_no_note_but_its_replicas_do():
+    described = {
+        **SAMPLES["description"]["Table"],
+        "AttributeDefinitions": [
+            *KEYED["AttributeDefinitions"],
+            {"AttributeName": "old", "AttributeType": "N"},
+        ],
+        "ProvisionedThroughput": {**UNITS, "NumberOfDecreasesToday": 1, "LastIncreaseDateTime": 1.5},
+        "TableStatus": "ACTIVE",
+        "TableSizeBytes": 9,
+        "LatestStreamArn": STREAM_ARN,
+        "Replicas": [{"RegionName": "eu-west-3"}],
+    }
+    [note] = outcome(described)[1]
+    assert note.endswith("; Replicas of table books is left out")

@@ -131,3 +131,10 @@ def test_a_broken_json_file_is_reported_as_json(tmp_path):
     path = Project(tmp_path, {"p.json": json.dumps({"Version": "1", "Statement": []}, indent=1)[2:]}).main
     with pytest.raises(ValueError, match=r"p\.json:1: this is not JSON"):
         describe_principal(path)
+
+
+def test_a_table_of_a_model_without_a_name_is_rejected_with_its_line(tmp_path):
+    assert (
+        Project(tmp_path, {"m.json": model(TableName=None)}).refusal()
+        == "m.json:3: this table has no TableName"
+    )

@@ -99,7 +99,13 @@ def _read_directory(whole: Reading, directory: Path) -> None:
             whole.found.skipped.append(str(outcome))
         else:
             raise outcome
-    whole.found.notes += unread_files(directory, whole.opened | whole.included)
+    read_too = {
+        each
+        for path in whole.given.paths
+        if path != directory.resolve()
+        for each in (path.iterdir() if path.is_dir() else [path])
+    }
+    whole.found.notes += unread_files(directory, whole.opened | whole.included | read_too)
 
 
 def _drop_repeated(found: Declaration, earlier: Declaration) -> None:

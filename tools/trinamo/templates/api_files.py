@@ -14,7 +14,8 @@ _ONLY_DESCRIBED: Final = {"TableStatus", "TableArn", "CreationDateTime", "Billin
 _STATUS: Final = (
     *("ResponseMetadata", "$metadata", "*Status", "*Arn", "TableId", "*DateTime", "ItemCount", "*SizeBytes"),
     *("LatestStreamLabel", "NumberOf*", "Backfilling", "RestoreSummary", "ArchivalSummary", "SSEType"),
-    *("GlobalTableVersion", "WarmThroughput", "ProvisionedThroughput"),
+    *("GlobalTableVersion", "WarmThroughput", "ProvisionedThroughput", "TableThroughputModeSummary"),
+    "AttributeType",  # of an attribute that only a deleted index had
 )
 """What AWS reports about a table, and nobody declares. It reports both throughputs in every billing mode."""
 _COPIED: Final = (

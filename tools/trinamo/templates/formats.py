@@ -10,6 +10,7 @@ from trinamo.templates import api_files, terraform, workbench
 from trinamo.templates.cloudformation import Template, read_stack
 from trinamo.templates.documents import parse, read_source
 from trinamo.templates.reading import Reading, Request, members
+from trinamo.templates.repeated_keys import repeated_keys
 from trinamo.templates.serverless import read_service
 from trinamo.templates.terraform.files import is_hcl
 from trinamo.templates.terraform.states import is_state, read_state
@@ -53,6 +54,7 @@ def read_file(reading: Reading, path: Path, region: str | None = None) -> None:
     if reason is not None and not isinstance(tree, dict):
         raise UnknownFormat(f"{path}: {reason}")
     read_tree(reading, source, tree, region)
+    reading.found.notes += repeated_keys(source)
 
 
 def read_tree(reading: Reading, source: Source, tree: Any, region: str | None = None) -> None:

@@ -10,6 +10,7 @@
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from copy import deepcopy
+from pathlib import Path
 from typing import Any
 
 import attrs
@@ -64,7 +65,8 @@ class _Parameters(Mapping[str, str]):
 def read_initial(declared: Iterable[Declared], given: Given, *, shared: bool = False) -> Initial:
     """Return what files and directories declare. If `shared`, Regions do not differ. Raises `ValueError` with one line."""
     declared, parameters = list(declared), _Parameters(given.parameters)
-    given = attrs.evolve(given, parameters=parameters)
+    paths = [Path(each).resolve() for each in declared if not isinstance(each, Mapping)]
+    given = attrs.evolve(given, parameters=parameters, paths=paths)
     try:
         found = _read_shared(declared, given) if shared else _read_for_regions(declared, given)
     except ValueError as error:
@@ -180,6 +182,12 @@ def _apply_additions(found: Declaration, notes: list[str]) -> None:
                 found.tables[at] = found.tables[at]._replace(request=after)
             except ValueError as reason:
                 notes.append(f"{each.source}: {reason}; {left_out}")
+            except (
+                KeyError,
+                TypeError,
+                AttributeError,
+            ):  # another file declares the table, and CreateTable rejects it
+                notes.append(f"{each.source}: the table is not valid; {left_out}")
 
 
 def _tables(found: Declaration, may_repeat: bool, notes: list[str]) -> list[InitialTable]:

@@ -19,6 +19,7 @@ from trinamo.model.tables.specs import TableAddress
 from trinamo.server.init.source import Source, Unbounded, Unresolved
 from trinamo.templates.accounting import Ledger, dropped, has_value, omission
 from trinamo.templates.documents import parse, read_source
+from trinamo.templates.repeated_keys import repeated_keys
 
 Request = dict[str, Any]
 Environment = Callable[[], Iterable[tuple[str, Callable[[], Any]]]]
@@ -140,6 +141,8 @@ class Given:
     region: str | None = None
     wants_triggers: bool = False
     unnamed: str | None = None
+    paths: Sequence[Path] = ()
+    """All files and directories that the user names, resolved."""
 
 
 @attrs.define
@@ -196,6 +199,7 @@ class Reading:
             source = read_source(path)
             self._documents[key] = source, parse(source, yaml_1_2=yaml_1_2)
             self.included.add(key)
+            self.found.notes += repeated_keys(source)
         return self._documents[key]
 
     def spend(self, source: Source, steps: int = 1) -> None:

@@ -39,7 +39,7 @@ def unread_files(directory: Path, read: Collection[Path]) -> Iterator[str]:
     items = [path for path in beside if Path(path.name.lower().removesuffix(".gz")).suffix in _OF_ITEMS]
     yield from note(items, "`trinamo import` reads such items")
     yield from note(list(filter(_has_parameters, beside)), "give such values with --parameter")
-    others = [path for path in islice(_files_below(directory), _FILES_MAX) if path.resolve() not in read]
+    others = islice(_files_below(directory), _FILES_MAX)
     yield from note(list(filter(_has_table, others)), "name such a file, or its directory, to have it read")
 
 

@@ -27,6 +27,9 @@ def read_model(reading: Reading, source: Source, tree: Request) -> None:
 
 def read_modelled_table(reading: Reading, source: Source, written: Request) -> None:
     """Read one table of a model."""
+    for name in ("TableName", "KeyAttributes"):
+        if not members(written, source).get(name):
+            raise ValueError(f"{source}: this table has no {name}")
     with reading.accounted(written, source, f"table {written['TableName']}", _IRRELEVANT) as table:
         _read_table(reading, source, table)
 

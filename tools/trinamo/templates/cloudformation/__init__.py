@@ -46,6 +46,7 @@ _PIPE: Final = "AWS::Pipes::Pipe"
 _SECTIONS: Final = (
     *("AWSTemplateFormatVersion", "Description", "Metadata", "Parameters", "Rules", "Mappings", "Conditions"),
     *("Globals", "Outputs", "Hooks", "extensions"),
+    *("option_settings", "files", "*commands", "packages", "services"),  # Elastic Beanstalk's
 )
 """These only matter where a resource refers to them."""
 _IRRELEVANT_TO_MAPPINGS: Final = ("FunctionName", "Tags", "MetricsConfig", "KmsKeyArn")
