@@ -10,8 +10,8 @@ import pytest
 from testing.chaos_project import FILES
 from testing.chaos_runs import run
 from testing.fresh_project import pytest_run, write
+from trinamo.server.layers.chaos import reports
 from trinamo.server.layers.chaos.behaviours import EXPLANATIONS, Behaviour
-from trinamo.testing.chaos import discoveries
 
 pytestmark = pytest.mark.slow
 
@@ -64,13 +64,13 @@ def test_a_planted_bug_is_reported_with_its_cause_and_line(examples, test):
     (found,) = (each for each in examples.of(f"{test}[faulty]") if each.kinds[0] == behaviour)
     assert found.function == function
     assert code in found.code
-    explanation, text = (EXPLANATIONS | discoveries.EXPLANATIONS)[behaviour], " ".join(found.text.split())
+    explanation, text = (EXPLANATIONS | reports.EXPLANATIONS)[behaviour], " ".join(found.text.split())
     assert explanation.why in text
     assert explanation.fix in text
 
 
 def test_every_behaviour_has_a_planted_bug():
-    assert {behaviour for behaviour, *_ in PLANTED.values()} == {*Behaviour, discoveries.RACE}
+    assert {behaviour for behaviour, *_ in PLANTED.values()} == {*Behaviour, reports.RACE}
 
 
 @pytest.mark.parametrize("page", ["../README.md", "findings.md"])

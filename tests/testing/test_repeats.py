@@ -11,8 +11,9 @@ from unittest.mock import Mock
 
 import pytest
 
+from trinamo.server.layers.chaos.facts import differing
 from trinamo.testing.chaos.objects import Snapshot
-from trinamo.testing.chaos.outcomes import differing, ending_of
+from trinamo.testing.chaos.outcomes import ending_of
 
 
 @dataclass(slots=True)

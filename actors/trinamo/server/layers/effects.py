@@ -8,7 +8,7 @@ from typing import Any
 
 import orjson
 
-from trinamo.access.batches import add_unprocessed, split_batch
+from trinamo.access.batches import add_unprocessed, has_tables, split_batch
 from trinamo.gateway.http.protocol import ApiRequest
 from trinamo.model.requests.errors import ApiError, transaction_canceled
 
@@ -36,6 +36,6 @@ async def perform_in_part(
     `is_held` takes the name or ARN of a table, and a position among the parts of that table.
     """
     sent, left = split_batch(batch.parameters, is_held)
-    answer = await send(sent)
+    answer = await send(sent) if has_tables(sent) else {}
     add_unprocessed(batch.operation, answer, left)
     return orjson.dumps(answer)

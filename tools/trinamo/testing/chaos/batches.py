@@ -13,11 +13,11 @@ import attrs
 import orjson
 
 from trinamo.access.accesses import Access
-from trinamo.access.batches import add_unprocessed, has_tables, split_batch
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.chaos.behaviours import BATCHES, Behaviour
 from trinamo.server.layers.chaos.engine import Downstream, Tree
+from trinamo.server.layers.effects import perform_in_part
 from trinamo.testing.chaos.callers import Abandoned
 from trinamo.testing.chaos.discoveries import Discovery
 from trinamo.testing.chaos.probes import alike, crash_of, differ
@@ -56,12 +56,11 @@ class _Hold:
         if sent not in attempts[:HOLDS]:
             return await handle(request)
         held = {(part.name, part.position) for part in sent.accesses if self._is_held(part, requests)}
-        rest, left = split_batch(request.parameters, lambda table, at: (table, at) in held)
+        send = Downstream(handle, request).perform_part
         try:
-            response: Tree = await Downstream(handle, request).perform_part(rest) if has_tables(rest) else {}
+            response: Tree = orjson.loads(await perform_in_part(request, lambda *part: part in held, send))
         except ApiError as error:
             return error
-        add_unprocessed(request.operation, response, left)
         if len(attempts) == self.silent_at:
             response |= {name: {} for name in response if name.startswith("Unprocessed")}
         return orjson.dumps(response)

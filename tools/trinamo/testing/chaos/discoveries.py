@@ -5,32 +5,7 @@ from typing import Any, Final, NamedTuple
 
 import attrs
 
-from trinamo.server.layers.chaos.behaviours import Explanation
 from trinamo.testing.stacks import Line
-
-RACE: Final = "race"
-SWALLOWED_ERROR: Final = "swallowed_error"
-EXPIRED_ITEM: Final = "expired_item"
-
-EXPLANATIONS: Final = {
-    RACE: Explanation(
-        "a second caller runs between a read and a write",
-        "DynamoDB does not lock what a caller has read, so another caller can change it before the write.",
-        "Give the write a ConditionExpression on what was read, or compute the value in an UpdateExpression."
-        " If the decision depends on several items, keep a count or a marker item, and write it in the same transaction.",
-    ),
-    EXPIRED_ITEM: Explanation(
-        "a read returns an item whose TTL has passed",
-        "DynamoDB deletes expired items in the background, and may return them for days.",
-        "If the item must not be used after its TTL, compare that attribute with the current time.",
-    ),
-    SWALLOWED_ERROR: Explanation(
-        "a request still fails after the SDK's retries",
-        "A throttle or an outage can outlast the SDK's retries. The caller then gets a normal result for a failed request.",
-        "Catch only the error codes that you expect, and raise the others.",
-    ),
-}
-"""The kinds that need a repeated call. All other kinds are values of `Behaviour`."""
 
 SKIPS: Final = {
     "background": "run in a trigger, or in a thread or task of their own",
@@ -57,7 +32,7 @@ class Step(NamedTuple):
 
 @attrs.frozen
 class Discovery:
-    """`kind` is a `Behaviour` or a key of `EXPLANATIONS`. One that is not `confirmed` is advice, and fails no test."""
+    """`kind` is a `Behaviour` or a key of `reports.EXPLANATIONS`. One that is not `confirmed` is advice, and fails no test."""
 
     kind: str
     confirmed: bool

@@ -18,11 +18,12 @@ import trio
 
 from trinamo.access.accesses import Action
 from trinamo.server.layers.chaos.behaviours import Behaviour
+from trinamo.server.layers.chaos.journal import ItemId
+from trinamo.server.layers.chaos.reports import RACE
 from trinamo.testing.chaos import batches, expiry, failures, pages, races, stale_data
 from trinamo.testing.chaos.callers import Abandoned
-from trinamo.testing.chaos.discoveries import RACE, Discovery
+from trinamo.testing.chaos.discoveries import Discovery
 from trinamo.testing.chaos.invocations import Invocation
-from trinamo.testing.chaos.journal import ItemId
 from trinamo.testing.chaos.repeats import Repeater, Stage, items_of
 from trinamo.testing.chaos.selection import Choice
 from trinamo.testing.chaos.trial import Sent, Trial, shape_of

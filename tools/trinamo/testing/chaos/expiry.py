@@ -12,8 +12,9 @@ from trinamo.access.accesses import table_of
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.chaos.engine import Tree
+from trinamo.server.layers.chaos.reports import EXPIRED_ITEM
 from trinamo.testing.chaos.callers import Abandoned
-from trinamo.testing.chaos.discoveries import EXPIRED_ITEM, Discovery
+from trinamo.testing.chaos.discoveries import Discovery
 from trinamo.testing.chaos.probes import alike
 from trinamo.testing.chaos.repeats import Repeater, Scenario
 from trinamo.testing.chaos.trial import Place, Sent

@@ -11,19 +11,20 @@ from functools import partial
 from types import CodeType
 from typing import Final
 
-from trinamo.access.accesses import Action, writes_items
+from trinamo.access.accesses import writes_items
 from trinamo.access.operations import Trait, row_of
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests import errors
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.chaos.behaviours import Behaviour
+from trinamo.server.layers.chaos.reports import SWALLOWED_ERROR
+from trinamo.server.layers.chaos.writes import VERSION, draws_a_number, has_condition, is_relative, outage
 from trinamo.server.layers.effects import canceled
 from trinamo.testing.chaos.callers import Abandoned
-from trinamo.testing.chaos.discoveries import SWALLOWED_ERROR, Discovery
+from trinamo.testing.chaos.discoveries import Discovery
 from trinamo.testing.chaos.repeats import Repeat, Repeater, Scenario, Stage, written
-from trinamo.testing.chaos.trial import Sent, is_relative
+from trinamo.testing.chaos.trial import Sent
 
-_VERSION: Final = re.compile(r"version|revision|etag|(^|_)(rev|ver)$", re.IGNORECASE)
 _PASSES_ON: Final = re.compile(
     r"TransactionCanceled|Transact\w*Error|conflict|concurren|conten[dt]i|retry|again|busy|unavailable",
     re.IGNORECASE,
@@ -32,7 +33,6 @@ _NAMES_A_CAUSE: Final = re.compile(
     r"already|exist|duplicate|taken|not ?found|insufficient|out ?of", re.IGNORECASE
 )
 _HANDLER: Final = re.compile(r"\b(except|suppress)\b")
-_CONDITIONS: Final = ("ConditionExpression", "Expected", "Statement")
 
 
 def examine(call: Repeater) -> Iterator[Discovery]:
@@ -55,7 +55,7 @@ def examine(call: Repeater) -> Iterator[Discovery]:
     for sent in call.places(SWALLOWED_ERROR):
         if _may_catch(sent) and sent.fits and isinstance(sent.answer, bytes) and not sent.call.retries_off:
             call.stage.shown.add(SWALLOWED_ERROR)
-            scenarios = [Scenario(refusal=(sent.place, _outage)), Scenario()]
+            scenarios = [Scenario(refusal=(sent.place, lambda _: outage())), Scenario()]
             if any(part.members.get("ConditionExpression") for part in sent.accesses):
                 scenarios.append(Scenario(refusal=(sent.place, _failed_condition)))
             if found := call.verdict(partial(_swallowed, call, sent), *scenarios):
@@ -75,16 +75,12 @@ def _has_handler(code: CodeType) -> bool:
         return True
 
 
-def _has_condition(sent: Sent) -> bool:
-    return any(part.members.get(name) for part in sent.accesses for name in _CONDITIONS)
-
-
 def _may_apply_twice(sent: Sent) -> bool:
     if not sent.wrote:
         return False
     if "ClientRequestToken" in sent.call.parameters:  # it protects the SDK's retries, but not the code's own
         return sent.call.retries_off and _may_catch(sent)
-    return is_relative(sent) or (_has_condition(sent) and _may_catch(sent))
+    return is_relative(sent.accesses[0]) or (has_condition(sent.accesses) and _may_catch(sent))
 
 
 def _applied_twice(call: Repeater, lost: Repeat, usual: Repeat) -> Discovery | None:
@@ -95,7 +91,7 @@ def _applied_twice(call: Repeater, lost: Repeat, usual: Repeat) -> Discovery | N
     falls_back = bool(writes.keys() - expected.keys()) and call.same_result(lost, usual)
     if writes[sent.site] < expected[sent.site] and not falls_back:
         return None
-    if all(_VERSION.search(path[-1]) for path in call.changed_paths(lost, usual)):
+    if all(VERSION.search(path[-1]) for path in call.changed_paths(lost, usual)):
         return None  # a version that skips a number does no harm
     again = [each for each in lost.sent[lost.sent.index(sent) + 1 :] if each.place == sent.place]
     if again and isinstance(again[0].answer, ApiError):
@@ -103,13 +99,15 @@ def _applied_twice(call: Repeater, lost: Repeat, usual: Repeat) -> Discovery | N
     else:
         text = "the retry applied the change again"
     text = f"{lost.trial.disturbances[0].text}; {text}"
-    return call.discovery(Behaviour.LOST_ANSWER, lost, sent, text, confirmed=not _draws_a_number(sent, lost))
+    later = (part for each in lost.sent[lost.sent.index(sent) :] for part in each.accesses)
+    is_harmful = not draws_a_number(sent.accesses[0], later)
+    return call.discovery(Behaviour.LOST_ANSWER, lost, sent, text, confirmed=is_harmful)
 
 
 def _tries_again(call: Repeater, sent: Sent) -> bool:
     """Whether the code has its own loop for a request that the SDK has given up."""
     try:
-        failed = call.repeat(Scenario(refusal=(sent.place, _outage)))
+        failed = call.repeat(Scenario(refusal=(sent.place, lambda _: outage())))
     except Abandoned:  # as when the loop has no end
         return True
     tries, usual = (sum(each.place == sent.place for each in one.sent) for one in (failed, call.usual))
@@ -120,7 +118,7 @@ async def _fail_after(
     stage: Stage, index: int, handle: Handle, request: ApiRequest, sent: Sent
 ) -> bytes | ApiError:
     answer = await handle(request)
-    return _outage(request) if stage.sent.index(sent) == index else answer
+    return outage() if stage.sent.index(sent) == index else answer
 
 
 def _written_twice(call: Repeater, sent: Sent, lost: Repeat, usual: Repeat) -> Discovery | None:
@@ -129,19 +127,6 @@ def _written_twice(call: Repeater, sent: Sent, lost: Repeat, usual: Repeat) -> D
         return None
     text = "the write took effect, but the response was an error; the code's own retry wrote another item"
     return call.discovery(Behaviour.LOST_ANSWER, lost, sent, text, confirmed=sent.call.retries_off)
-
-
-def _draws_a_number(sent: Sent, repeat: Repeat) -> bool:
-    """Whether a write is the atomic counter of a sequence, in which a gap is usually harmless."""
-    parameters = sent.call.parameters
-    values = (parameters.get("ExpressionAttributeValues") or {}).values()
-    returned = parameters.get("ReturnValues")
-    if returned in (None, "NONE") or not all(each in ({"N": "0"}, {"N": "1"}) for each in values):
-        return False
-    later = repeat.sent[repeat.sent.index(sent) :]
-    return returned == "UPDATED_NEW" or any(
-        part.action is Action.PUT for each in later for part in each.accesses
-    )
 
 
 def _hidden_throttle(call: Repeater, throttled: Repeat, usual: Repeat) -> Discovery | None:
@@ -196,7 +181,7 @@ def _mistaken_conflict(call: Repeater, met: Repeat, usual: Repeat, refused: Repe
         return None
     if _hides_failure(call, sent, met, usual):
         text = "the call returned as if it had succeeded"
-    elif _has_condition(sent) and call.same(met, refused):
+    elif has_condition(sent.accesses) and call.same(met, refused):
         text = "the call took that for a failed condition"
     else:
         return None
@@ -204,12 +189,6 @@ def _mistaken_conflict(call: Repeater, met: Repeat, usual: Repeat, refused: Repe
     # False or a 409 may well mean "try again" to the caller.
     is_vague = ending.status == 409 or (ending.is_empty and not call.same_result(met, usual))
     return call.discovery(Behaviour.TRANSACTION_CONFLICT, met, sent, text, confirmed=not is_vague)
-
-
-def _outage(request: ApiRequest) -> ApiError:
-    """Return the error that is left after all retries. With the status 400, no SDK spends time or its retry quota on it."""
-    error = errors.internal_server_error()
-    return ApiError(error.code, error.message)
 
 
 def _failed_condition(request: ApiRequest) -> ApiError:

@@ -21,12 +21,13 @@ from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.chain import Place
 from trinamo.server.layers.chaos.behaviours import Behaviour
+from trinamo.server.layers.chaos.journal import Journal
+from trinamo.server.layers.chaos.reports import EXPLANATIONS
 from trinamo.server.service.cluster import Cluster
 from trinamo.testing.chaos.attempts import TIMEOUT, Attempts, NotRepeatable, Outcome
-from trinamo.testing.chaos.discoveries import EXPLANATIONS, Discovery
+from trinamo.testing.chaos.discoveries import Discovery
 from trinamo.testing.chaos.examination import Examination, Partners
 from trinamo.testing.chaos.invocations import Tracer
-from trinamo.testing.chaos.journal import Journal
 from trinamo.testing.chaos.repeats import Proven, Stage
 from trinamo.testing.chaos.report import failure_text, finding_of, finding_of_test
 from trinamo.testing.chaos.sdk_models import shared_models

@@ -1,15 +1,9 @@
-"""Reduces results and items to facts that two runs of a call can be compared by.
-
-A fact is a value with its path, such as `(("orders", "total"), "12")`. Facts are counted, so the order of lists and items
-does not matter. Ids and timestamps are masked by their form. Other random values are found by running a call again: the values
-of a path that differs then are ignored. Each of these steps can hide a difference, but none can invent one.
-"""
+"""Reduces the result of a call to facts (`trinamo.server.layers.chaos.facts`), so that two repeats can be compared."""
 
 import datetime
 import enum
-import re
 from collections import Counter
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Mapping
 from contextlib import suppress
 from decimal import Decimal
 from typing import Any, Final, NamedTuple
@@ -17,20 +11,10 @@ from uuid import UUID
 
 import orjson
 
-from trinamo.model.values.items import Item
-
-Path = tuple[str, ...]
-Facts = Counter[tuple[Path, str]]
+from trinamo.server.layers.chaos.facts import Facts, facts_in, shortened
 
 DEPTH_MAX: Final = 12
-TEXT_MAX: Final = 160
 
-_GENERATED: Final = re.compile(
-    r"[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}"  # a UUID
-    r"|\d{4}-?\d\d-?\d\d[T _-]?\d\d:?\d\d(:?\d\d)?([.,]?\d+)?(Z|[+-]\d\d:?\d\d)?"  # ISO 8601
-    r"|(?<![\d.])[12]\d{9}(\d{3}){0,3}(\.\d+)?(?!\d)"  # seconds to nanoseconds since 1970
-    r"|\b[0-9A-HJKMNP-TV-Z]{26}\b|[0-9a-f]{24,}"  # a ULID, and hexadecimal tokens
-)
 _NOISE: Final = frozenset({"ResponseMetadata", "ConsumedCapacity"})
 _STATUS: Final = ("statusCode", "status_code", "status", "code")
 _SCALARS: Final = (int, float, Decimal, UUID, datetime.date, enum.Enum, type(None))
@@ -61,57 +45,13 @@ def ending_of(value: Any, *, raised: bool) -> Ending:
         plain = type(value).__name__
     text = f"raises {type(value).__name__}: {plain['message']}" if raised and isinstance(plain, dict) else ""
     return Ending(
-        Counter(_facts(("result",), plain)),
+        Counter(facts_in(("result",), plain)),
         shortened(text or f"{'raises' if raised else 'returns'} {plain!r}"),
         value if raised else None,
         _status_of(plain),
         not plain,
         sum(each is not None for each in getattr(value, "__dict__", {}).values()),
     )
-
-
-def facts_of(table: str, item: Item | None) -> Facts:
-    return Counter(() if item is None else _facts((table,), untyped(item)))
-
-
-def untyped(item: Mapping[str, Any]) -> dict[str, Any]:
-    """Return an item without DynamoDB's type descriptors."""
-    return {name: _untyped(value) for name, value in item.items()}
-
-
-def differing(left: Facts, right: Facts, volatile: Collection[Path] = ()) -> set[Path]:
-    """Return the paths whose facts differ. For a `volatile` path, only the number of its values counts."""
-    balance: Facts = Counter()
-    for sign, facts in ((1, left), (-1, right)):
-        for (path, value), count in facts.items():
-            balance[path, "" if path in volatile else value] += sign * count
-    return {path for (path, _), count in balance.items() if count}
-
-
-def shortened(text: str) -> str:
-    return text if len(text) <= TEXT_MAX else f"{text[:TEXT_MAX]}..."
-
-
-def _untyped(value: Mapping[str, Any]) -> Any:
-    ((kind, content),) = value.items()
-    if kind == "M":
-        return untyped(content)
-    if kind == "L":
-        return list(map(_untyped, content))
-    if kind == "N":
-        return int(content) if content.lstrip("-").isdecimal() else float(content)
-    return None if kind == "NULL" else content
-
-
-def _facts(path: Path, plain: Any) -> Iterator[tuple[Path, str]]:
-    if isinstance(plain, dict):
-        for name, each in plain.items():
-            yield from _facts((*path, _GENERATED.sub("*", name)), each)
-    elif isinstance(plain, list):
-        for each in plain:
-            yield from _facts(path, each)
-    else:
-        yield path, _GENERATED.sub("*", str(plain))
 
 
 def _plain(value: Any, depth: int) -> Any:

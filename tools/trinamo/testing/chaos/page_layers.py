@@ -9,12 +9,11 @@ from typing import Final
 import attrs
 import orjson
 
-from trinamo.access.pages import CURSORS, count_of, has_cursor, start_of
+from trinamo.access.pages import CURSORS, has_cursor, start_of
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.chaos.engine import Downstream, Tree
-from trinamo.server.layers.chaos.pages import with_cursor
-from trinamo.testing.chaos.fillers import varied
+from trinamo.server.layers.chaos.pages import made_up_cursor, page_with, with_cursor
 from trinamo.testing.chaos.repeats import Stage
 from trinamo.testing.chaos.trial import Place, Sent
 
@@ -91,27 +90,14 @@ class Script:
         number = self._number(sent, self.stage.sent)
         if number is None:
             return await handle(request)
-        items = self.pages[number]
-        members = {"Items": items, "Count": len(items), "ScannedCount": max(len(items), 1)}
-        page = {name: members.get(name, value) for name, value in self.model.items() if name not in CURSORS}
-        return orjson.dumps(page | (self._cursor(number) if number + 1 < len(self.pages) else {}))
+        page = page_with(self.model, self.pages[number])
+        return orjson.dumps(
+            page | (made_up_cursor(self.model, number) if number + 1 < len(self.pages) else {})
+        )
 
     def _number(self, sent: Sent, requests: Sequence[Sent]) -> int | None:
         if requests.index(sent) == self.first:
             return 0
         start = start_of(sent.call.parameters)
         pages = range(1, len(self.pages) if start else 0)
-        return next((each for each in pages if start in self._cursor(each - 1).values()), None)
-
-    def _cursor(self, number: int) -> Tree:
-        key, token = map(self.model.get, CURSORS)
-        cursor: Tree = {"NextToken": f"{token}{number}"} if token else {}
-        if key:
-            name = next(reversed(key))
-            cursor["LastEvaluatedKey"] = key | {name: varied(key[name], 1_000 + number)}
-        return cursor
-
-
-def items_in(response: Tree) -> list[Tree]:
-    """Return the items of a page. Those that it only counts are empty."""
-    return list(response.get("Items") or [{}] * count_of(response))
+        return next((each for each in pages if start in made_up_cursor(self.model, each - 1).values()), None)

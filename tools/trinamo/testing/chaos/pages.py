@@ -31,10 +31,11 @@ from trinamo.access.pages import (
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.chaos.behaviours import LIMIT_MAX, Behaviour
 from trinamo.server.layers.chaos.engine import Tree
+from trinamo.server.layers.chaos.fillers import Likeness, filler
+from trinamo.server.layers.chaos.pages import items_in
 from trinamo.testing.chaos.callers import Abandoned
 from trinamo.testing.chaos.discoveries import Discovery
-from trinamo.testing.chaos.fillers import Likeness, filler
-from trinamo.testing.chaos.page_layers import LastCursor, Script, cursor_of, items_in, pages_at
+from trinamo.testing.chaos.page_layers import LastCursor, Script, cursor_of, pages_at
 from trinamo.testing.chaos.probes import alike, crash_of, differ
 from trinamo.testing.chaos.repeats import Repeat, Repeater, Scenario
 from trinamo.testing.chaos.trial import Sent

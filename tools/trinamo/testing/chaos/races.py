@@ -14,12 +14,15 @@ from typing import Final
 
 import attrs
 
-from trinamo.access.accesses import Action, writes_items
+from trinamo.access.accesses import Action
 from trinamo.model.requests.errors import ApiError
+from trinamo.server.layers.chaos.facts import differing
+from trinamo.server.layers.chaos.reports import RACE, summary_of
+from trinamo.server.layers.chaos.writes import compares_values, only_deletes
 from trinamo.testing.chaos.callers import Abandoned
-from trinamo.testing.chaos.discoveries import RACE, Discovery, Step
+from trinamo.testing.chaos.discoveries import Discovery, Step
 from trinamo.testing.chaos.invocations import Invocation
-from trinamo.testing.chaos.outcomes import differing, ending_of, shortened, untyped
+from trinamo.testing.chaos.outcomes import ending_of
 from trinamo.testing.chaos.repeats import Repeat, Repeater, Scenario, items_of, written
 from trinamo.testing.chaos.trial import Sent
 
@@ -110,7 +113,7 @@ def _judge(
     if any(_ACCEPTING & line.accepted for sent in (read, write) for line in sent.place.lines):
         return None
     # If a condition compares values, the other function may be the one that breaks the protocol.
-    confirmed = is_same_function or (bool(overwrites) and not _compares_values(write))
+    confirmed = is_same_function or (bool(overwrites) and not compares_values(write.accesses))
     if all(call.changed_paths(raced, serial) for serial in (forward, backward)):
         text = "the tables end in a state that neither order of the two calls gives"
     elif not unguarded or _purges(read, late):
@@ -153,12 +156,8 @@ def _is_blind_put(sent: Sent) -> bool:
     )
 
 
-def _compares_values(sent: Sent) -> bool:
-    return any(":" in str(part.members.get("ConditionExpression")) for part in sent.accesses)
-
-
 def _only_deletes(requests: Sequence[Sent]) -> bool:
-    return all(part.action is Action.DELETE for sent in requests for part in sent.accesses if part.writes)
+    return all(only_deletes(sent.accesses) for sent in requests)
 
 
 def _refuses(serial: Repeat, raced: Repeat) -> bool:
@@ -178,38 +177,10 @@ def _steps(raced: Repeat) -> tuple[Step, ...]:
     steps = []
     for caller, requests in groupby(raced.sent, lambda sent: sent.caller):
         shown = list(requests)[: STEPS_MAX // 3]
-        steps += [Step(caller, each.place.lines[0], each.call.operation, _summary(each)) for each in shown]
+        steps += [
+            Step(caller, each.place.lines[0], each.call.operation, summary_of(each.accesses, each.answer))
+            for each in shown
+        ]
         if caller == "B":
             steps.append(Step("B", None, "", raced.endings[1].text))
     return (*steps, Step("A", None, "", raced.ending.text))
-
-
-def _summary(sent: Sent) -> str:
-    if isinstance(sent.answer, ApiError):
-        return f"fails with {sent.answer.code}"
-    if writes_items(sent.accesses):
-        parts = (
-            f"{part.action.lower()}s {untyped(part.attributes or {})} {_update_of(part.members)}".strip()
-            for part in sent.accesses
-            if part.writes
-        )
-        return shortened("; ".join(parts))
-    response = sent.response
-    items = [response["Item"]] if "Item" in response else response.get("Items", ())
-    if not items and response.keys() & {"Responses", "Count"}:
-        return f"counts {response['Count']} items" if "Count" in response else "reads several items"
-    return shortened(f"reads {', '.join(str(untyped(item)) for item in items) or 'no item'}")
-
-
-def _update_of(members: object) -> str:
-    """Return an update expression with its names and values filled in."""
-    assert isinstance(members, dict)
-    text = str(members.get("UpdateExpression") or members.get("Statement") or "")
-    values = {
-        name: repr(each) for name, each in untyped(members.get("ExpressionAttributeValues") or {}).items()
-    }
-    for name, value in sorted(
-        (values | (members.get("ExpressionAttributeNames") or {})).items(), reverse=True
-    ):
-        text = text.replace(name, value)
-    return text

@@ -18,13 +18,15 @@ from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.specs import TableAddress
 from trinamo.server.layers.chaos.behaviours import LAGS, Behaviour
+from trinamo.server.layers.chaos.facts import Facts, Path, differing, facts_of
+from trinamo.server.layers.chaos.journal import ItemId, Journal, Row
 from trinamo.server.layers.chaos.recent_writes import WRITES_MAX, Write
+from trinamo.server.layers.chaos.reports import shown_changes
 from trinamo.server.service.cluster import Cluster
 from trinamo.testing.chaos.callers import Abandoned, Caller
 from trinamo.testing.chaos.discoveries import Discovery
 from trinamo.testing.chaos.invocations import Invocation
-from trinamo.testing.chaos.journal import ItemId, Journal, Row
-from trinamo.testing.chaos.outcomes import Ending, Facts, Path, differing, facts_of, shortened, untyped
+from trinamo.testing.chaos.outcomes import Ending
 from trinamo.testing.chaos.trial import OwnLayer, Place, Refusal, Sent, Trial, TrialPlan, shape_of
 from trinamo.testing.senders import Calls
 from trinamo.testing.stacks import Line
@@ -34,7 +36,6 @@ Proven = dict[tuple[str, tuple[Line, ...]], Discovery]
 """The confirmed discoveries of all tests, by their kind and site. They need no second proof."""
 
 ROUNDS: Final = 3
-ITEMS_SHOWN_MAX: Final = 6
 EXTRA_REQUESTS_MAX: Final = 60  # beyond three times the usual number; a loop may poll for a lock
 
 _numbers = count()
@@ -88,14 +89,8 @@ class Repeat:
 
     def described(self) -> tuple[str, ...]:
         names = ("the call",) if len(self.endings) == 1 else ("A", "B")
-        items = [
-            shortened(f"{id_.table.name}: {untyped(row.item or row.key)}{'' if row.item else ' is deleted'}")
-            for id_, (_, row) in self.changes.items()
-        ]
-        if len(items) > ITEMS_SHOWN_MAX:
-            items[ITEMS_SHOWN_MAX:] = [f"and {len(items) - ITEMS_SHOWN_MAX} more items"]
         endings = (f"{name} {ending.text}" for name, ending in zip(names, self.endings, strict=True))
-        return (*endings, *(items or ["no item changes"]))
+        return (*endings, *shown_changes(self.changes))
 
 
 class Stage:

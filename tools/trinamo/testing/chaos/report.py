@@ -1,39 +1,29 @@
 """Turns what chaos has found into findings, which hold no live objects."""
 
-import json
 import os
 import shlex
-from collections.abc import Mapping
-from typing import Any, Final
 
 import pytest
 
 from trinamo.findings import model
-from trinamo.server.layers.chaos.behaviours import EXPLANATIONS, Explanation
-from trinamo.testing.chaos import discoveries
+from trinamo.server.layers.chaos.reports import finding_of_kind, shown_request
 from trinamo.testing.chaos.discoveries import Discovery
 from trinamo.testing.chaos.search import Finding
 from trinamo.testing.locations import location, locations
 
-REQUEST_LENGTH_MAX: Final = 260
-
-_NOISE: Final = ("ClientRequestToken", "ReturnConsumedCapacity")
-
 
 def finding_of(found: Discovery, test: str) -> model.Finding:
     """Return the finding of a repeated call."""
-    explanations: Mapping[Any, Explanation] = {**EXPLANATIONS, **discoveries.EXPLANATIONS}
     first_lines = {step.caller: step.line for step in reversed(found.steps) if step.line is not None}
     # A second caller that begins at another line may come from another test.
     is_one_call = len(set(first_lines.values())) <= 1
-    return _finding(
+    return finding_of_kind(
         str(found.kind),
-        explanations[found.kind],
         confirmed=found.confirmed,
         evidence=found.text,
         lines=locations(found.lines),
         related=locations(found.related),
-        request="" if found.request is None else _request(*found.request),
+        request="" if found.request is None else shown_request(*found.request),
         steps=tuple(
             model.Step(
                 step.caller,
@@ -54,14 +44,13 @@ def finding_of_test(found: Finding, item: pytest.Item, seed: int | None) -> mode
     behaviour, disturbance = found.behaviour, found.disturbance
     sent, missed = disturbance.sent, disturbance.missed
     only = f"{behaviour}:{found.run.trial.numbers[disturbance.plan]}"
-    return _finding(
+    return finding_of_kind(
         str(behaviour),
-        EXPLANATIONS[behaviour],
         confirmed=True,
         evidence=f"{disturbance.text}, and the test failed",
         lines=locations(found.lines),
         related=() if missed is None else locations(missed.place.lines),
-        request="" if sent is None else _request(sent.call.operation, sent.call.parameters),
+        request="" if sent is None else shown_request(sent.call.operation, sent.call.parameters),
         test=item.nodeid,
         repeat=f"{_command(item)} --dynamodb-chaos-only={only} --dynamodb-seed={seed}",
     )
@@ -71,25 +60,6 @@ def failure_text(found: Finding) -> str:
     return "\n\n".join(each.longreprtext for each in found.run.outcome.reports if each.failed)
 
 
-def _finding(kind: str, explanation: Explanation, *, confirmed: bool, **fields: Any) -> model.Finding:
-    return model.Finding(
-        kind,
-        confirmed,
-        title=f"The outcome {'is' if confirmed else 'may be'} wrong when {explanation.event}",
-        why=explanation.why,
-        fix=explanation.fix,
-        accept=f"# chaos: accept {kind}",
-        **fields,
-    )
-
-
 def _command(item: pytest.Item) -> str:
     path = os.path.relpath(item.path, item.config.invocation_params.dir)
     return "pytest " + shlex.quote(f"{path}::{item.nodeid.partition('::')[2]}")
-
-
-def _request(operation: str, parameters: Mapping[str, Any]) -> str:
-    text = json.dumps(
-        {name: value for name, value in parameters.items() if name not in _NOISE}, ensure_ascii=False
-    )
-    return f"{operation} {text if len(text) <= REQUEST_LENGTH_MAX else text[:REQUEST_LENGTH_MAX] + '...'}"

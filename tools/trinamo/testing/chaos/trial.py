@@ -6,7 +6,6 @@ All of this runs in the cluster's thread.
 
 import functools
 import inspect
-import re
 from collections import Counter
 from collections.abc import Awaitable, Callable, Collection, Hashable, Sequence
 from types import CodeType, FrameType
@@ -23,6 +22,7 @@ from trinamo.server.layers.chaos.behaviours import BATCHES, LAGS, PAGES, Behavio
 from trinamo.server.layers.chaos.chaos import Chaos
 from trinamo.server.layers.chaos.engine import can_be_copied
 from trinamo.server.layers.chaos.recent_writes import Write
+from trinamo.server.layers.chaos.writes import is_relative
 from trinamo.server.service.cluster import Cluster
 from trinamo.server.triggers.functions import reports_failures
 from trinamo.testing.chaos.waiting import Waiting
@@ -31,9 +31,6 @@ from trinamo.testing.stacks import Line
 
 _ONCE: Final = frozenset({Behaviour.LOST_ANSWER, Behaviour.THROTTLE, Behaviour.TRANSACTION_CONFLICT})
 """These happen once in a place, so that any loop of retries absorbs them."""
-_RELATIVE: Final = re.compile(r"[-+]|\bADD\b|\blist_append\b|\bREMOVE\b.*\[", re.IGNORECASE | re.DOTALL)
-"""Matches an update that may change an item again when it is repeated."""
-_QUOTED: Final = re.compile(r"'[^']*'|\"[^\"]*\"")
 _SAME_PAGE_MAX: Final = 5
 """So often a page is cut short. A loop that forgets ExclusiveStartKey would otherwise never end."""
 _DELIVERY: Final = "a batch of stream records"
@@ -323,17 +320,7 @@ def _is_worth_showing(behaviour: Behaviour, sent: Sent, of_call: bool) -> bool:
         return call.retries_off
     if behaviour is Behaviour.TRANSACTION_CONFLICT:
         return not _claims_keys(sent.accesses)
-    return behaviour is not Behaviour.LOST_ANSWER or of_call or is_relative(sent)
-
-
-def is_relative(sent: Sent) -> bool:
-    """Whether a request is an update that may change its item again when it is repeated."""
-    parameters = sent.call.parameters
-    text = parameters.get("UpdateExpression") or _QUOTED.sub("", str(parameters.get("Statement", "")))
-    if sent.accesses[0].action is not Action.UPDATE:
-        return False
-    legacy = orjson.dumps(parameters.get("AttributeUpdates"))
-    return bool(_RELATIVE.search(str(text))) or b'"Action":"ADD"' in legacy
+    return behaviour is not Behaviour.LOST_ANSWER or of_call or is_relative(sent.accesses[0])
 
 
 def _claims_keys(parts: Sequence[Access]) -> bool:

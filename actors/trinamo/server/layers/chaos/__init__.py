@@ -6,5 +6,13 @@ It only reads and changes the JSON of requests and answers, so it works in front
     chaos        performs a request with a given behaviour, by `pages`, `batches` and `stale_reads`
     at_random    the layer of `trinamo dev --chaos`. pytest chooses in another way (`trinamo.testing.chaos`)
 
+The chaos of pytest and that of `trinamo run` also share:
+
+    journal      an undo log of the items that requests write
+    facts        how the items of two runs are compared
+    fillers      made-up items for a page
+    writes       what the form of a write says about retries and races
+    reports      the words of findings
+
 Of its sibling packages it may import none.
 """

@@ -17,7 +17,6 @@ from trinamo.model.values.items import Item
 from trinamo.server.calls import call
 from trinamo.server.layers.chaos.engine import Tree, copied
 from trinamo.server.layers.chaos.schemas import id_of, key_of
-from trinamo.testing.senders import Call
 
 ENTRIES_MAX: Final = 2_000  # outside a repeat, in which the number of requests is bounded
 
@@ -38,7 +37,7 @@ class Entry(NamedTuple):
     """The rows that one request has replaced. `sender` is None for an unknown client."""
 
     before: dict[ItemId, Row]
-    sender: Call | None
+    sender: object
     at: float
 
 
@@ -55,7 +54,7 @@ class Journal:
         self._now = now
         self._schemas: dict[TableAddress, TableSchema] = {}
 
-    async def record(self, sender: Call | None, handle: Handle, request: ApiRequest) -> bytes | ApiError:
+    async def record(self, sender: object, handle: Handle, request: ApiRequest) -> bytes | ApiError:
         """Perform a request, and log what it replaces."""
         parts = [part for part in request.accesses if part.writes]
         before: dict[ItemId, Row] = {}
@@ -88,6 +87,10 @@ class Journal:
         await self._write(earlier, present)
         del self.entries[position:]
         return {id_: (row, present[id_]) for id_, row in earlier.items() if row != present[id_]}
+
+    async def changes_of(self, entry: Entry) -> dict[ItemId, tuple[Row, Row]]:
+        """Return the rows that an entry has replaced: as they were, and as they are now."""
+        return {id_: (row, await self._read(id_.table, row.key)) for id_, row in entry.before.items()}
 
     def ids(self, table: TableAddress | None, items: Sequence[Mapping[str, Any] | None]) -> Iterator[ItemId]:
         """Yield the ids of keys or items, if their table has been written."""
