@@ -66,7 +66,9 @@ class Finding:
     @property
     def place(self) -> str:
         """Findings with the same place are reported as one."""
-        return str(self.lines[0]) if self.lines else f"{self.kind} {self.table} {self.evidence}"
+        return (
+            str(self.lines[0]) if self.lines else f"{self.kind} {self.table} {self.evidence} {self.request}"
+        )
 
     def tree(self) -> dict[str, Any]:
         return {

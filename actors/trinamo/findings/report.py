@@ -88,6 +88,7 @@ def _explains(bug: Group, advice: Group) -> bool:
     return (
         bug.first.confirmed
         and not advice.first.confirmed
+        and bool(bug.first.lines and advice.first.lines)
         and all(bug.first.lines[0] in each.related for each in advice.findings)
         and advice.first.lines[0] in bug.locations
     )
