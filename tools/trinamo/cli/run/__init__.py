@@ -7,6 +7,7 @@
     environment    the variables that direct the command's SDKs to the cluster
     totals         usage and IAM actions, added up over resets and sandboxes
     summary        what is printed and written at the end
+chaos          executes the command again under disturbances
 
 Of its sibling packages it may import `admin`, `common` and `serve`.
 """

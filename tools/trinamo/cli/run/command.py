@@ -7,6 +7,7 @@ from typing import Any, Final
 import click
 
 from trinamo.cli.common.examples import examples
+from trinamo.cli.run.chaos.options import chaos_options, read_chaos_options
 from trinamo.cli.serve.dev import read_dev_server
 from trinamo.cli.serve.dev_options import dev_options
 from trinamo.cli.serve.server import write_warnings_to_stderr
@@ -46,6 +47,7 @@ _HELP: Final = {
 )
 @click.option("--baseline", type=_FILE, help="Report only findings that are not in this file.")
 @click.option("--update-baseline", is_flag=True, help="Write all findings to the file of --baseline.")
+@chaos_options
 @dev_options
 @click.argument("command", nargs=-1, type=click.UNPROCESSED, metavar="-- COMMAND...")
 def run(command: tuple[str, ...], **values: Any) -> int:
@@ -58,6 +60,7 @@ def run(command: tuple[str, ...], **values: Any) -> int:
     for name, reason in _REJECTED.items():
         if values[name] is not None and values[name] is not False:
             raise click.UsageError(reason)
+    values = read_chaos_options(values)
     gc.disable()  # as for `trinamo dev`
     write_warnings_to_stderr()
     import attrs

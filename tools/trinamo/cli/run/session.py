@@ -71,6 +71,10 @@ class Session:
             self._error = error
 
     async def _execute(self, command: Command, summary: Summary) -> int:
+        if self._wishes.chaos:
+            from trinamo.cli.run.chaos.search import Search
+
+            return await Search(command, self._wishes, summary).run()
         execution = await command.execute()
         await summary.close(execution)
         return execution.status

@@ -7,6 +7,7 @@ import attrs
 import click
 
 from trinamo.base.text import decode_text
+from trinamo.cli.run.chaos.options import CHAOS_RUNS
 from trinamo.findings.baseline import Baseline
 
 
@@ -16,6 +17,10 @@ class Wishes:
 
     command: Sequence[str]
     chaos: bool = False
+    chaos_only: Sequence[str] = ()
+    chaos_test: Sequence[str] = ()
+    chaos_runs: int = CHAOS_RUNS
+    chaos_timeout: float | None = None
     advice: bool = False
     usage: bool = False
     policy: bool = False

@@ -7,7 +7,6 @@ held back too, although DynamoDB would then respond with an error.
 
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
-from typing import Final
 
 import attrs
 import orjson
@@ -15,6 +14,7 @@ import orjson
 from trinamo.access.accesses import Access
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
+from trinamo.server.layers.chaos.batches import HOLDS
 from trinamo.server.layers.chaos.behaviours import BATCHES, Behaviour
 from trinamo.server.layers.chaos.engine import Downstream, Tree
 from trinamo.server.layers.effects import perform_in_part
@@ -23,8 +23,6 @@ from trinamo.testing.chaos.discoveries import Discovery
 from trinamo.testing.chaos.probes import alike, crash_of, differ
 from trinamo.testing.chaos.repeats import Repeat, Repeater, Scenario, Stage
 from trinamo.testing.chaos.trial import Sent
-
-HOLDS: Final = 2  # so code that tries only once more is found, and a loop of three attempts succeeds
 
 
 @attrs.frozen(eq=False)

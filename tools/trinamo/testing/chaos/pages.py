@@ -29,7 +29,7 @@ from trinamo.access.pages import (
     start_of,
 )
 from trinamo.model.requests.errors import ApiError
-from trinamo.server.layers.chaos.behaviours import LIMIT_MAX, Behaviour
+from trinamo.server.layers.chaos.behaviours import LIMIT_MAX, LOOP_LIMIT_MIN, Behaviour
 from trinamo.server.layers.chaos.engine import Tree
 from trinamo.server.layers.chaos.fillers import Likeness, filler
 from trinamo.server.layers.chaos.pages import items_in
@@ -39,8 +39,6 @@ from trinamo.testing.chaos.page_layers import LastCursor, Script, cursor_of, pag
 from trinamo.testing.chaos.probes import alike, crash_of, differ
 from trinamo.testing.chaos.repeats import Repeat, Repeater, Scenario
 from trinamo.testing.chaos.trial import Sent
-
-LOOP_LIMIT_MIN: Final = 10  # a loop with a smaller Limit may stop early, because it has enough items
 
 _KINDS: Final = (Behaviour.SHORT_PAGES, Behaviour.EMPTY_PAGES)
 _CURSOR_NAME: Final = re.compile(

@@ -14,6 +14,7 @@ from trinamo.gateway.http.protocol import ApiRequest
 
 LIMIT_MAX: Final = 100
 """A page with a Limit up to this ends early only if its items are larger than 10 KB. Few are, so it is left alone."""
+LOOP_LIMIT_MIN: Final = 10  # a loop with a smaller Limit may stop early, because it has enough items
 
 
 class Behaviour(StrEnum):

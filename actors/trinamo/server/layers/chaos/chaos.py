@@ -51,6 +51,10 @@ class Chaos:
         self._schemas.clear()
         self._recent.settle()
 
+    def remember(self, write: Write) -> None:
+        """Let reads miss a write that was performed without chaos."""
+        self._recent.add(write)
+
     def lag_of(self, request: ApiRequest, fitting: list[Behaviour]) -> Behaviour | None:
         """Return the kind of lag by which a read could miss the latest write of a table, if there is one."""
         for table in map(table_of, request.accesses if self._recent else ()):

@@ -1,0 +1,44 @@
+"""Correct code that looks like a bug, and whose tests fail under chaos."""
+
+from adapter import item, send, values
+
+
+def page_of(user):
+    page = send("Query", KeyConditionExpression="pk = :u", **values(u=user))
+    return page["Items"], page.get("LastEvaluatedKey")
+
+
+def raw_page(user):
+    return send(
+        "Query", KeyConditionExpression="pk = :u", FilterExpression="phase = :p", **values(u=user, p="open")
+    )
+
+
+def first_order(user):
+    return send("Query", KeyConditionExpression="pk = :u", **values(u=user))["Items"][0]["sk"]["S"]
+
+
+def few_orders(user):
+    # chaos: accept small_pages
+    page = send("Query", KeyConditionExpression="pk = :u", **values(u=user))
+    return len(page["Items"])
+
+
+def profile(user):
+    return send("GetItem", Key=item(pk=user, sk="user")).get("Item")
+
+
+def ensure_settings(user):
+    key = item(pk=user, sk="settings")
+    if "Item" not in send("GetItem", Key=key, ConsistentRead=True):
+        send("PutItem", Item=key | item(theme="light"))
+
+
+def next_number():
+    update = {"UpdateExpression": "ADD n :one", "ReturnValues": "UPDATED_NEW", **values(one=1)}
+    return send("UpdateItem", Key=item(pk="numbers", sk="counter"), **update)["Attributes"]["n"]["N"]
+
+
+def set_title(user, title):
+    update = {"UpdateExpression": "SET title = :t ADD version :one", **values(t=title, one=1)}
+    send("UpdateItem", Key=item(pk=user, sk="user"), **update)

@@ -1,0 +1,102 @@
+"""A shop with one bug in each function. A comment `bug:` marks the line to blame, and names the behavior."""
+
+import os
+
+from adapter import Failure, item, send, values
+
+
+class Refused(Exception):
+    pass
+
+
+def orders_of(user):
+    page = send("Query", KeyConditionExpression="pk = :u", **values(u=user))  # bug: short_pages
+    return [each["sk"]["S"] for each in page["Items"]]
+
+
+def open_orders():
+    request, found = {"FilterExpression": "phase = :p", **values(p="open")}, []
+    while True:
+        page = send("Scan", **request)  # bug: empty_pages
+        found += page["Items"]
+        if not page["Items"] or "LastEvaluatedKey" not in page:
+            return found
+        request["ExclusiveStartKey"] = page["LastEvaluatedKey"]
+
+
+def count_orders(user):
+    start = {}
+    while True:
+        page = send("Query", KeyConditionExpression="pk = :u", **values(u=user), **start)  # bug: short_pages
+        count = page["Count"]
+        if "LastEvaluatedKey" not in page:
+            return count
+        start = {"ExclusiveStartKey": page["LastEvaluatedKey"]}
+
+
+def import_products(names):
+    puts = [{"PutRequest": {"Item": item(pk=name, sk="product")}} for name in names]
+    send("BatchWriteItem", RequestItems={"shop": puts})  # bug: unprocessed_items
+
+
+def products(names):
+    keys = [item(pk=name, sk="product") for name in names]
+    response = send("BatchGetItem", RequestItems={"shop": {"Keys": keys}})  # bug: unprocessed_keys
+    return response["Responses"]["shop"]
+
+
+def sign_up(email):
+    query = {"IndexName": "by-email", "KeyConditionExpression": "email = :e", **values(e=email)}
+    if send("Query", **query, Limit=1)["Items"]:  # bug: index_lag
+        raise Refused
+    send("PutItem", Item=item(pk=os.urandom(5).hex(), sk="user", email=email))
+
+
+def take(product):
+    key = item(pk=product, sk="product")
+    stock = int(send("GetItem", Key=key, ConsistentRead=True)["Item"]["stock"]["N"])
+    send("UpdateItem", Key=key, UpdateExpression="SET stock = :s", **values(s=stock - 1))  # bug: race
+
+
+def redeem(coupon):
+    key = item(pk=coupon, sk="coupon")
+    if "used" in send("GetItem", Key=key, ConsistentRead=True)["Item"]:
+        raise Refused
+    send("UpdateItem", Key=key, UpdateExpression="SET used = :u", **values(u="yes"))  # bug: race
+
+
+def withdraw(user, amount):
+    key = item(pk=user, sk="wallet")
+    if int(send("GetItem", Key=key, ConsistentRead=True)["Item"]["cents"]["N"]) < amount:
+        raise Refused
+    update = {"TableName": "shop", "Key": key, "UpdateExpression": "ADD cents :a", **values(a=-amount)}
+    send("TransactWriteItems", TransactItems=[{"Update": update}])  # bug: race
+
+
+def add_address(user):
+    if send("Query", KeyConditionExpression="pk = :u", **values(u=user), Limit=3)["Count"] >= 3:
+        raise Refused
+    send("PutItem", Item=item(pk=user, sk=os.urandom(5).hex()))  # bug: race
+
+
+def credit(user, amount, payment):
+    key = item(pk=user, sk="wallet")
+    send("UpdateItem", Key=key, UpdateExpression="ADD cents :a", **values(a=amount))  # bug: lost_answer
+
+
+def rename(user, name):
+    key = item(pk=user, sk="user")
+    send("UpdateItem", Key=key, UpdateExpression="SET known_as = :n", **values(n=name))
+    return send("GetItem", Key=key)["Item"]["known_as"]["S"]  # bug: stale_reads
+
+
+def audit(user):
+    try:
+        send("PutItem", Item=item(pk=user, sk="audit"))  # advice: swallowed_error
+    except Failure:
+        return
+
+
+def describe(product, text):
+    old = send("GetItem", Key=item(pk=product, sk="product"), ConsistentRead=True)["Item"]
+    send("PutItem", Item=old | item(about=text))  # bug: race

@@ -1,0 +1,170 @@
+"""`trinamo run --chaos`, with the program in `shop/` as the command."""
+
+import json
+import os
+import re
+import shlex
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+pytestmark = pytest.mark.slow
+
+SHOP = Path(__file__).parent / "shop"
+TABLE = {
+    "TableName": "shop",
+    "BillingMode": "PAY_PER_REQUEST",
+    "KeySchema": [{"AttributeName": "pk", "KeyType": "HASH"}, {"AttributeName": "sk", "KeyType": "RANGE"}],
+    "AttributeDefinitions": [{"AttributeName": each, "AttributeType": "S"} for each in ("pk", "sk", "email")],
+    "GlobalSecondaryIndexes": [
+        {
+            "IndexName": "by-email",
+            "KeySchema": [{"AttributeName": "email", "KeyType": "HASH"}],
+            "Projection": {"ProjectionType": "ALL"},
+        }
+    ],
+}
+
+
+class Project:
+    def __init__(self, folder):
+        self.folder = folder
+        for source, name in (
+            ("adapter", "adapter"),
+            ("benign", "benign"),
+            ("faulty", "shop"),
+            ("suite", "test_shop"),
+        ):
+            shutil.copy(SHOP / f"{source}.py", folder / f"{name}.py")
+        (folder / "shop.json").write_text(json.dumps(TABLE))
+
+    def fix(self):
+        shutil.copy(SHOP / "fixed.py", self.folder / "shop.py")
+
+    def chaos(self, *tests, flags=(), tells="sandboxes outcomes header"):
+        command = [sys.executable, "-SB", "test_shop.py", *tests]
+        return self.trinamo("run", "--init", "shop.json", "--chaos", *flags, "--", *command, tells=tells)
+
+    def trinamo(self, *arguments, tells="sandboxes outcomes header"):
+        return subprocess.run(
+            [Path(sys.executable).with_name("trinamo"), *arguments],
+            cwd=self.folder,
+            env=os.environ | {"ADAPTER": tells},
+            capture_output=True,
+            text=True,
+            check=False,
+        )
+
+
+@pytest.fixture
+def project(tmp_path):
+    return Project(tmp_path)
+
+
+def reported(result, level="confirmed"):
+    return set(re.findall(rf"^(.+): {level}: .*\[(\w+)\]$", result.stderr, re.MULTILINE))
+
+
+def marked(word):
+    lines = enumerate((SHOP / "faulty.py").read_text().splitlines(), 1)
+    return {
+        (f"shop.py:{number}", found[1])
+        for number, line in lines
+        if (found := re.search(rf"# {word}: (\w+)", line))
+    }
+
+
+def test_every_bug_is_confirmed_once_at_its_line_and_correct_code_is_not(project):
+    result = project.chaos(flags=["--sarif", "found.sarif"])
+    assert reported(result) == marked("bug"), result.stderr
+    assert marked("advice") <= reported(result, "advice")
+    assert result.returncode == 1
+    assert "caller A" in result.stderr
+    assert "failed" not in result.stdout, "the output of extra executions is hidden"
+    assert int(re.search(r"in (\d+) extra executions", result.stderr)[1]) <= 25
+    [run] = json.loads((project.folder / "found.sarif").read_text())["runs"]
+    assert sum(each["level"] == "error" for each in run["results"]) == len(marked("bug"))
+
+
+def test_the_fixed_twin_has_no_confirmed_finding(project):
+    project.fix()
+    result = project.chaos()
+    assert (result.returncode, reported(result)) == (0, set()), result.stderr
+    assert {place for place, _ in reported(result, "advice") if place.startswith("shop")} == set(), (
+        result.stderr
+    )
+    assert "did not examine" not in result.stderr
+
+
+def test_the_command_of_a_finding_repeats_only_that_finding(project):
+    first = project.chaos("test_take", "test_credit", flags=["--chaos-only=race,fail_after"])
+    assert {kind for _, kind in reported(first)} == {"race", "lost_answer"}, first.stderr
+    [command] = re.findall(r"repeat: +(.*--chaos-only race.*)", first.stderr)
+    again = project.trinamo(*shlex.split(command)[1:])
+    assert (again.returncode, reported(again)) == (1, {each for each in reported(first) if "race" in each})
+
+
+@pytest.mark.parametrize("tells", ["sandboxes outcomes", "sandboxes"])
+def test_without_the_header_the_test_and_the_request_are_named(project, tells):
+    tests = "test_two_orders", "test_products", "test_sign_up", "test_take", "test_credit", "test_profile"
+    result = project.chaos(*tests, tells=tells)
+    kinds = {kind for _, kind in reported(result)}
+    assert kinds == {"short_pages", "unprocessed_keys", "index_lag", "race", "lost_answer"}, result.stderr
+    assert re.search(r'request: +Query \{"KeyCond.*?tests: +test_two_orders', result.stderr, re.DOTALL)
+    assert result.returncode == 1
+    project.fix()
+    fixed = project.chaos(*tests, tells=tells)
+    assert (fixed.returncode, reported(fixed)) == (0, set()), fixed.stderr
+
+
+@pytest.mark.parametrize("test", ["counting", "resetting"])
+def test_without_sandboxes_the_cluster_is_restored_and_the_exit_status_decides(project, test):
+    result = project.chaos(test, flags=["--chaos-only=short_pages"], tells="")
+    assert (result.returncode, reported(result)) == (1, {("table shop", "short_pages")}), result.stderr
+
+
+@pytest.mark.parametrize(
+    ("test", "reason"),
+    [
+        ("failing", "failed without chaos"),
+        ("flaky", "passed once and failed once"),
+        ("faulted", "ran with injected faults"),
+    ],
+)
+def test_a_test_that_proves_nothing_is_named_and_not_blamed(project, test, reason):
+    result = project.chaos(test, "test_credit", tells="sandboxes outcomes")
+    assert reported(result) == {("table shop", "lost_answer")}, result.stderr
+    assert re.search(rf"skipped 1 test that {reason}.*\n.* {test}\n", result.stderr)
+
+
+def test_a_command_that_hangs_under_chaos_is_ended(project):
+    result = project.chaos("hanging", flags=["--chaos-only=short_pages", "--chaos-timeout=5"])
+    assert "did not examine 1 request, because the test did not end in time" in result.stderr
+
+
+def test_the_executions_are_bounded_and_the_rest_is_counted(project):
+    result = project.chaos("test_take", flags=["--chaos-runs=2"])
+    assert "in 2 extra executions" in result.stderr
+    assert "did not examine 1 request, because no executions were left" in result.stderr
+
+
+def test_a_run_that_examines_nothing_fails(project):
+    result = project.chaos("test_own_requests")
+    assert result.returncode == 1
+    assert "error: chaos examined no test" in result.stderr
+
+
+@pytest.mark.parametrize(
+    ("flags", "message"),
+    [
+        (["--chaos-only=slow_pages"], "unknown behavior 'slow_pages'"),
+        (["--data", "folder"], "--chaos does not work with --data"),
+    ],
+)
+def test_bad_flags_are_rejected_before_the_command_runs(project, flags, message):
+    result = project.chaos("test_take", flags=flags)
+    assert result.returncode == 2
+    assert message in result.stderr

@@ -1,0 +1,67 @@
+"""The flags that narrow and bound `trinamo run --chaos`."""
+
+from collections.abc import Callable
+from typing import Any, Final, TypeVar
+
+import click
+
+CHAOS_RUNS: Final = 60  # a suite with sandboxes needs about 20
+
+_F = TypeVar("_F", bound=Callable[..., Any])
+
+_OPTIONS: Final = (
+    click.option(
+        "--chaos-only",
+        multiple=True,
+        metavar="BEHAVIORS",
+        help="Try only these behaviors, as in race,short_pages. It implies --chaos.",
+    ),
+    click.option(
+        "--chaos-test",
+        multiple=True,
+        metavar="NAME",
+        help="Disturb only this test. It can be repeated, and implies --chaos.",
+    ),
+    click.option(
+        "--chaos-runs",
+        type=click.IntRange(min=2),
+        metavar="N",
+        default=CHAOS_RUNS,
+        show_default=True,
+        help="The most extra executions of --chaos.",
+    ),
+    click.option(
+        "--chaos-timeout",
+        type=click.FloatRange(min=0, min_open=True),
+        metavar="SECONDS",
+        help="End an extra execution after this time. [default: three times the first one, plus 30]",
+    ),
+)
+_UNRESTORABLE: Final = ("data", "upstream", "compare")
+
+
+def chaos_options(command: _F) -> _F:
+    for option in reversed(_OPTIONS):
+        command = option(command)
+    return command
+
+
+def read_chaos_options(values: dict[str, Any]) -> dict[str, Any]:
+    """Return the values of all flags, with the kinds of findings as `chaos_only`. Raises `click.UsageError`."""
+    if not (values["chaos"] or values["chaos_only"] or values["chaos_test"]):
+        return values
+    from trinamo.cli.run.chaos.schedule import KINDS
+    from trinamo.faults.verbs import event_names
+
+    for name in _UNRESTORABLE:
+        if values[name]:
+            raise click.UsageError(
+                f"--chaos does not work with --{name}, because it replaces all tables between executions"
+            )
+    names = [name.strip() for each in values["chaos_only"] for name in each.split(",")]
+    for name in names:
+        if KINDS.isdisjoint(event_names(name)):
+            raise click.UsageError(
+                f"--chaos-only: unknown behavior {name!r}; known are {', '.join(sorted(KINDS))}"
+            )
+    return values | {"chaos": True, "chaos_only": [kind for name in names for kind in event_names(name)]}
