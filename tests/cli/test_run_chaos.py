@@ -93,9 +93,8 @@ def test_the_fixed_twin_has_no_confirmed_finding(project):
     project.fix()
     result = project.chaos()
     assert (result.returncode, reported(result)) == (0, set()), result.stderr
-    assert {place for place, _ in reported(result, "advice") if place.startswith("shop")} == set(), (
-        result.stderr
-    )
+    # It reports every canceled transaction as a refusal.
+    assert {kind for place, kind in reported(result, "advice") if "shop" in place} == {"transaction_conflict"}
     assert "did not examine" not in result.stderr
 
 

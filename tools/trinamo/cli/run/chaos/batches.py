@@ -94,12 +94,12 @@ def _inquire(case: Case) -> Inquiry:
     ):
         return None
     line = sources.dropped_at(case.lines, _UNPROCESSED)
-    if line is True and not case.harm(held):
-        return None
     if held.failed and (yield _Hold(case.sent.address, in_name_only=True)).failed:
         return None
     text = "did not send them again" if len(attempts) == 1 else "gave up after one retry"
     text = f"{held.note}, and the code {text}" + (f"; {harm}" if (harm := case.harm(held)) else "")
+    if line is True and not case.harm(held):  # the code may have returned them
+        return case.found(kind, text, confirmed=False)
     if line is False:  # it names them, perhaps only in a log message
         is_passed_on = sources.mentions(case.lines, _PASSES_ON)
         return None if is_passed_on else case.found(kind, text, confirmed=False, compared=compared)
@@ -112,7 +112,9 @@ def _written_singly(trace: Trace) -> list[object]:
     assert hit is not None
     later = (each for each in trace.after(hit) if hit.address.call and each.address.call == hit.address.call)
     singles = (
-        each for each in later if each.is_read == hit.is_read and "RequestItems" not in each.parameters
+        each
+        for each in later
+        if each.is_read == hit.is_read and each.request.operation != hit.request.operation
     )
     return [each.accesses[0].attributes for each in singles]
 

@@ -115,7 +115,11 @@ def _inquire(case: Case) -> Inquiry:
     if cut.failed or _drains(case):
         return None
     dropped = case.suite.sources.dropped_at(case.lines, _CURSOR)
-    is_resumed = any(start_of(each.parameters) for _, each in case.suite.by_site[case.sent.site])
+    is_resumed = any(
+        start_of(each.parameters)
+        for trace, each in case.suite.by_site[case.sent.site]
+        if case.lines or trace is case.usual
+    )
     if not dropped or is_resumed:
         return None
     return (yield from _examine_drop(case, dropped if isinstance(dropped, Location) else None))

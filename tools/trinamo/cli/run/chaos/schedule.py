@@ -28,6 +28,7 @@ FAMILIES: Final = (
 )
 KINDS: Final = frozenset(str(kind) for family in FAMILIES for kind in family.kinds)
 SITUATIONS_MAX: Final = 3  # of one site and family
+SITUATIONS_WITHOUT_LINES_MAX: Final = 10
 
 
 class _Flaky(Exception):
@@ -135,11 +136,15 @@ def _chosen(
     for family in FAMILIES:
         for case in cases:
             if family.kinds & case.kinds and (situation := family.situation(case)) is not None:
+                # Without lines, one site may stand for different code in each test.
+                situation = situation if case.lines else (situation, case.usual.test)
                 sites.setdefault((family, case.sent.site), {}).setdefault(situation, []).append(case)
     load: Counter[TestId] = Counter()
-    for rank in range(SITUATIONS_MAX):
+    for rank in range(SITUATIONS_WITHOUT_LINES_MAX):
         choices = [
-            (family, list(found.values())[rank]) for (family, _), found in sites.items() if rank < len(found)
+            (family, list(found.values())[rank])
+            for (family, site), found in sites.items()
+            if rank < len(found) and (rank < SITUATIONS_MAX or not site.lines)
         ]
         # Sites that few tests reach choose first.
         chosen = {}

@@ -9,7 +9,7 @@ from typing import Final
 
 import attrs
 
-from trinamo.access.accesses import table_of
+from trinamo.access.accesses import Action, table_of
 from trinamo.cli.run.chaos.cases import Case, Family, Inquiry
 from trinamo.cli.run.chaos.recorder import Turn
 from trinamo.cli.run.chaos.traces import Address, Sent, Trace, changes_of, written
@@ -84,7 +84,7 @@ def _inquire(case: Case) -> Inquiry:
         verdict = _missed_own_write(case, stale, call)
     else:
         verdict = _harm(case, stale, later, is_index=kind is Behaviour.INDEX_LAG)
-    if verdict is None and stale.failed and not later and (not case.knows_calls or _decides(case)):
+    if verdict is None and stale.failed and not later and (_decides(case) or _may_be_own(case, stale)):
         verdict = "the test failed", False
     if verdict is None:
         return None
@@ -133,6 +133,16 @@ def _harm(case: Case, stale: Trace, later: Sequence[Sent], *, is_index: bool) ->
     if is_index and not overwrites and not collides:
         return None
     return "the code wrote different data", (overwrites or collides) and writes == expected
+
+
+def _may_be_own(case: Case, stale: Trace) -> bool:
+    """Whether the missed write may be one of the same call, if calls are unknown. A put is usually the test's setup."""
+    assert stale.hit is not None
+    assert stale.missed is not None
+    if case.knows_calls:
+        return False
+    is_last = stale.before(stale.hit)[-1:] == [stale.missed]
+    return not stale.is_isolated or (is_last and stale.missed.accesses[0].action is not Action.PUT)
 
 
 def _next_write(case: Case, trace: Trace, read: Sent) -> Sent | None:
