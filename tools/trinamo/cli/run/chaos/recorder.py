@@ -10,7 +10,6 @@ import attrs
 import orjson
 
 from trinamo.access.accesses import Action, table_of, writes_items
-from trinamo.access.namespaces import is_sandbox
 from trinamo.access.operations import Trait, row_of
 from trinamo.access.pages import reads_one_item
 from trinamo.cli.run.chaos.source import is_test_file
@@ -92,12 +91,14 @@ class Recorder:
         engine: Handle,
         now: Callable[[], float],
         has_faults: Callable[[str], bool],
+        is_sandbox: Callable[[str], bool],
         plans: Mapping[TestId, Plan | None] | None = None,
     ) -> None:
         self.traces: dict[TestId, Trace] = {}
         self._engine = engine
         self._now = now
         self._has_faults = has_faults
+        self._is_sandbox = is_sandbox
         self._plans = plans
         self._accounts: dict[str, _Account] = {}
         self._occurrences: Counter[TestId] = Counter()
@@ -168,7 +169,7 @@ class Recorder:
 
     def _trace(self, account: _Account, caller: Caller, request: ApiRequest) -> Trace:
         if caller.test not in account.traces:
-            is_isolated = is_sandbox(request.account)
+            is_isolated = self._is_sandbox(request.account)
             first = masked(orjson.dumps(request.parameters, option=orjson.OPT_SORT_KEYS).decode())[:500]
             test = TestId(caller.test, "" if caller.test or not is_isolated else first)
             self._occurrences[test] += 1

@@ -13,7 +13,6 @@ import attrs
 import click
 import trio
 
-from trinamo.access.namespaces import is_sandbox
 from trinamo.cli.run.chaos import summary as texts
 from trinamo.cli.run.chaos.cases import Suite
 from trinamo.cli.run.chaos.recorder import Plan, Recorder
@@ -149,7 +148,13 @@ class Search:
         self, plans: Mapping[TestId, Plan | None] | None, environment: Mapping[str, str] | None = None
     ) -> tuple[Execution, dict[TestId, Trace]]:
         cluster = self._cluster
-        recorder = Recorder(cluster.layers.engine, cluster.clock.monotonic, self._has_faults, plans)
+        recorder = Recorder(
+            cluster.layers.engine,
+            cluster.clock.monotonic,
+            self._has_faults,
+            cluster.sandboxes.__contains__,
+            plans,
+        )
         cluster.layers.set(Place.CHAOS, recorder)
         cluster.sandboxes.on_report.append(recorder.close)
         try:
@@ -165,7 +170,7 @@ class Search:
 
     def _has_faults(self, account: str) -> bool:
         owners = (each.fields.get("account") for each in self._cluster.faults.active)
-        return any(each == account or not is_sandbox(each or "") for each in owners)
+        return any(each == account or (each or "") not in self._cluster.sandboxes for each in owners)
 
     async def _restore(self) -> None:
         """Put the cluster back to its state before the first execution. Raises `BadControlRequest`."""

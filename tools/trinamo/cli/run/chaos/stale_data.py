@@ -80,7 +80,8 @@ def _inquire(case: Case) -> Inquiry:
         return None
     call, usual = case.call_in(stale, 2), case.call_in(case.usual, 2)
     later = [each for each in call[call.index(read) :] if each.wrote]
-    if case.knows_calls and missed in call:
+    # Some adapters give one name to all calls of a loop in the test.
+    if case.knows_calls and missed in call and not read.address.ordinal:
         verdict = _missed_own_write(case, stale, call)
     else:
         verdict = _harm(case, stale, later, is_index=kind is Behaviour.INDEX_LAG)
