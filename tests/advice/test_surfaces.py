@@ -109,5 +109,11 @@ def test_the_command_shows_what_several_processes_have_seen():
             connect().Table("orders").update_item(Key=KEY, **add)
         [finding] = map(json.loads, output_of("advise", "--stop", *url))
         assert (finding["rule"], finding["times"]) == ("applied-twice", 8)
+        logged = [row["advice_id"] for row in server.view("requests")["requests"][-8:]]
+        assert len(set(logged)) == 8
+        assert [each["id"] for each in finding["requests"] + finding["latest_requests"]] == [
+            logged[0],
+            logged[-1],
+        ]
         assert not server.view("advice")["watching"]
         assert server.complaints() == ""

@@ -22,6 +22,13 @@ Tree = dict[str, Any]
 _SHOWN_MAX: Final = 120  # characters of a user's key or expression
 
 
+class LoggedRequest(NamedTuple):
+    """`id` is the `advice_id` of a request in the request log."""
+
+    id: str
+    operation: str
+
+
 class Sender(NamedTuple):
     """Who sent a request, as far as pytest, the caller header or a sandbox tells."""
 
@@ -37,6 +44,8 @@ class Sender(NamedTuple):
     lines: tuple[Location, ...] = ()
     """That line, followed by its callers."""
     sandbox: str = ""
+    request: LoggedRequest | None = None
+    """What it has sent, so that each finding can refer to its requests."""
 
     @property
     def scope(self) -> Hashable:

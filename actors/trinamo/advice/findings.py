@@ -7,7 +7,8 @@ from typing import Any, Final, Generic, NamedTuple, TypeVar
 
 import attrs
 
-from trinamo.advice.exchanges import Sender
+from trinamo.advice.exchanges import LoggedRequest, Sender
+from trinamo.advice.interleavings import RaceStep
 from trinamo.model.tables.specs import TableAddress
 from trinamo.usage.prices import Prices
 
@@ -128,12 +129,21 @@ class Finding:
     """The senders of the other requests involved, such as the read before a write."""
     later: tuple["Finding", ...] = ()
     """Further occurrences, one for each other test or chain of callers."""
+    steps: tuple[RaceStep, ...] = ()
+    latest: tuple[LoggedRequest, ...] = ()
+    """The requests of the last further occurrence. The request log may have dropped those of the first."""
+
+    @property
+    def requests(self) -> tuple[LoggedRequest, ...]:
+        senders = [step.sent.sender for step in self.steps] or (*self.related, self.sender)
+        return tuple(dict.fromkeys(each.request for each in senders if each.request is not None))
 
     def seen_again(self, other: "Finding") -> "Finding":
         is_new = len(self.later) < SOURCES_MAX and all(
             each._origin != other._origin for each in (self, *self.later)
         )
-        return attrs.evolve(self, times=self.times + 1, later=(*self.later, other) if is_new else self.later)
+        later = (*self.later, other) if is_new else self.later
+        return attrs.evolve(self, times=self.times + 1, later=later, latest=other.requests)
 
     @property
     def _origin(self) -> tuple[object, ...]:
@@ -164,6 +174,9 @@ class Finding:
             "times": self.times,
             "line": self.sender.line or None,
             "test": self.sender.test or None,
+            "requests": [each._asdict() for each in self.requests],
+            "latest_requests": [each._asdict() for each in self.latest],
+            "steps": [each.tree() for each in self.steps],
             "sources": [
                 each._source() for each in (self, *self.later) if each.sender.test or each.sender.lines
             ],

@@ -17,6 +17,7 @@ from trinamo.access.accesses import Action
 from trinamo.access.pages import has_filter
 from trinamo.advice.exchanges import Exchange, ItemAccess, ItemId, Sender, TableFacts, Tree, item_id_of
 from trinamo.advice.findings import Finding, Recent, Report, Rule
+from trinamo.advice.interleavings import RaceStep, Sent, lagging_index, lost_update, outdated_check
 from trinamo.advice.updates import Effect, effects_of, holds, item_after, tested_attributes
 from trinamo.expressions import CONDITION, FILTER, KEY_CONDITION
 
@@ -110,7 +111,11 @@ class Races:
             if read is not None and (lost := _lost_update(exchange.operation, access, read)) is not None:
                 subject, what = lost
                 evidence = f"{read.operation}{_at(read.sender)} {what}"
-                self._add(Rule.READ_THEN_WRITE, access, subject, evidence, exchange.sender, read.sender)
+                sent = Sent(read.operation, read.sender), Sent(exchange.operation, exchange.sender)
+                steps = lost_update(*sent, access.shown_key, exists=read.item is not None)
+                self._add(
+                    Rule.READ_THEN_WRITE, access, subject, evidence, exchange.sender, read.sender, steps
+                )
             elif not call.has_guard and (read is None or read.operation == "GetItem"):
                 for checked in call.ranges:
                     self._check_range(exchange, access, read, checked)
@@ -131,19 +136,33 @@ class Races:
         wrote = (
             f"{exchange.operation}{_at(exchange.sender)} then wrote {access.shown_key}, which it would find"
         )
+        sent = Sent(checked.operation, checked.sender), Sent(exchange.operation, exchange.sender)
         if _reads_gsi(access.table, checked.request):
             index = checked.request["IndexName"]
             evidence = f"{checked.operation} checked the GSI {index}, and {wrote}"
-            self._add(Rule.INDEX_AS_GUARD, access, index, evidence, checked.sender, exchange.sender)
+            steps = lagging_index(*sent, access.shown_key, index)
+            self._add(Rule.INDEX_AS_GUARD, access, index, evidence, checked.sender, exchange.sender, steps)
         else:
             evidence = f"{checked.operation}{_at(checked.sender)} checked which items exist, and {wrote}"
-            self._add(Rule.READ_THEN_WRITE, access, "a range", evidence, exchange.sender, checked.sender)
+            steps = outdated_check(*sent, access.shown_key)
+            self._add(
+                Rule.READ_THEN_WRITE, access, "a range", evidence, exchange.sender, checked.sender, steps
+            )
 
     def _add(
-        self, rule: Rule, access: ItemAccess, subject: str, evidence: str, blamed: Sender, other: Sender
+        self,
+        rule: Rule,
+        access: ItemAccess,
+        subject: str,
+        evidence: str,
+        blamed: Sender,
+        other: Sender,
+        steps: tuple[RaceStep, ...],
     ) -> None:
         if rule.id not in other.accepted:
-            self._report(Finding(rule, access.table.address, subject, blamed, evidence, related=(other,)))
+            self._report(
+                Finding(rule, access.table.address, subject, blamed, evidence, related=(other,), steps=steps)
+            )
 
 
 def _note_check(exchange: Exchange, call: _Call) -> None:

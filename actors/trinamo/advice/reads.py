@@ -108,7 +108,7 @@ def _continues(gets: _Gets, exchange: Exchange, item: ItemId) -> bool:
     first = next(iter(gets.items))
     changed = [text for text, old in zip(item.key, first.key, strict=False) if text != old]
     return (
-        gets.sender == exchange.sender
+        gets.sender._replace(request=None) == exchange.sender._replace(request=None)
         and 0 <= exchange.began - gets.ended <= GET_GAP_MAX_S
         and item.table == first.table
         and item not in gets.items

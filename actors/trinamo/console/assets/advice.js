@@ -2,11 +2,13 @@
 
 import { count, h, poll, render } from "./dom.js";
 import { control, session } from "./api.js";
+import { raceTimelines } from "./race.js";
+import { linkToRequests } from "./requests.js";
 
 const REFRESH = 1000;
 const INVITATION =
-  "The adviser reads the requests of your program. It finds pages that are never read, lost updates, scans that could" +
-  " be queries, and more. Requests are slower while it watches.";
+  "The adviser analyzes your program's requests. It finds pages that are never read, lost updates, scans that could" +
+  " be queries, and more. Requests are slower while the adviser is on.";
 
 export function advicePage() {
   const element = h("div.advice");
@@ -38,11 +40,28 @@ export function advicePage() {
   return element;
 }
 
-function finding({ rule, title, table, times, evidence, cost, fix }) {
+function finding({ rule, title, table, times, line, test, evidence, cost, fix, steps = [], ...more }) {
   const row = (name, text) => text && [h("dt", name), h("dd", text)];
   return h(
-    "section",
+    "section.finding",
     h("h3", title, " ", h("span.tag", rule)),
-    h("dl.pairs", row("Table", `${table}, ${count(times, "time")}`), row("Seen", evidence), row("Cost", cost), row("Fix", fix)),
+    h(
+      "dl.pairs",
+      row("Table", table),
+      row("Code", line && h("code", line)),
+      row("Test", test),
+      row("Evidence", evidence),
+      row("Seen", [count(times, "time"), requestLink("first", more.requests, times), requestLink("latest", more.latest_requests, times)]),
+      row("Cost", cost),
+      row("Fix", fix),
+    ),
+    steps.length > 0 && raceTimelines(steps),
   );
+}
+
+function requestLink(which, requests = [], times = 1) {
+  if (!requests.length) return null;
+  const href = linkToRequests(requests.map(({ id }) => id), requests.length === 1);
+  const noun = requests.length === 1 ? "request" : "requests";
+  return [" · ", h("a", { href }, times > 1 ? `Show the ${which} ${noun}` : `Show the ${noun}`)];
 }

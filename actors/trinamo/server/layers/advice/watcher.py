@@ -1,5 +1,6 @@
 """Shows the requests of clients to the adviser (docs/advice.md). It is imported when somebody asks for advice."""
 
+import itertools
 import math
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
@@ -12,7 +13,7 @@ from trinamo.access.operations import Trait, changes_tables, row_of
 from trinamo.access.pages import start_of
 from trinamo.access.schemas import TableSchema
 from trinamo.advice.adviser import Adviser, conclude
-from trinamo.advice.exchanges import Exchange, Sender, TableFacts
+from trinamo.advice.exchanges import Exchange, LoggedRequest, Sender, TableFacts
 from trinamo.advice.findings import Recent, accepted_rules
 from trinamo.base.log import Logger
 from trinamo.faults.verbs import event_names
@@ -66,6 +67,7 @@ class Watcher:
         self._clock = clock
         self._prices = prices
         self._find_sender = find_sender
+        self._numbers = itertools.count(1)
         self._facts: Recent[tuple[TableAddress, str], tuple[float, TableFacts]] = Recent()
         self._warned: Recent[TableAddress, bool] = Recent()
 
@@ -78,12 +80,15 @@ class Watcher:
             began, body = self._clock.monotonic(), orjson.dumps(request.parameters)
         except orjson.JSONEncodeError:  # nested so deeply that the operation refuses it
             return await handle(request)
+        # With the time, it differs from those of other processes and advisers. A sandbox's adviser may have given it one.
+        request.advice_id = request.advice_id or f"{round(began * 1e6):x}-{next(self._numbers)}"
         is_next_page = start_of(request.parameters) is not None
         try:
             answer = await handle(request)
         except ApiError as error:
             answer = error
         seen = {
+            "id": request.advice_id,
             "operation": request.operation,
             "account": request.account,
             "region": request.region,
@@ -108,6 +113,7 @@ class Watcher:
         try:
             header, sandbox_name = seen["caller"]
             sender = sender or _sender(header, sandbox_name, seen["account"])
+            sender = sender._replace(request=LoggedRequest(seen["id"], seen["operation"]))
             error = ApiError(**seen["error"]) if "error" in seen else None
             began, request = self._clock.monotonic() - seen["seconds"], orjson.loads(seen["request"])
             tables: dict[str, TableFacts] = {}
