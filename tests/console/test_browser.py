@@ -57,7 +57,7 @@ def test_a_table_with_an_index_is_made_searched_and_throttled_by_clicks(
     browser.wait_for("table orders")
 
     browser.click("Tables")
-    browser.wait_for("Only faults throttle requests here")
+    browser.wait_for("has throttled this request")
     browser.click("Requests")
     browser.wait_for("ThrottlingException: ")
     # Refused requests are listed too. Anything else is an exception, or content that the policy blocked.

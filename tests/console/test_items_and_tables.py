@@ -186,11 +186,11 @@ def test_all_items_are_downloaded_and_deleted(browser: Browser, server: Server) 
     lines = browser.script("return window.saved.text()").splitlines()
     assert {json.loads(line)["Item"]["id"]["S"] for line in lines} == {"a", "b"}
     show(browser, server, "details")
-    browser.wait_for("On demand.")
+    browser.wait_for("On-demand.")
     browser.click("Delete all items")
-    browser.wait_for("The table and its indexes stay.")
+    browser.wait_for("The table and its indexes are kept.")
     browser.click("Delete all items")
-    browser.wait_for("All items are deleted.")
+    browser.wait_for("All items deleted.")
     assert ids(browser) == set()
 
 
