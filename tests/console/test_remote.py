@@ -21,7 +21,9 @@ def test_the_console_says_where_it_is_connected_and_resets_its_own_tables(
     target = as_remote(server.url)
     with serving("--upstream", target) as front:
         browser.open(f"{front.url}/#/cluster")
-        browser.wait_for(f"Connected to {target}, which is not this machine. Only tables that this run created")
+        browser.wait_for(
+            f"Connected to {target}, which is not this machine. Only tables that this run created"
+        )
         make_table(browser, "orders")
         browser.wait_for("Throttle orders")
         browser.click("Reset…")

@@ -131,7 +131,8 @@ Handle = Callable[[ApiRequest], Awaitable[bytes | ApiError]]
 
 async def echo(request: ApiRequest) -> bytes:
     """Answer with the request, as JSON."""
-    return orjson.dumps(attrs.asdict(request, filter=attrs.filters.exclude("_accesses")))
+    shown = "operation", "service", "parameters", "account", "region", "large", "background", "notes"
+    return orjson.dumps(attrs.asdict(request, filter=attrs.filters.include(*shown)))
 
 
 class Site:
