@@ -76,6 +76,16 @@ async def test_requests_of_different_calls_or_far_apart_are_not_paired(autojump_
         assert places(await box.do("reset")) == []
 
 
+@pytest.mark.parametrize(("pk", "rules"), [("USER#7", ["index-as-guard"]), ("USER#Free", [])])
+async def test_a_new_key_guards_a_checked_value_only_if_it_contains_the_value(autojump_clock, pk, rules):
+    put = {"Item": {"pk": {"S": pk}, "g": {"S": "free"}}, "ConditionExpression": "attribute_not_exists(pk)"}
+    async with outside(nodes=1) as out:
+        box = await out.sandbox()
+        await send(box, *CHECK, at(1))
+        await send(box, "PutItem", CLAIM[1] | put, at(2))
+        assert [each["rule"] for each in (await box.delete())["findings"]] == rules
+
+
 async def test_an_optimistic_loop_that_repeats_its_change_after_a_lost_response_is_found(autojump_clock):
     def save(version):
         condition = {"ConditionExpression": "attribute_not_exists(n) OR n < :v"}

@@ -32,6 +32,7 @@ _STATE: Final = re.compile(
 )
 """Matches the names of attributes that programs test before they set them, unlike a title or an address."""
 _LOCK: Final = re.compile(r"(?<![a-z])(lock|lease|mutex)", re.IGNORECASE)
+_WORD: Final = re.compile(r"[^\s#|:/]+")  # a part of a composite key
 _GENERATED: Final = re.compile(r"[0-9a-f]{8}-[0-9a-f]{4}-|[0-9a-f]{12}|[0-9A-Z]{26}|\d\d:\d\d:\d\d")
 """Matches a UUID, a ULID or a time. A second caller has another one."""
 
@@ -53,6 +54,7 @@ class _Range(NamedTuple):
     operation: str
     table: TableFacts
     request: Tree
+    is_empty: bool
 
 
 @attrs.define
@@ -172,7 +174,8 @@ def _note_check(exchange: Exchange, call: _Call) -> None:
             not exchange.answer.get("Items") or request.get("Limit") == 1 or request.get("ConsistentRead")
         )
         if is_check and not request.get("ExclusiveStartKey"):
-            call.ranges.append(_Range(exchange.sender, exchange.operation, table, request))
+            is_empty = not exchange.answer.get("Count")
+            call.ranges.append(_Range(exchange.sender, exchange.operation, table, request, is_empty))
 
 
 def _reads_gsi(table: TableFacts | None, request: Tree) -> bool:
@@ -200,13 +203,26 @@ def _is_guard(access: ItemAccess, read: _Read | None) -> bool:
 
 
 def _has_new_key(access: ItemAccess, call: _Call) -> bool:
-    """Whether it puts an item that a check would find, under a generated key. Its condition stops no other caller."""
-    generated = _GENERATED.findall(" ".join(access.item_id.key)) if access.action is Action.PUT else []
+    """Whether it puts an item that a check would find, under a key that a second caller need not have.
+
+    Its condition then stops no other caller.
+    """
+    key = " ".join(access.item_id.key)
+    generated = _GENERATED.findall(key)
     # An id that the check names is that of the parent, and a second caller has the same.
-    return any(
-        any(id_ not in str(each.request) for id_ in generated) and _covers(each, dict(access.attributes))
+    return access.action is Action.PUT and any(
+        (any(id_ not in str(each.request) for id_ in generated) or _is_unrelated(key, each))
+        and _covers(each, dict(access.attributes))
         for each in call.ranges
     )
+
+
+def _is_unrelated(key: str, checked: _Range) -> bool:
+    """Whether a check has found a value free in a GSI, and the key has no part of that value, as with a user's id and email."""
+    values = (checked.request.get("ExpressionAttributeValues") or {}).values()
+    words = {word for each in values for word in _WORD.findall(str(each.get("S", each.get("N", ""))).lower())}
+    is_free = checked.is_empty and _reads_gsi(checked.table, checked.request)
+    return is_free and words.isdisjoint(_WORD.findall(key.lower()))
 
 
 def _is_lock(access: ItemAccess) -> bool:
