@@ -8,6 +8,7 @@ import click
 
 from trinamo.cli.common.examples import examples
 from trinamo.cli.run.chaos.options import chaos_options, read_chaos_options
+from trinamo.cli.run.package_json import with_templates
 from trinamo.cli.serve.dev import read_dev_server
 from trinamo.cli.serve.dev_options import dev_options
 from trinamo.cli.serve.server import write_warnings_to_stderr
@@ -61,6 +62,7 @@ def run(command: tuple[str, ...], **values: Any) -> int:
         if values[name] is not None and values[name] is not False:
             raise click.UsageError(reason)
     values = read_chaos_options(values)
+    values = with_templates(values, Path())
     gc.disable()  # as for `trinamo dev`
     write_warnings_to_stderr()
     import attrs
