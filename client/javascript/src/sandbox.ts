@@ -23,12 +23,13 @@ export class Sandbox {
 
   constructor(
     private readonly server: URL,
-    private readonly options: { name: string; region: string; advice: boolean },
+    private readonly options: { name: string; region: string },
   ) {}
 
   /** Creates the sandbox on first use. A file whose tests are all skipped runs no hooks, and could not delete it. */
   open(): Promise<Keys> {
-    this.#opening ??= control<Keys>(this.server, "POST", "sandboxes", this.options).then((keys) => {
+    const body = { ...this.options, advice: false }; // `trinamo run --advice` has its own adviser
+    this.#opening ??= control<Keys>(this.server, "POST", "sandboxes", body).then((keys) => {
       setVariables({ AWS_ACCESS_KEY_ID: keys.AccessKeyId, AWS_SECRET_ACCESS_KEY: keys.SecretAccessKey });
       this.keys = keys;
       return keys;

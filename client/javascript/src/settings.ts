@@ -6,7 +6,7 @@ import { dirname, join } from "node:path";
 export interface Settings {
   /** The folder of the package.json. Relative paths start there. */
   folder: string;
-  init?: string;
+  init?: string | string[];
   parameters?: Record<string, string>;
   flags?: string[];
   from?: string;
@@ -19,7 +19,7 @@ const isStrings = (value: unknown) => Array.isArray(value) && value.every(isStri
 const isObject = (value: unknown): value is object => typeof value === "object" && !!value && !Array.isArray(value);
 
 const FIELDS = new Map<string, [isValid: (value: unknown) => boolean, expected: string]>([
-  ["init", [isString, "the path of a template or a directory"]],
+  ["init", [(value) => isStrings([value].flat()), "the path of a template, or a list of paths"]],
   ["parameters", [(value) => isObject(value) && isStrings(Object.values(value)), "an object with strings"]],
   ["flags", [isStrings, "a list of strings"]],
   ["from", [isString, "a string"]],

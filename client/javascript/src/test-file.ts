@@ -42,10 +42,9 @@ export class TestFile {
       AWS_PROFILE: null,
       AWS_EC2_METADATA_DISABLED: "true",
     });
-    const wantsLines = process.env.TRINAMO_CALLERS === "1";
-    this.#stacks = wantsLines ? new Stacks(path) : undefined;
+    this.#stacks = process.env.TRINAMO_CALLERS === "1" ? new Stacks(path) : undefined;
     this.suite = new Suite(projectPath(path));
-    this.sandbox = new Sandbox(this.server, { name: this.suite.name, region: this.#region, advice: wantsLines });
+    this.sandbox = new Sandbox(this.server, { name: this.suite.name, region: this.#region });
     this.isolation = new Isolation(this.sandbox);
     shared.file = this;
     patchNetwork();
@@ -82,6 +81,7 @@ export class TestFile {
     const region = (this.settings.regions && signedRegion) || this.#region;
     const scope = `${this.sandbox.keys?.AccessKeyId ?? NO_SANDBOX}/${date}/${region}/dynamodb/aws4_request`;
     return {
+      "x-amz-date": `${date}T000000Z`,
       ...others,
       host: this.server.host,
       authorization: `AWS4-HMAC-SHA256 Credential=${scope}, SignedHeaders=host, Signature=${"0".repeat(64)}`,

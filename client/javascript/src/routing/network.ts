@@ -29,7 +29,7 @@ function redirected(request: typeof http.request): typeof http.request {
     if (!file || !options || !isOurs || file.passesThrough(options.hostname ?? options.host ?? "", options.port)) {
       return Reflect.apply(request, this, args);
     }
-    const changed = { method: "POST", agent: shared.agent, headers: file.headers(headers, file.caller()) };
+    const changed = { method: "POST", agent: false, headers: file.headers(headers, file.caller()) };
     return Reflect.apply(shared.request, http, [file.server.origin, changed, args[1]]);
   };
 }

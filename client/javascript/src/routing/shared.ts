@@ -11,12 +11,11 @@ interface Shared {
   file?: TestFile;
   /** `http.request`, before this package or a mocking library replaced it. */
   request: typeof http.request;
-  agent: http.Agent;
 }
 
 const KEY = Symbol.for("trinamo.shared");
 const holder = http as { [KEY]?: Shared };
-holder[KEY] ??= { request: http.request, agent: new http.Agent({ keepAlive: true }) };
+holder[KEY] ??= { request: http.request };
 
 export const shared: Shared = holder[KEY];
 

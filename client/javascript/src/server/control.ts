@@ -10,7 +10,8 @@ export function control<T>(server: URL, method: string, path: string, body?: obj
   return new Promise((resolve, reject) => {
     const unreachable = (error: Error) =>
       reject(new Error(`trinamo: the server at ${server.origin} does not answer: ${error.message}`));
-    const options = { method, headers, agent: shared.agent, timeout: TIMEOUT_MS };
+    // A kept connection might have been closed while a test blocked the event loop.
+    const options = { method, headers, agent: false, timeout: TIMEOUT_MS };
     const request = shared.request(`${server.origin}/_trinamo/${path}`, options, (response) => {
       let text = "";
       response.setEncoding("utf8").on("error", unreachable);

@@ -46,10 +46,10 @@ export function startServer(settings: Settings, runner: number): void {
   throw failure(command, "it did not become ready");
 }
 
-function commandOf({ init, parameters = {}, flags = [], from }: Settings): Order["command"] {
+function commandOf({ init = [], parameters = {}, flags = [], from }: Settings): Order["command"] {
   const run = [
     "run",
-    ...(init === undefined ? [] : [`--init=${init}`]),
+    ...[init].flat().map((path) => `--init=${path}`),
     ...Object.entries(parameters).map(([name, value]) => `--parameter=${name}=${value}`),
     ...flags,
   ];
