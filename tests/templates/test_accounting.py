@@ -254,13 +254,11 @@ def test_one_note_names_what_a_resource_loses_at_the_line_of_the_first(tmp_path)
     ]
 
 
-def test_a_part_with_a_note_of_its_own_is_not_named_again(tmp_path):
-    protection = {"SSEEnabled": {"Fn::ImportValue": "on"}, "Other": 1}
-    [note] = (
-        Project(tmp_path, {"t.json": stack(B=resource("books", SSESpecification=protection))}).read().notes
-    )
-    assert note.endswith("; SSESpecification of table books is left out")
-    assert "export on" in note
+def test_a_part_with_a_note_of_its_own_is_not_named_again_and_hides_no_other(tmp_path):
+    books = resource("books", SSESpecification={"SSEEnabled": {"Fn::ImportValue": "on"}, "Other": 1}, Odd=1)
+    own, rest = Project(tmp_path, {"t.json": stack(B=books)}).read().notes
+    assert own.endswith("(--parameter on=…); SSESpecification of table books is left out")
+    assert rest.endswith("; Odd of table books is left out")
 
 
 def test_a_note_stays_short(tmp_path):

@@ -12,6 +12,7 @@ import orjson
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.model.settings.policy_documents import repetition_in
 from trinamo.permissions.principals import read_principal
+from trinamo.server.init.tables import tell
 from trinamo.templates import Declared, Given, guarded, read_declaration
 from trinamo.templates.cloudformation import Template
 from trinamo.templates.cloudformation.roles import FUNCTIONS, ROLE, read_role, resources_of
@@ -124,6 +125,7 @@ def _of_template(template: Declared, wanted: str | None, parameters: Mapping[str
         choices += [each for find in found.roles for each in find()]
         described.update(_chosen(name, wanted, choices).read())
 
+    tell(f"{reason}; policies in this part are left out" for reason in dict.fromkeys(found.skipped))
     guarded(name, read)
     return described
 
