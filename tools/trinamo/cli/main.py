@@ -12,8 +12,6 @@ from typing import Final
 
 import click
 
-from trinamo.cli.common.repeated import warn_of_repeated
-
 _COMMANDS: Final = {
     "advise": ("trinamo.cli.admin.advise", "advise", "Show mistakes and waste in the requests of a program."),
     "backup": (
@@ -89,6 +87,8 @@ class LazyGroup(click.Group):
     def resolve_command(
         self, context: click.Context, arguments: list[str]
     ) -> tuple[str | None, click.Command | None, list[str]]:
+        from trinamo.cli.common.repeated import warn_of_repeated
+
         name, command, rest = super().resolve_command(context, arguments)
         if command is not None:
             warn_of_repeated(command, rest, context)
