@@ -164,7 +164,7 @@ signal.signal(signal.{name}, end)
 print(flush=True)
 input()
 """
-    with started(program) as (process, _):
+    with started(program, preexec_fn=lambda: signal.signal(signal.SIGHUP, signal.SIG_DFL)) as (process, _):
         process.send_signal(getattr(signal, name))
         assert process.stdout.read() == "{'TableNames': []}\n"
         assert process.wait() == 128 + getattr(signal, name)
@@ -178,7 +178,7 @@ def test_the_command_has_the_terminal_and_gets_ctrl_c_once():
     program = """
 signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGINT, signal.SIGTERM])
 print(os.tcgetpgrp(0) == os.getpgrp(), flush=True)
-for _ in range(2):
+for _ in range(3):
     print(signal.sigwait([signal.SIGINT, signal.SIGTERM]).name, flush=True)
 """
     keyboard, terminal = os.openpty()
@@ -189,12 +189,31 @@ for _ in range(2):
     with started(program, stdin=terminal, preexec_fn=control) as (process, line):
         assert line == "True"
         process.send_signal(signal.SIGSTOP)  # a second SIGINT would merge with one that is still pending
+        os.waitpid(process.pid, os.WUNTRACED)
         os.write(keyboard, b"\x03")
         assert process.stdout.readline() == "SIGINT\n"
         process.send_signal(signal.SIGCONT)
-        process.send_signal(signal.SIGTERM)
-        assert (process.stdout.read(), process.wait()) == ("SIGTERM\n", 0)
+        for _ in range(2):  # the first one may overtake a SIGINT
+            process.send_signal(signal.SIGTERM)
+            assert process.stdout.readline() == "SIGTERM\n"
+        assert process.wait() == 0
     os.close(keyboard), os.close(terminal)
+
+
+@pytest.mark.slow
+def test_the_command_inherits_nohup_and_descriptors_and_learns_the_tcp_port_and_the_token():
+    reading, writing = os.pipe()
+    program = f"""
+import subprocess
+for command in ["item", "put", "Orders", '{{"id": "a"}}', "--endpoint", os.environ["TRINAMO_TCP_URL"]], ["reset"]:
+    subprocess.run({TRINAMO[:-1]} + command, check=True)
+os.write({writing}, signal.getsignal(signal.SIGHUP).name.encode())
+"""
+    inherited = {"pass_fds": [writing], "preexec_fn": lambda: signal.signal(signal.SIGHUP, signal.SIG_IGN)}
+    result = ended(program, "--tcp-port", "0", "--control-token", "secret", **inherited)
+    os.close(writing)
+    with open(reading) as pipe:
+        assert pipe.read() == "SIG_IGN", result.stderr
 
 
 @pytest.mark.slow
@@ -235,6 +254,7 @@ print(client.describe_table(TableName="Orders")["Table"]["TableArn"].split(":")[
     ("flags", "line"),
     [
         ([], "give the command to run"),
+        ([""], "give the command to run"),
         (["--processes", "true"], "--processes does not work with `trinamo run`"),
         (["--chaos", "--chaos-rate", "0", "true"], "--chaos-rate belongs to `trinamo dev`"),
         (["--update-baseline", "true"], "--update-baseline needs --baseline FILE"),

@@ -56,7 +56,7 @@ def run(command: tuple[str, ...], **values: Any) -> int:
 
     The environment of COMMAND directs AWS's SDKs to the cluster, and has none of your AWS credentials.
     """
-    if not command:
+    if not command or not command[0]:
         raise click.UsageError("give the command to run, as in: trinamo run -- npm test")
     for name, reason in _REJECTED.items():
         if values[name] is not None and values[name] is not False:

@@ -43,6 +43,7 @@ _REMOVED: Final = frozenset(
         # Those of an enclosing `trinamo run`.
         "TRINAMO_CALLERS",
         "TRINAMO_TESTS",
+        "TRINAMO_TCP_URL",
     }
 )
 _AWS_DOMAINS: Final = (".amazonaws.com", ".amazonaws.com.cn", ".api.aws")

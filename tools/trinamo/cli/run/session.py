@@ -15,11 +15,12 @@ from trinamo.cli.run.summary import Summary
 from trinamo.cli.run.wishes import Wishes
 from trinamo.cli.serve.dev import DevServer
 from trinamo.server.launch import serve
+from trinamo.world.listener import TcpListener
 
 if TYPE_CHECKING:
     from trinamo.server.service.cluster import Cluster
 
-_SIGNALS: Final = [getattr(signal, name) for name in ("SIGINT", "SIGTERM", "SIGHUP") if hasattr(signal, name)]
+_LOOPBACK_OF: Final = {"0.0.0.0": "127.0.0.1", "[::]": "[::1]"}  # Windows cannot connect to a wildcard
 
 
 class Session:
@@ -43,7 +44,7 @@ class Session:
         async def ready(_: str) -> None:
             """The output is the command's, so there is no line about the cluster."""
 
-        with trio.open_signal_receiver(*_SIGNALS) as signals:
+        with trio.open_signal_receiver(*_signals_to_pass_on()) as signals:
             async with serve.open_service(*arguments) as service:
                 service = attrs.evolve(service, client=partial(self._use, service))
                 await serve.run(service, _Signals(self, signals), ready, serve.finish)
@@ -58,9 +59,13 @@ class Session:
 
     async def _use(self, service: serve.Service, cluster: "Cluster") -> None:
         server, wishes = self._server, self._wishes
-        url = f"http://{service.listener.addresses[0]}"
+        url = f"http://{_address(service.listener)}"
         inherited = variables_of_tables(server.environments, server.tables, os.environ) | os.environ
         environment = environment_of(inherited, url, region_of(os.environ, server.tables), server.config.auth)
+        if server.control_token:
+            environment["TRINAMO_CONTROL_TOKEN"] = server.control_token
+        for listener in service.call_listeners:
+            environment["TRINAMO_TCP_URL"] = f"tcp://{_address(listener)}"
         if wishes.chaos or wishes.advice:
             environment["TRINAMO_CALLERS"] = "1"
         self._command = Command(wishes.command, cluster, environment)
@@ -78,6 +83,17 @@ class Session:
         execution = await command.execute()
         await summary.close(execution)
         return execution.status
+
+
+def _address(listener: TcpListener) -> str:
+    host, _, port = listener.addresses[0].rpartition(":")
+    return f"{_LOOPBACK_OF.get(host, host)}:{port}"
+
+
+def _signals_to_pass_on() -> list[int]:
+    """Under nohup, SIGHUP stays ignored, also for the command."""
+    hangs_up = hasattr(signal, "SIGHUP") and signal.getsignal(signal.SIGHUP) is not signal.SIG_IGN
+    return [signal.SIGINT, signal.SIGTERM, *([signal.SIGHUP] if hangs_up else [])]
 
 
 @attrs.frozen
