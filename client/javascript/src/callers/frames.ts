@@ -2,6 +2,7 @@
 
 import { dirname, isAbsolute, relative, sep } from "node:path";
 import { fileURLToPath } from "node:url";
+import { runInThisContext } from "node:vm";
 
 export interface Frame {
   /** Relative to the project's root, with slashes. */
@@ -33,6 +34,9 @@ function root(): string {
 }
 let firstRoot: string | undefined;
 
+// Jest runs tests in a context of their own, but installs its source maps in the main one.
+const MainError: ErrorConstructor = runInThisContext("Error");
+
 type Format = typeof Error.prepareStackTrace;
 
 /** Reads the stacks of one test file. */
@@ -61,7 +65,7 @@ export class Stacks {
       iterates ||= !site.getFileName() && site.getTypeName() === "Array";
       branch = site.getPromiseIndex() ?? branch;
       if (!isProject(fileOf(site))) continue;
-      const { file, line, column } = this.#position(site, format);
+      const { file, line, column } = this.#position(site, format ?? MainError.prepareStackTrace);
       const path = projectPath(file);
       const isTestCode = file === this.testFile || TEST_FOLDER.test(path) || TEST_NAME.test(path);
       frames.push({ path, line, column, name, isTestCode, isWaiting: site.isAsync(), iterates, branch });
