@@ -129,7 +129,6 @@ async def test_twenty_tests_at_once_are_judged_apart_and_share_their_findings(au
     ]
     text = "\n".join(lines_of(advice))
     assert "called from app.test.ts:7" in text
-    assert "// advice: accept read-then-write" in text
 
 
 async def test_the_adviser_remembers_a_bounded_number_of_tests(autojump_clock):

@@ -4,6 +4,8 @@ from collections.abc import Iterator, Mapping
 from pathlib import PurePath
 from typing import Any, Final
 
+import attrs
+
 from trinamo.findings import text
 from trinamo.findings.model import Finding, Location
 from trinamo.findings.report import Group
@@ -56,7 +58,7 @@ def _comment(path: str, rule: str) -> str:
 def lines_of(advice: Mapping[str, Any]) -> Iterator[str]:
     """Yield the lines for the advice of a server. Those that are not indented begin a finding, or sum up."""
     for finding in findings_of(advice):
-        yield from text.lines_of(Group((finding,)))
+        yield from text.lines_of(Group((attrs.evolve(finding, accept=""),)))  # a server reads no comments
         yield ""
     count = len(advice["findings"])
     found = text.counted(count, "finding") if count else "no findings"

@@ -7,6 +7,7 @@ from contextlib import redirect_stdout
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+import attrs
 import click
 
 from trinamo.base.text import printable
@@ -49,13 +50,17 @@ class Summary:
             self._take_advice(execution)
 
     def _take_advice(self, execution: Execution) -> None:
+        from trinamo.advice.findings import accepted_rules
         from trinamo.advice.text import findings_of
+        from trinamo.cli.run.chaos.source import Sources
 
         if (advice := self._cluster.advising.final_advice()) is None:
             self.problems.append("there is no advice, because the command has stopped the adviser")
             return
+        sources = Sources(Path.cwd())
         for finding in findings_of(advice):
-            self.add(finding)
+            if finding.kind not in accepted_rules(sources.accepted((*finding.lines, *finding.related))):
+                self.add(attrs.evolve(finding, lines=tuple(map(sources.located, finding.lines))))
         tests = {report["test"] for report in execution.reports if report["requests"] and report["test"]}
         of_tests = f" of {counted(len(tests), 'test')}" if tests else ""
         self.notices.append(f"the adviser examined {counted(advice['requests'], 'request')}{of_tests}")

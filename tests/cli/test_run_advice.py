@@ -1,0 +1,34 @@
+"""The advice of `trinamo run` for a command that sends the caller header."""
+
+import subprocess
+import sys
+
+import pytest
+
+from cli.test_run import PRELUDE, TEMPLATE, TRINAMO
+
+SOURCE = """\
+await add("views"); // advice: accept applied-twice
+// chaos: accept lost_answer
+await add("likes");
+await add("balance"); // advice: accept hot-key
+"""
+PROGRAM = """
+plain = send
+for line in 1, 3, 4:
+    send = lambda *given, **headers: plain(*given, **headers, **{"Trinamo-Caller": f"test=t&at=app.ts:{line}"})
+    add()
+"""
+
+
+@pytest.mark.slow
+def test_advice_shows_its_line_of_code_unless_a_comment_there_accepts_it(tmp_path):
+    (tmp_path / "template.yaml").write_text(TEMPLATE)
+    (tmp_path / "app.ts").write_text(SOURCE)
+    command = [*TRINAMO, "--init", "template.yaml", "--advice", "--", sys.executable, "-c", PRELUDE + PROGRAM]
+    printed = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=True).stderr
+    assert [line.partition(": ")[0] for line in printed.splitlines() if "[applied-twice]" in line] == [
+        "app.ts:4"
+    ]
+    assert 'code:     await add("balance");' in printed
+    assert "accept:   // advice: accept applied-twice" in printed
