@@ -1,15 +1,18 @@
 """Gives the target a table like the source's, and names the settings that it lacks."""
 
 from collections.abc import Callable, Iterator
+from functools import cached_property
 from typing import Any, Final
 
 import attrs
 import orjson
 
+from trinamo.access.schemas import TableSchema
 from trinamo.client.calls.caller import Caller, with_retries
 from trinamo.client.errors import DynamoError, OutcomeUnknown, ResourceInUse, ResourceNotFound
 from trinamo.client.retries import Policy
 from trinamo.copying.progress import CopyFailed
+from trinamo.server.init.lacking import omissions
 from trinamo.templates.api_files import request_like
 
 Warn = Callable[[str], None]
@@ -38,6 +41,10 @@ class Table:
     caller: Caller
     described: dict[str, Any]
 
+    @cached_property
+    def schema(self) -> TableSchema:
+        return TableSchema.of(self.described)
+
     @property
     def name(self) -> str:
         return str(self.described["TableName"])
@@ -57,11 +64,7 @@ class Table:
     @property
     def key(self) -> dict[str, str]:
         """The type of each key attribute, the partition key first."""
-        types = {
-            each["AttributeName"]: each["AttributeType"] for each in self.described["AttributeDefinitions"]
-        }
-        schema = sorted(self.described["KeySchema"], key=lambda each: each["KeyType"])
-        return {each["AttributeName"]: types[each["AttributeName"]] for each in schema}
+        return {name: self.schema.types.get(name, "") for name in self.schema.key}
 
     @property
     def has_stream(self) -> bool:
@@ -76,8 +79,8 @@ async def find_table(caller: Caller, name: str) -> Table | None:
             described = (await caller.call("DescribeTable", {"TableName": name}))["Table"]
         except ResourceNotFound:
             return None
-        if described["TableStatus"] not in ("CREATING", "DELETING"):
-            return Table(caller, described)
+        if described.get("TableStatus") not in ("CREATING", "DELETING"):
+            return Table(caller, {"TableName": name} | described)
         if caller.environment.monotonic() > until:
             raise CopyFailed(
                 f"{name} is still {described['TableStatus']} after {WAIT_MAX_S / 60:.0f} minutes"
@@ -88,7 +91,7 @@ async def find_table(caller: Caller, name: str) -> Table | None:
 async def create_like(source: Table, target: Caller, name: str) -> Table:
     """Create a table with as many of the source's settings as the target takes. Raises `CopyFailed`."""
     first: DynamoError | None = None
-    for request in _with_fewer_settings(source.described | {"TableName": name}):
+    for request in _with_fewer_settings(_completed(source) | {"TableName": name}):
         try:
             await target.call("CreateTable", request)
         except (OutcomeUnknown, ResourceInUse):
@@ -106,32 +109,73 @@ async def create_like(source: Table, target: Caller, name: str) -> Table:
     raise CopyFailed(f"the target refuses the table {name}: {first}")
 
 
+def _completed(table: Table) -> dict[str, Any]:
+    """Return a description as DynamoDB would give it. Alternator's keeps a disabled stream, and has no throughput for GSIs."""
+    described = dict(table.described)
+    if not table.has_stream:
+        described.pop("StreamSpecification", None)
+    if unknown := indexes_without_throughput(table):
+        units = {"ProvisionedThroughput": described["ProvisionedThroughput"]}
+        described["GlobalSecondaryIndexes"] = [
+            index | units if index["IndexName"] in unknown else index
+            for index in described["GlobalSecondaryIndexes"]
+        ]
+    return described
+
+
 def _with_fewer_settings(described: dict[str, Any]) -> Iterator[dict[str, Any]]:
     """Yield the request for a table, then the same without each optional setting, then without more and more of them."""
-    present = [name for name in _OPTIONAL if described.get(name)]
-    left_out = [[], *([name] for name in present), *(present[:end] for end in range(2, len(present) + 1))]
-    for names in left_out:
+    for names in omissions([name for name in _OPTIONAL if described.get(name)]):
         yield request_like({name: value for name, value in described.items() if name not in names})
 
 
 def lacking_settings(source: Table, target: Table) -> list[str]:
     """Return the settings and indexes of the source's definition that the target does not have alike."""
     wanted, found = _settings(source), _settings(target)
-    return [name for name, value in wanted.items() if value and found.get(name) != value]
+    lacking = [name for name, value in wanted.items() if value and found.get(name) != value]
+    theirs = _indexes(target)
+    return lacking + [
+        f"the index {name}"
+        for name, index in _indexes(source).items()
+        if not _serves(theirs.get(name), index)
+    ]
 
 
 def _settings(table: Table) -> dict[str, Any]:
-    request = request_like(table.described)
+    request = request_like(_completed(table))
     compared_elsewhere = "TableName", "KeySchema", "AttributeDefinitions", *_INDEXES
     settings = {name: value for name, value in request.items() if name not in compared_elsewhere}
     settings.setdefault("TableClass", "STANDARD")
     settings.setdefault("BillingMode", "PROVISIONED")
-    for kind in _INDEXES:
-        for index in request.get(kind, ()):
-            projection = index.get("Projection", {})
-            projected = projection.get("ProjectionType"), sorted(projection.get("NonKeyAttributes", ()))
-            settings[f"the index {index['IndexName']}"] = index | {"Projection": projected}
     return settings
+
+
+def _indexes(table: Table) -> dict[str, dict[str, Any]]:
+    """Return the definition of each index. It has a throughput only if the endpoint describes one."""
+    request = request_like(table.described)
+    found = {}
+    for index in (each for kind in _INDEXES for each in request.get(kind, ())):
+        projection = index.get("Projection", {})
+        projected = projection.get("ProjectionType", "ALL"), sorted(projection.get("NonKeyAttributes", ()))
+        found[index["IndexName"]] = index | {"Projection": projected}
+    return found
+
+
+def _serves(found: dict[str, Any] | None, wanted: dict[str, Any]) -> bool:
+    """Whether an index of the target can replace one of the source. Alternator's project everything, and have no throughput."""
+    if found is None:
+        return False
+    ignored = {"ProvisionedThroughput"} - (found.keys() & wanted.keys())
+    ignored |= {"Projection"} if found["Projection"][0] == "ALL" else set()
+    return all(found.get(name) == wanted.get(name) for name in (found.keys() | wanted.keys()) - ignored)
+
+
+def indexes_without_throughput(table: Table) -> list[str]:
+    """Return the GSIs of a provisioned table whose throughput the endpoint does not describe."""
+    if "ProvisionedThroughput" not in request_like(table.described):
+        return []
+    indexes = table.described.get("GlobalSecondaryIndexes") or ()
+    return [index["IndexName"] for index in indexes if not index.get("ProvisionedThroughput")]
 
 
 async def expiry_attribute(source: Table, warn: Warn) -> str | None:
@@ -142,41 +186,87 @@ async def expiry_attribute(source: Table, warn: Warn) -> str | None:
     return described["AttributeName"] if is_on else None
 
 
-async def copy_settings(source: Table, target: Table, expiry: str | None, warn: Warn) -> None:
-    """Copy time to live and tags, and warn of everything else that the target lacks. It may be repeated."""
+async def copy_settings(
+    source: Table, target: Table, expiry: str | None, warn: Warn, *, is_new: bool
+) -> None:
+    """Copy TTL and tags, and warn of everything else that the target lacks. It may be repeated.
+
+    `is_new` says that this run has created the target.
+    """
     lacking = lacking_settings(source, target)
+    if is_new and (guessed := indexes_without_throughput(source)):
+        warn(
+            f"the source describes no throughput for {', '.join(guessed)}; each such GSI gets that of {source.name}"
+        )
     if expiry is not None and await expiry_attribute(target, lambda _: None) != expiry:
         setting = {"Enabled": True, "AttributeName": expiry}
-        request: dict[str, Any] = {"TableName": target.name, "TimeToLiveSpecification": setting}
-        lacking += await _try(target, "UpdateTimeToLive", request, "time to live")
-    if tags := await _tags(source, warn):
-        request = {"ResourceArn": target.described.get("TableArn"), "Tags": tags}
-        if failed := await _try(target, "TagResource", request, "tags"):
-            found = await _tags(target, lambda _: None)  # dynalite takes them, and answers no object
-            lacking += [] if all(tag in found for tag in tags) else failed
+        request = {"TableName": target.name, "TimeToLiveSpecification": setting}
+        if (error := await _try(target, "UpdateTimeToLive", request)) is not None:
+            lacking.append(f"time to live ({error})")
+    lacking += await _copy_tags(source, target, warn, is_new=is_new)
     for setting_name in lacking:
         warn(f"{target.name} in the target lacks a setting of the source: {setting_name}")
     if others := await _other_settings(source, warn):
         warn(f"of {source.name}, these are not copied: {', '.join(others)}")
 
 
-async def _try(target: Table, operation: str, request: dict[str, Any], setting: str) -> list[str]:
+async def _try(target: Table, operation: str, request: dict[str, Any]) -> DynamoError | OutcomeUnknown | None:
     try:
         await with_retries(target.caller, _BRIEFLY).call(operation, request)
     except (DynamoError, OutcomeUnknown) as error:
-        return [f"{setting} ({error})"]
-    return []
+        return error
+    return None
 
 
-async def _tags(table: Table, warn: Warn) -> list[dict[str, str]]:
-    tags: list[dict[str, str]] = []
+async def _copy_tags(source: Table, target: Table, warn: Warn, *, is_new: bool) -> list[str]:
+    """Add the tags that the target does not have, and return those that it still lacks.
+
+    Policies and bills may depend on the tags of a table that existed before. So no value is replaced, and new keys are named.
+    """
+    tags, problems = await _tags(source, warn), list[str]()
+    own = await _tags(target, problems.append) if tags and not is_new else {}
+    if problems:
+        return ["tags (the target's own tags cannot be read, so none is written)"]
+    for key in sorted(tags.keys() & own.keys()):
+        if own[key] != tags[key]:
+            warn(
+                f"{target.name} in the target keeps its tag {key}={own[key]}; the source has {key}={tags[key]}"
+            )
+    new = {key: value for key, value in tags.items() if key not in own}
+    failed = await _add_tags(target, new) if new else {}
+    if not is_new and (added := [f"{key}={value}" for key, value in new.items() if key not in failed]):
+        warn(f"{target.name} in the target gets these tags of the source: {', '.join(added)}")
+    return [f"tags {', '.join(failed)} ({next(iter(failed.values()))})"] if failed else []
+
+
+async def _add_tags(target: Table, tags: dict[str, str]) -> dict[str, Exception]:
+    """Return the error of each key that was not added."""
+    listed = [{"Key": key, "Value": value} for key, value in tags.items()]
+    error = await _try(
+        target, "TagResource", {"ResourceArn": target.described.get("TableArn"), "Tags": listed}
+    )
+    if error is None:
+        return {}
+    if len(tags) > 1 and isinstance(error, DynamoError) and error.code in _REFUSALS:
+        # Alternator allows fewer characters, so it may take some of them.
+        failed: dict[str, Exception] = {}
+        for key, value in tags.items():
+            failed |= await _add_tags(target, {key: value})
+        return failed
+    found = await _tags(target, lambda _: None)  # dynalite takes them, and answers no object
+    return {key: error for key, value in tags.items() if found.get(key) != value}
+
+
+async def _tags(table: Table, warn: Warn) -> dict[str, str]:
+    tags: dict[str, str] = {}
     request = {"ResourceArn": table.described.get("TableArn")}
-    while True:
+    while request["ResourceArn"] is not None:
         answer = await _ask(table, "ListTagsOfResource", request, warn)
-        tags += [tag for tag in answer.get("Tags", ()) if not tag["Key"].startswith("aws:")]  # AWS's own
+        tags |= {tag["Key"]: tag["Value"] for tag in answer.get("Tags", ())}
         if not answer.get("NextToken"):
-            return tags
+            break
         request["NextToken"] = answer["NextToken"]
+    return {key: value for key, value in tags.items() if not key.startswith("aws:")}  # AWS's own
 
 
 async def _other_settings(source: Table, warn: Warn) -> list[str]:

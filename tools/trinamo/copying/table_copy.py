@@ -1,6 +1,6 @@
 """The copy of one table.
 
-    open → scan → follow, if asked → verify
+    open → scan → follow, if asked → verify → follow late changes and verify again, while the tables differ
 
 1. Only a table that is missing, is empty, or is known from the progress is written to.
 2. The position in the stream is taken before the scan begins, and the follower begins when the scan has ended. So the last
@@ -8,6 +8,7 @@
 3. Progress is recorded after the target has acknowledged the writes.
 """
 
+import math
 from collections.abc import Callable
 from contextlib import aclosing
 from typing import Final
@@ -26,6 +27,8 @@ from trinamo.copying.progress import CopyFailed, Progress, Segment, TableProgres
 from trinamo.copying.verification import Verdict, Verification
 
 POLL_S: Final = 0.25  # AWS allows five GetRecords a second for each shard
+QUIET_MIN_S: Final = 2.0
+QUIET_MAX_S: Final = 300.0
 _AGAIN: Final = "delete the table in the target, and copy it again"
 
 
@@ -84,6 +87,7 @@ class TableCopy:
     async def open(cls, source: Table, name: str, plan: CopyPlan, progress: Progress) -> "TableCopy":
         """Begin or resume a copy. The caller must save `progress` before it calls `scan`."""
         target = await check_target(source, name, plan, progress)
+        is_new = target is None
         if target is None:
             await create_like(source, plan.target, name)
             progress.pop(name, None)
@@ -92,7 +96,7 @@ class TableCopy:
                 raise CopyFailed(f"{name} was deleted in the target")
         expiry = await expiry_attribute(source, plan.warn)
         if name not in progress or progress[name].target_identity != target.identity:
-            await copy_settings(source, target, expiry, plan.warn)
+            await copy_settings(source, target, expiry, plan.warn, is_new=is_new)
             checkpoint = await _newest_position(source) if plan.follow else None
             segments = [Segment() for _ in range(plan.segments)]
             progress[name] = TableProgress(
@@ -143,6 +147,28 @@ class TableCopy:
             self.progress.changes += len(changes)
             if was_stopped and not changes:
                 return
+
+    async def follow_until_equal(self, *, repair: bool) -> Verdict:
+        """Follow the stream and verify again, until the tables are equal. Call it after a verification has failed.
+
+        An empty stream does not prove that all changes have come: Alternator publishes them 10 seconds late. A verification
+        scans both tables, so it is repeated only after further changes, and after a quiet time that doubles.
+        """
+        assert self.progress.checkpoint is not None
+        now, quiet_s = self.source.caller.environment.monotonic, QUIET_MIN_S
+        changes, quiet_at = self.progress.changes, math.inf
+
+        def is_quiet() -> bool:
+            nonlocal changes, quiet_at
+            if changes != self.progress.changes:
+                changes, quiet_at = self.progress.changes, now() + quiet_s
+            return now() >= quiet_at
+
+        while True:
+            await self.follow(is_quiet)
+            if not (verdict := await self.verify(repair=repair)).differing:
+                return verdict
+            quiet_s, quiet_at = min(2 * quiet_s, QUIET_MAX_S), math.inf
 
     async def verify(self, *, repair: bool, on_items: Callable[[int], None] = lambda _: None) -> Verdict:
         """Compare the tables. After a repair the result is that of a second comparison."""

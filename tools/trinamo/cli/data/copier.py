@@ -26,9 +26,15 @@ from trinamo.copying.definitions import Table, find_table
 from trinamo.copying.items import Pace
 from trinamo.copying.progress import CopyFailed, Progress, locked, read_progress, write_progress
 from trinamo.copying.table_copy import CopyPlan, TableCopy, check_target
+from trinamo.copying.verification import Verdict
 
 SAVE_S: Final = 1.0
 FOLLOWING: Final = "trinamo: following the source; stop its writers, then press Ctrl-C to finish and verify"
+STILL_FOLLOWING: Final = (
+    "trinamo: {name} is not verified yet (differing items: {count:,}). The source's stream may be late, by 10 seconds on"
+    " Alternator, so the copy goes on until the tables are equal. If they stay different, press Ctrl-C, and run the same"
+    " command with --repair"
+)
 _RETRIES: Final = Policy(tries_max=30, pause_s=0.05)
 """About a minute, so that a copy outlasts a restart of either side."""
 THROTTLED_MAX_S: Final = 1_800.0  # an item of 400 KB takes a write unit 400 s, and the scans compete for it
@@ -180,12 +186,16 @@ class Copier:
         async with trio.open_nursery() as nursery:  # without --follow, this ends an earlier run that had it
             for copy in copies:
                 nursery.start_soon(copy.follow, lambda: self._stopped or not self.follow)
-        differing = [copy.target.name for copy in copies if not await self._verify(copy)]
-        if differing:
+        differing = [copy for copy in copies if not await self._verify(copy)]
+        if differing and not self.follow:
+            names = ", ".join(copy.target.name for copy in differing)
             raise CopyFailed(
-                f"the target differs from the source in {', '.join(differing)}. If either was written to meanwhile, stop"
+                f"the target differs from the source in {names}. If either was written to meanwhile, stop"
                 " that; the same command with --repair then makes the target equal"
             )
+        async with trio.open_nursery() as nursery:
+            for copy in differing:
+                nursery.start_soon(self._follow_until_equal, copy)
         for name in sources:
             del self._progress[name]
 
@@ -195,6 +205,17 @@ class Copier:
             verdict = await copy.verify(repair=self.repair, on_items=advance)
         for key in verdict.examples:
             warn(f"{name} differs at the key {display_item(key)}")
+        if verdict.differing and self.follow:
+            click.echo(printable(STILL_FOLLOWING.format(name=name, count=verdict.differing)), err=True)
+        else:
+            self._report(copy, verdict)
+        return not verdict.differing
+
+    async def _follow_until_equal(self, copy: TableCopy) -> None:
+        self._report(copy, await copy.follow_until_equal(repair=self.repair))
+
+    def _report(self, copy: TableCopy, verdict: Verdict) -> None:
+        name = copy.target.name
         changes = {} if copy.progress.checkpoint is None else {"changes": copy.progress.changes}
         if is_interactive(self.as_json):
             result = f"{verdict.differing:,} differ" if verdict.differing else "equal to the source"
@@ -202,7 +223,6 @@ class Copier:
             click.echo(printable(f"{name}: {verdict.items:,} items{followed}, {result}"))
         else:
             print_json({"table": name, "items": verdict.items, **changes, "differing": verdict.differing})
-        return not verdict.differing
 
     async def _watch_signals(self, *, task_status: trio.TaskStatus[None]) -> None:
         """The first signal ends the following. Any other one ends the command."""

@@ -1,0 +1,136 @@
+"""Copies between a Trinamo and the stand-in for Alternator, in both directions and in virtual time."""
+
+from contextlib import asynccontextmanager
+
+import pytest
+import trio
+
+from trinamo.client import connect
+from trinamo.copying.definitions import find_table
+from trinamo.copying.items import Pace
+from trinamo.copying.table_copy import CopyPlan, TableCopy
+from upstream.alternator import alternator
+from upstream.engines import key, puts, table
+from upstream.relay import relayed
+
+STREAM = {"StreamSpecification": {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}}
+PARCELS = {"TableName": "parcels"}
+
+
+def units(count):
+    return {"ProvisionedThroughput": {"ReadCapacityUnits": count, "WriteCapacityUnits": count}}
+
+
+def tags(**given):
+    return [{"Key": name, "Value": value} for name, value in given.items()]
+
+
+INDEX = {
+    "IndexName": "by-id",
+    "KeySchema": table("")["KeySchema"],
+    "Projection": {"ProjectionType": "KEYS_ONLY"},
+}
+PROVISIONED = {"BillingMode": "PROVISIONED", **units(7), "GlobalSecondaryIndexes": [INDEX | units(3)]}
+
+
+class Sides:
+    def __init__(self, source, target, clients):
+        self.source, self.target, self._clients = source, target, clients
+        self.warnings = []
+
+    async def open(self, *, follow=False):
+        source, target = self._clients
+        plan = CopyPlan(target, Pace(target.environment), 2, follow, self.warnings.append)
+        return await TableCopy.open(await find_table(source, "parcels"), "parcels", plan, {})
+
+    async def described(self):
+        return (await self.target.ask("DescribeTable", PARCELS))["Table"]
+
+    async def tags(self):
+        request = {"ResourceArn": (await self.described())["TableArn"]}
+        return (await self.target.ask("ListTagsOfResource", request))["Tags"]
+
+
+@asynccontextmanager
+async def copying(direction, **settings):
+    async with alternator(shards=2) as other, relayed() as ours:
+        source, target = (other, ours) if direction == "from" else (ours, other)
+        await source.ask("CreateTable", table("parcels", **settings))
+        async with connect(source.url) as reading, connect(target.url) as writing:
+            yield Sides(source, target, (reading, writing))
+
+
+async def test_a_provisioned_table_with_a_disabled_stream_comes_from_alternator(autojump_clock):
+    async with copying("from", **PROVISIONED, **STREAM, Tags=tags(depot="north")) as sides:
+        await sides.source.ask("UpdateTable", {**PARCELS, "StreamSpecification": {"StreamEnabled": False}})
+        await sides.source.ask("BatchWriteItem", puts("parcels", 30))
+        copy = await sides.open()
+        await copy.scan()
+        verdict = await copy.verify(repair=False)
+        assert (verdict.items, verdict.differing) == (30, 0)
+        [index] = (await sides.described())["GlobalSecondaryIndexes"]
+        assert index["ProvisionedThroughput"]["ReadCapacityUnits"] == 7
+        assert await sides.tags() == tags(depot="north")
+        assert sides.warnings == [
+            "the source describes no throughput for by-id; each such GSI gets that of parcels"
+        ]
+
+
+async def test_a_copy_to_alternator_names_only_what_is_lost(autojump_clock):
+    settings = {"SSESpecification": {"Enabled": True}, "DeletionProtectionEnabled": True}
+    async with copying("to", **PROVISIONED, **settings, Tags=tags(depot="north", owner="a@b")) as sides:
+        await sides.source.ask("BatchWriteItem", puts("parcels", 3))
+        copy = await sides.open()
+        await copy.scan()
+        assert (await copy.verify(repair=False)).differing == 0
+        assert await sides.tags() == tags(depot="north")
+        lost = [each.partition("source: ")[2].partition(" (")[0] for each in sides.warnings]
+        assert lost == ["DeletionProtectionEnabled", "SSESpecification", "tags owner"]
+
+
+@pytest.mark.parametrize("direction", ["from", "to"])
+async def test_an_existing_target_keeps_its_tags_and_new_ones_are_named(autojump_clock, direction):
+    async with copying(direction, Tags=tags(depot="north", stage="test", team="vans")) as sides:
+        await sides.target.ask("CreateTable", table("parcels", Tags=tags(stage="live", team="vans")))
+        await sides.open()
+        assert sorted(await sides.tags(), key=str) == tags(depot="north", stage="live", team="vans")
+        assert sides.warnings == [
+            "parcels in the target keeps its tag stage=live; the source has stage=test",
+            "parcels in the target gets these tags of the source: depot=north",
+        ]
+
+
+async def test_a_target_whose_tags_cannot_be_read_gets_none(autojump_clock):
+    async with copying("from", Tags=tags(stage="test")) as sides:
+        await sides.target.ask("CreateTable", table("parcels", Tags=tags(stage="live")))
+        sides.target.reject("ListTagsOfResource", "AccessDeniedException")
+        await sides.open()
+        assert await sides.tags() == tags(stage="live")
+        assert "own tags cannot be read" in sides.warnings[0]
+
+
+async def test_a_copy_follows_late_changes_until_it_is_verified(autojump_clock):
+    async with copying("from", **STREAM) as sides:
+        await sides.source.ask("BatchWriteItem", puts("parcels", 2))
+        copy = await sides.open(follow=True)
+        await copy.scan()
+        await sides.source.ask("DeleteItem", {**PARCELS, "Key": key("i0")})
+        await trio.sleep(6)  # so the second verification comes before the last change
+        await sides.source.ask("PutItem", {**PARCELS, "Item": key("last")})
+        await copy.follow(lambda: True)
+        assert (await copy.verify(repair=False)).differing == 2
+        with trio.fail_after(60):
+            assert (await copy.follow_until_equal(repair=False)).differing == 0
+        assert await sides.target.ids("parcels") == ["i1", "last"]
+
+
+async def test_tables_that_stay_different_are_not_scanned_again_without_a_change(autojump_clock):
+    async with copying("from", **STREAM) as sides:
+        copy = await sides.open(follow=True)
+        await sides.target.ask("PutItem", {**PARCELS, "Item": key("stray")})
+        await sides.source.ask("PutItem", {**PARCELS, "Item": key("late")})
+        sides.source.clear()
+        with trio.move_on_after(25) as following:
+            await copy.follow_until_equal(repair=False)
+        assert following.cancelled_caught
+        assert sides.source.count("Scan") == 4  # one verification: two passes over two segments
