@@ -42,3 +42,27 @@ def next_number():
 def set_title(user, title):
     update = {"UpdateExpression": "SET title = :t ADD version :one", **values(t=title, one=1)}
     send("UpdateItem", Key=item(pk=user, sk="user"), **update)
+
+
+def rate_of(currency):
+    key = item(pk=currency, sk="cache")
+    if "Item" in send("GetItem", Key=key, ConsistentRead=True):
+        return "hit"
+    send("PutItem", Item=key | item(rate=2))
+    return "miss"
+
+
+def add_card(user):
+    count = send("Query", KeyConditionExpression="pk = :u", **values(u=user), Limit=3, ConsistentRead=True)[
+        "Count"
+    ]
+    if count >= 3:
+        raise OverflowError
+    send("PutItem", Item=item(pk=user, sk=f"card {count}"), ConditionExpression="attribute_not_exists(pk)")
+
+
+def try_import(name):
+    response = send(
+        "BatchWriteItem", RequestItems={"shop": [{"PutRequest": {"Item": item(pk=name, sk="a")}}]}
+    )
+    return response["UnprocessedItems"]

@@ -100,3 +100,14 @@ def audit(user):
 def describe(product, text):
     old = send("GetItem", Key=item(pk=product, sk="product"), ConsistentRead=True)["Item"]
     send("PutItem", Item=old | item(about=text))  # bug: race
+
+
+def close_team(team):
+    query = {"IndexName": "by-email", "KeyConditionExpression": "email = :e", **values(e=team)}
+    if send("Query", **query, Limit=1)["Items"]:  # bug: index_lag
+        raise Refused
+    delete_team(team)
+
+
+def delete_team(team):
+    send("DeleteItem", Key=item(pk=team, sk="team"))

@@ -118,3 +118,9 @@ def describe(product, text):
     send(
         "UpdateItem", Key=item(pk=product, sk="product"), UpdateExpression="SET about = :t", **values(t=text)
     )
+
+
+def close_team(team):
+    _write(
+        "DeleteItem", Key=item(pk=team, sk="team"), ConditionExpression="members = :none", **values(none=0)
+    )

@@ -55,6 +55,15 @@ def test_sign_up():
     raise AssertionError
 
 
+def test_close_team():
+    new("member", email=new("team", members=1))
+    try:
+        shop.close_team(send("Scan", IndexName="by-email")["Items"][0]["email"]["S"])
+    except shop.Refused:
+        return
+    raise AssertionError
+
+
 def test_take():
     shop.take(new("product", stock=5))
 
@@ -117,6 +126,18 @@ def test_number():
 
 def test_title():
     benign.set_title(new("user"), "Dr")
+
+
+def test_cache():
+    assert benign.rate_of("eur") == "miss"
+
+
+def test_card():
+    benign.add_card("ann")
+
+
+def test_try_import():
+    benign.try_import("tea")
 
 
 def test_own_requests():

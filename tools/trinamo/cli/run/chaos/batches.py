@@ -24,9 +24,7 @@ from trinamo.server.layers.chaos.behaviours import BATCHES, Behaviour, fitting
 from trinamo.server.layers.effects import perform_in_part
 
 _UNPROCESSED: Final = re.compile(r"unprocessed", re.IGNORECASE)
-_PASSES_ON: Final = re.compile(
-    r"\b(throw|raise|reject|Errorf)\b|\breturn\b[^;\n]*(unprocessed|fail|left|remain|pending)", re.IGNORECASE
-)
+_RETURNS: Final = re.compile(r"\breturn\b[^;\n]*(unprocessed|fail|left|remain|pending)", re.IGNORECASE)
 
 
 @attrs.frozen
@@ -93,7 +91,7 @@ def _inquire(case: Case) -> Inquiry:
         part.attributes in _written_singly(held) for part in attempts[-1].accesses if _is_held(part, held)
     ):
         return None
-    line = sources.dropped_at(case.lines, _UNPROCESSED)
+    line = not sources.mentions(case.lines, _UNPROCESSED) and sources.dropped_at(case.lines, _UNPROCESSED)
     if held.failed and (yield _Hold(case.sent.address, in_name_only=True)).failed:
         return None
     text = "did not send them again" if len(attempts) == 1 else "gave up after one retry"
@@ -101,7 +99,7 @@ def _inquire(case: Case) -> Inquiry:
     if line is True and not case.harm(held):  # the code may have returned them
         return case.found(kind, text, confirmed=False)
     if line is False:  # it names them, perhaps only in a log message
-        is_passed_on = sources.mentions(case.lines, _PASSES_ON)
+        is_passed_on = sources.mentions(case.lines, _RETURNS)
         return None if is_passed_on else case.found(kind, text, confirmed=False, compared=compared)
     return case.found(kind, text, related=[line] if isinstance(line, Location) else (), compared=compared)
 

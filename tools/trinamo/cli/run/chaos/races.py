@@ -5,6 +5,7 @@ changes what A reads, A's write succeeds anyway, and A acts differently in seria
 noticed the conflict, and may pass it on.
 """
 
+import re
 from collections.abc import Hashable, Iterator, Sequence
 from itertools import groupby, takewhile
 from typing import Final
@@ -24,6 +25,7 @@ from trinamo.server.layers.chaos.writes import VERSION, compares_values, is_rela
 CALL_MAX: Final = 50  # requests that are replayed
 STEPS_MAX: Final = 6  # of one caller in a row
 
+_CACHE: Final = re.compile(r"cache|memoi[sz]", re.IGNORECASE)
 _LENGTH: Final = 2  # if calls are unknown, a read and the next request stand for one
 
 
@@ -59,6 +61,8 @@ def _inquire(case: Case) -> Inquiry:
     serial = serial or (yield Interrupt(call[0].address, call[0].address, twin))
     if not serial.note or all(each.is_read for each in _of_a(case, serial)):
         return found  # one caller is enough to stop it, so its check is not about a limit
+    if any(each.is_refused for each in _of_a(case, raced)) and written(_of_a(case, serial)):
+        return found  # its condition fails whenever another call has come in between
     crowd: Rival = Crowd(case.usual, call)
     raced = yield Interrupt(call[0].address, pause.address, crowd)
     if not _late_writes(case, raced):
@@ -140,7 +144,8 @@ def _judge(case: Case, raced: Trace, serial: Trace) -> Finding | None:
         )
     if unguarded and not deletes:
         # Work that is done twice with the same effect is harmless. Its test passes if A has nothing to do.
-        is_refused = serial.failed and not raced.failed
+        is_cache = case.suite.sources.mentions(write.site.lines, _CACHE)
+        is_refused = serial.failed and not raced.failed and not is_cache
         text = "both callers pass a check that only one of them passes in either order"
         return _found(case, raced, serial, read, write, text, confirmed=is_refused)
     return None

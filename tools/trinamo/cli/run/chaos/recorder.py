@@ -138,9 +138,9 @@ class Recorder:
         own = [each for each in traces if each.name == report["test"]]
         own = own or [each for each in traces if not all(sent.is_test_code for sent in each.sent)]
         for trace in traces:
-            if trace not in own:  # such as beforeAll, whose items a checkpoint keeps
+            if trace not in own or not report["outcome"]:  # such as beforeAll, whose items a checkpoint keeps
                 account.seeds = [*account.seeds, *filter(_only_creates, trace.sent)][-SEEDS_MAX:]
-            elif len(own) == 1:
+            if own == [trace]:
                 trace.name = trace.name or report["test"]
                 trace.passed = {"passed": True, "failed": False}.get(report["outcome"])
                 trace.flaw = "skipped" if report["outcome"] == "skipped" else trace.flaw

@@ -4,7 +4,7 @@ A test that fails proves nothing here, since correct code may return stale data.
 """
 
 import re
-from collections.abc import Hashable, Sequence
+from collections.abc import Collection, Hashable, Sequence
 from typing import Final
 
 import attrs
@@ -18,6 +18,7 @@ from trinamo.server.layers.chaos.behaviours import LAGS, Behaviour, fitting
 from trinamo.server.layers.chaos.chaos import Chaos
 from trinamo.server.layers.chaos.recent_writes import LAG_S, Write
 
+_WRITES: Final = re.compile(r"\b(put|update|delete|remove|save|insert|transact)\w*\(", re.IGNORECASE)
 _DECIDES: Final = re.compile(
     r"auth(?!or(?!i[sz]))|revo[kc]|valid|verif|permi|allow|access|(^|\.)can[A-Z_]", re.IGNORECASE
 )
@@ -28,15 +29,18 @@ _DECIDES: Final = re.compile(
 class _Lag:
     target: Address
     kind: Behaviour
+    settled: Collection[Address]
+    """The requests after which the test waits for longer than DynamoDB lags."""
 
     async def answer(self, turn: Turn) -> bytes | ApiError:
         if not turn.is_hit:
             return await turn.handle(turn.request)
-        chaos = Chaos(lambda: turn.sent.at)
-        for sent in (*turn.seeds, *turn.trace.sent):
+        chaos = Chaos(lambda: 0.0)
+        recent = [each for each in turn.trace.sent if each.address not in self.settled]
+        for sent in recent if self.settled else (*turn.seeds, *recent):
             for table in dict.fromkeys(id_.table for id_ in sent.changes):
                 before = {id_.id: rows[0].item for id_, rows in sent.changes.items() if id_.table == table}
-                chaos.remember(Write(table, before, sent.at, sent))
+                chaos.remember(Write(table, before, 0.0, sent))
         result = await chaos.perform(turn.handle, turn.request, self.kind)
         if isinstance(result.author, Sent):
             turn.trace.note, turn.trace.missed = result.disturbance or "", result.author
@@ -46,12 +50,25 @@ class _Lag:
 def _kind(case: Case) -> Behaviour | None:
     sent = case.sent
     table = table_of(sent.accesses[0])
-    recent = [each for each in case.usual.before(sent) if sent.at - each.at < LAG_S]
-    regions = {id_.table.region for each in recent for id_ in each.changes if id_.table.name == table.name}
+    regions = {
+        id_.table.region
+        for each in case.usual.before(sent)
+        for id_ in each.changes
+        if id_.table.name == table.name
+    }
     kinds = [each for each in fitting(sent.request) if each in LAGS and each in case.kinds]
     if regions - {table.region} and Behaviour.REPLICA_LAG in kinds:
         return Behaviour.REPLICA_LAG
     return next((each for each in kinds if each is not Behaviour.REPLICA_LAG), None)
+
+
+def _settled(case: Case) -> set[Address]:
+    """A pause counts only if both undisturbed runs have it, since a busy machine causes pauses too."""
+    found = []
+    for trace in case.usual, case.again:
+        read = trace.find(case.sent.address)
+        found.append({each.address for each in trace.sent if read and read.at - each.at >= LAG_S})
+    return found[0] & found[1]
 
 
 def _situation(case: Case) -> Hashable:
@@ -59,7 +76,7 @@ def _situation(case: Case) -> Hashable:
     if not sent.response or sent.address.ordinal > 1 or _kind(case) is None:
         return None
     call = case.call_in(case.usual)
-    if case.knows_calls and not any(each.wrote for each in call) and not _guards(case) and not _decides(case):
+    if case.knows_calls and not any(each.wrote for each in call) and not _may_act(case):
         return None
     tables = {part.table.name for part in sent.accesses if part.table}
     earlier = [
@@ -74,7 +91,7 @@ def _situation(case: Case) -> Hashable:
 def _inquire(case: Case) -> Inquiry:
     kind = _kind(case)
     assert kind is not None
-    stale = yield _Lag(case.sent.address, kind)
+    stale = yield _Lag(case.sent.address, kind, _settled(case))
     read, missed = stale.hit, stale.missed
     if read is None or missed is None:
         return None
@@ -155,6 +172,11 @@ def _guards(case: Case) -> list[Sent]:
     """Return the writes that follow a read of this site in any test."""
     writes = (_next_write(case, trace, sent) for trace, sent in case.suite.by_site[case.sent.site])
     return [each for each in writes if each is not None]
+
+
+def _may_act(case: Case) -> bool:
+    """Whether a call without writes may have refused because of what it has read."""
+    return bool(_guards(case) or _decides(case) or case.suite.sources.mentions(case.lines, _WRITES))
 
 
 def _decides(case: Case) -> bool:
