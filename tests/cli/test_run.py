@@ -204,9 +204,15 @@ for _ in range(3):
 def test_the_command_inherits_nohup_and_descriptors_and_learns_the_tcp_port_and_the_token():
     reading, writing = os.pipe()
     program = f"""
-import subprocess
-for command in ["item", "put", "Orders", '{{"id": "a"}}', "--endpoint", os.environ["TRINAMO_TCP_URL"]], ["reset"]:
-    subprocess.run({TRINAMO[:-1]} + command, check=True)
+import subprocess, trio
+from trinamo.client import connect
+
+async def put():
+    async with connect(os.environ["TRINAMO_TCP_URL"]) as db:
+        await db.table("Orders").put({{"id": "a"}})
+
+trio.run(put)
+subprocess.run({TRINAMO[:-1]} + ["reset"], check=True)
 os.write({writing}, signal.getsignal(signal.SIGHUP).name.encode())
 """
     inherited = {"pass_fds": [writing], "preexec_fn": lambda: signal.signal(signal.SIGHUP, signal.SIG_IGN)}
