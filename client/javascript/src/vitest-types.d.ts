@@ -14,7 +14,8 @@ declare module "vitest" {
     task: Task;
     onTestFinished(hook: () => Promise<void>, timeout: number): void;
   }
-  type GetHooks = (suite: Task) => { beforeAll: unknown[]; afterAll: unknown[] };
+  type Hook = (...args: unknown[]) => unknown;
+  type GetHooks = (suite: Task) => { beforeAll: Hook[]; afterAll: Hook[] };
 
   const TestRunner: { getSuiteHooks: GetHooks } | undefined;
   const expect: { getState(): { testPath: string } };

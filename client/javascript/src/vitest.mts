@@ -1,7 +1,7 @@
 /** The setup file for Vitest: `setupFiles: ["trinamo/vitest"]`. */
 
 import { isMainThread } from "node:worker_threads";
-import type { GetHooks, Task } from "vitest";
+import type { GetHooks, Hook, Task } from "vitest";
 import * as vitest from "vitest";
 import { readSelection, type Suite, type Test } from "./plan.js";
 import type { Outcome } from "./sandbox.js";
@@ -22,6 +22,8 @@ vitest.beforeAll(async function () {
   // biome-ignore lint/complexity/noArguments: see above
   root = (arguments[1] ?? arguments[0]) as Task;
   plan(root, file.suite);
+  const { afterAll } = getHooks(root);
+  afterAll.splice(0, afterAll.length, ...afterAll.map(closingOnFailure));
   await file.isolation.enter(file.suite);
   return () => file.isolation.close(); // this runs after all `afterAll` hooks, in any order of hooks
 }, TIMEOUT_MS);
@@ -36,6 +38,18 @@ vitest.beforeEach(async ({ task, onTestFinished }) => {
   const isInBody = () => task.result?.state === "run" && task.result.hooks?.beforeEach !== "run";
   await file.begin(test, test.isConcurrent ? () => true : isInBody);
 }, TIMEOUT_MS);
+
+/** A failed `afterAll` cancels all later hooks, including ours. */
+function closingOnFailure(hook: Hook): Hook {
+  return async (...args) => {
+    try {
+      return await hook(...args);
+    } catch (error) {
+      await file.isolation.close().catch(() => {}); // the hook's error matters more
+      throw error;
+    }
+  };
+}
 
 function plan(parent: Task, suite: Suite): void {
   for (const task of parent.tasks ?? []) {
