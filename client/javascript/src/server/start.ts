@@ -6,7 +6,7 @@
 
 import { spawn } from "node:child_process";
 import { createHash } from "node:crypto";
-import { lstatSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { lstatSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir, uptime } from "node:os";
 import { join } from "node:path";
 import type { Settings } from "../settings.js";
@@ -55,10 +55,10 @@ function commandOf({ init = [], parameters = {}, flags = [], from }: Settings): 
   ];
   const installed = findProgram("trinamo");
   if (installed) return [installed, ...run];
-  const uvx = findProgram("uvx");
-  if (!uvx) throw new Error(`trinamo: neither \`trinamo\` nor \`uvx\` is on the PATH. ${INSTALL}`);
-  const { version } = JSON.parse(readFileSync(join(__dirname, "../../package.json"), "utf8"));
-  return [uvx, "--quiet", "--from", from || `trinamo==${version}`, "trinamo", ...run];
+  // There is no default source. Until Trinamo is on PyPI, a package with its name there would be a stranger's.
+  const uvx = from && findProgram("uvx");
+  if (!uvx) throw new Error(`trinamo: ${from ? "`uvx`" : "the server"} is not on the PATH. ${INSTALL}`);
+  return [uvx, "--quiet", "--from", from, "trinamo", ...run];
 }
 
 function failure(command: Order["command"], reason: string): Error {
