@@ -11,6 +11,7 @@ validation:
   anchors: warn
 exclude_docs: |
   examples/__pycache__/
+  node_modules/
 theme:
   name: material
   font: false
@@ -56,6 +57,7 @@ nav:
   - Run your tests:
       - Python and pytest: testing.md
       - Coming from moto or DynamoDB Local: moto.md
+      - JavaScript and TypeScript: javascript.md
       - Java: java.md
       - Go: go.md
       - Any command with trinamo run: run.md

@@ -1,0 +1,5 @@
+module.exports = {
+  preset: "ts-jest",
+  testMatch: ["<rootDir>/test/*.test.ts"],
+  setupFilesAfterEnv: ["trinamo/jest"],
+};

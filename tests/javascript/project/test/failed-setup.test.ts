@@ -1,0 +1,3 @@
+beforeAll(() => Promise.reject(new Error("as planned")));
+
+test("does not run", () => {});

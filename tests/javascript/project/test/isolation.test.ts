@@ -1,0 +1,70 @@
+import { faults, usage } from "trinamo";
+import { add, db, ids } from "../src/notes";
+
+const has = async (...expected: string[]) => expect(await ids()).toEqual(["file", "init", ...expected].sort());
+
+beforeAll(() => add("file"));
+afterEach(() => add("afterEach"));
+afterAll(() => has());
+
+test("the setup is not counted", async () => {
+  expect((await usage()).requests).toBe(0);
+  await add("first");
+  await db.delete({ TableName: "notes", Key: { id: "init" } });
+  expect(await usage(ids)).toMatchObject({ requests: 3, scans: 3, writeUnits: 0 });
+  expect((await usage()).writeUnits).toBe(2);
+});
+
+test("a fault ends when it is removed, and with its test", async () => {
+  const fault = await faults.throttle({ operation: "PutItem", error: "RequestLimitExceeded" });
+  await expect(add("a")).rejects.toMatchObject({ name: "RequestLimitExceeded" });
+  expect(await fault.fired()).toBeGreaterThan(1);
+  await fault.remove();
+  await add("a");
+  await faults.failBefore({ operation: "Scan" });
+  await expect(faults.delay({ ms: -1 })).rejects.toThrow(/trinamo: .*ms/);
+});
+
+test("the server takes every fault", async () => {
+  const table = "other";
+  await Promise.all([faults.dropReply({ table }), faults.transactionConflict({ table }), faults.unprocessed({ table })]);
+  await Promise.all([faults.shortPages({ table, items: 1 }), faults.staleReads({ table, lagMs: 1 })]);
+  await Promise.all([faults.indexLag({ table: "notes", lagMs: 1 }), faults.delay({ table, ms: 1 })]);
+});
+
+describe("outer", () => {
+  beforeAll(async () => {
+    await expect(faults.throttle()).rejects.toThrow("in a test");
+    await add("outer");
+  });
+  test("before the inner suite", () => has("outer"));
+  describe("inner", () => {
+    beforeAll(() => add("inner"));
+    afterAll(async () => {
+      await has("inner", "outer");
+      await add("afterAll");
+    });
+    test("first", () => has("inner", "outer"));
+    test("second", () => has("inner", "outer"));
+  });
+  describe("sibling", () => {
+    beforeAll(async () => {
+      await has("outer");
+      await add("sibling");
+    });
+    test("only", () => has("outer", "sibling"));
+  });
+  test("after the inner suites", () => has("outer"));
+});
+
+describe("concurrent", () => {
+  test.concurrent("fast", () => add("fast"));
+  test.concurrent("slow", async () => {
+    await add("slow");
+    while (!(await ids()).includes("fast"));
+    await expect(usage()).rejects.toThrow("concurrent");
+    expect(await ids()).toEqual(expect.arrayContaining(["fast", "file", "slow"]));
+  });
+});
+
+test("at the end", () => has());

@@ -1,0 +1,60 @@
+"""The npm package passes its own checks, and the examples of docs/javascript.md work with the packed one."""
+
+import json
+import re
+
+import pytest
+
+from javascript.workspace import EXAMPLE, PACKAGE, ROOT, npm
+from toolchains import needs
+
+SHOWN = re.compile(r"<!-- example: (\S+) -->\n```\w+\n(.*?)^```$", re.DOTALL | re.MULTILINE)
+
+
+@pytest.mark.slow
+@needs("node")
+def test_the_source_passes_its_lint_and_type_check(workspace):
+    npm(workspace / "source", "run", "check")
+
+
+@pytest.mark.slow
+@needs("node")
+def test_the_example_has_no_type_errors(example):
+    example.run("tsc")
+
+
+@pytest.mark.slow
+@needs("node")
+@pytest.mark.parametrize("command", [("vitest", "run"), ("jest",)], ids=["vitest", "jest"])
+def test_the_example_passes_alone_and_under_trinamo_run(example, command):
+    assert "3 passed" in example.run(*command)
+    assert "3 passed" in example.run("trinamo", "run", "--", *command)
+    assert len(example.servers()) == 2
+
+
+@pytest.mark.slow
+@needs("node")
+def test_a_report_names_the_line_in_typescript(project):
+    (project.folder / "src/search.ts").write_text("""import { db } from "./notes";
+        type Removed = {
+          by: "the compiler";
+        };
+        export const search = (id: string) =>
+          db.scan({ TableName: "notes", FilterExpression: "id = :id", ExpressionAttributeValues: { ":id": id } });
+    """)
+    (project.folder / "test/search.test.ts").write_text(
+        'import { search } from "../src/search"; test("a", () => search("init"));'
+    )
+    assert "src/search.ts:6" in project.run("trinamo", "run", "--advice", "--", "vitest", "run", "search")
+
+
+def test_the_page_shows_the_files_of_the_example():
+    shown = SHOWN.findall((ROOT / "docs/javascript.md").read_text())
+    assert len(shown) >= 3
+    for name, text in shown:
+        assert text == (EXAMPLE / name).read_text()
+
+
+def test_the_lock_file_names_no_registry():
+    packages = json.loads((PACKAGE / "package-lock.json").read_text())["packages"]
+    assert [name for name, package in packages.items() if "resolved" in package] == []

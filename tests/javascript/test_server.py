@@ -1,0 +1,99 @@
+"""Outside `trinamo run`, the package starts one server for the runner. `uvx` is a script here, which fetches nothing."""
+
+import os
+import signal
+import subprocess
+import time
+
+import pytest
+
+from javascript.workspace import SECONDS_MAX, script
+from toolchains import needs
+
+pytestmark = [pytest.mark.slow, needs("node")]
+
+SHORT = 'import { ids } from "../src/notes"; test("a", async () => expect(await ids()).toEqual(["init"]));'
+
+
+def wait_until(condition):
+    deadline = time.monotonic() + SECONDS_MAX / 10
+    while not condition():
+        assert time.monotonic() < deadline
+        time.sleep(0.02)
+
+
+def has_ended(pid):
+    state = subprocess.run(["ps", "-o", "stat=", "-p", str(pid)], capture_output=True, check=False).stdout
+    return state.strip()[:1] in (b"", b"Z")
+
+
+@pytest.fixture
+def project(project):
+    for name in ("short-1", "short-2", "short-3"):
+        (project.folder / f"test/{name}.test.ts").write_text(SHORT)
+    return project
+
+
+@pytest.mark.parametrize(
+    "command",
+    [("vitest", "run"), ("vitest", "run", "--pool=threads"), ("jest", "--no-cache")],
+    ids=["vitest-forks", "vitest-threads", "jest"],
+)
+def test_all_workers_share_one_server_that_ends_with_the_runner(project, command):
+    project.run(*command, "short", "--maxWorkers=2")
+    (server,) = project.servers()
+    wait_until(lambda: has_ended(server) and not any(project.temporary.glob("trinamo-*")))
+
+
+def test_the_server_ends_if_the_runner_is_killed(project):
+    (project.folder / "test/endless.test.ts").write_text(
+        'test("a", () => new Promise(() => require("node:fs").writeFileSync("running", "")));'
+    )
+    with project.start("jest", "endless") as runner:
+        try:
+            wait_until((project.folder / "running").exists)
+            (server,) = project.servers()
+            assert not has_ended(server)
+        finally:
+            os.kill(runner.pid, signal.SIGKILL)
+    wait_until(lambda: has_ended(server))
+
+
+def test_uvx_runs_only_the_source_that_the_user_names(project):
+    (project.bin / "trinamo").unlink()
+    script(project.bin / "uvx", 'echo "cannot find $3" >&2; exit 1')
+    output = project.run("jest", "short-1", status=1)
+    assert "the server is not on the PATH. Install the server with `pip install" in output
+
+    project.configure(init="tables.json", **{"from": "../checkout"})
+    assert "cannot find ../checkout" in project.run("jest", "short-1", status=1)
+
+    expected = '"$1 $2 $3 $4" = "--quiet --from ../checkout trinamo"'
+    script(project.bin / "uvx", f"[ {expected} ] || exit 1; shift 4; {project.server_script}")
+    project.run("jest", "short-1")
+
+
+@pytest.mark.parametrize(
+    ("settings", "message"),
+    [
+        ({"init": "missing.yaml"}, "'missing.yaml' does not exist"),
+        ({"inti": "tables.json"}, 'not "inti"'),
+        ({"flags": "--throttling"}, '"trinamo.flags" must be a list of strings'),
+    ],
+)
+def test_a_wrong_setting_is_named(project, settings, message):
+    project.configure(**settings)
+    assert message in project.run("jest", "short-1", status=1)
+
+
+def test_settings_keep_regions_apart_and_let_a_host_pass(project):
+    (project.folder / "test/settings.test.ts").write_text("""
+        import { DynamoDB } from "@aws-sdk/client-dynamodb";
+        const tables = async (options: object) => (await new DynamoDB(options).listTables()).TableNames;
+        test("regions", async () => {
+          expect([await tables({}), await tables({ region: "ap-south-1" })]).toEqual([["notes"], []]);
+        });
+        test("host", () => expect(tables({ endpoint: "http://other.invalid" })).rejects.toThrow("offline"));
+    """)
+    project.configure(init="tables.json", regions=True, passThrough=["other.invalid"])
+    project.run("jest", "settings")

@@ -1,0 +1,95 @@
+"""A folder with the packed and installed npm package, Vitest and Jest. Projects below it find its `node_modules`."""
+
+import json
+import os
+import shutil
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+PACKAGE = ROOT / "client/javascript"
+EXAMPLE = ROOT / "docs/examples/javascript"
+PROJECT = Path(__file__).parent / "project"
+SECONDS_MAX = 600
+TRANSFORMERS = ("@swc/core@1", "@swc/jest@0.2", "@babel/preset-env@7", "@babel/preset-typescript@7")
+
+
+def npm(folder, *arguments):
+    ended = subprocess.run(
+        ["npm", *arguments], cwd=folder, capture_output=True, text=True, timeout=SECONDS_MAX, check=False
+    )
+    assert ended.returncode == 0, ended.stdout + ended.stderr
+    return ended.stdout
+
+
+def install(folder):
+    """Pack the source as in a fresh clone, and install it beside the dependencies of the example."""
+    shutil.copytree(PACKAGE, folder / "source", ignore=shutil.ignore_patterns("node_modules", "dist"))
+    (packed,) = json.loads(npm(folder / "source", "pack", "--json"))
+    manifest = json.loads((EXAMPLE / "package.json").read_text())
+    del manifest["trinamo"]
+    (folder / "package.json").write_text(json.dumps(manifest))
+    flags = ("--no-audit", "--no-fund", "--ignore-scripts", "--prefer-offline", "--include=dev")
+    npm(folder, "install", *flags, f"./source/{packed['filename']}", *TRANSFORMERS)
+
+
+def script(path, text):
+    path.write_text(f"#!/bin/sh\n{text}\n")
+    path.chmod(0o755)
+
+
+class Project:
+    """A copy of a project. Its PATH has only Node.js and `trinamo`, so no test can reach a real uvx."""
+
+    def __init__(self, workspace, source):
+        self.programs = workspace / "node_modules/.bin"
+        self.folder = Path(tempfile.mkdtemp(dir=workspace)).resolve()
+        shutil.copytree(
+            source, self.folder, dirs_exist_ok=True, ignore=shutil.ignore_patterns("node_modules")
+        )
+        self.bin, self.temporary, self.starts = (self.folder / name for name in (".bin", ".tmp", "starts"))
+        self.bin.mkdir()
+        self.temporary.mkdir()
+        (self.bin / "node").symlink_to(shutil.which("node"))
+        self.server_script = f'echo $$ >> "{self.starts}"; exec "{sys.executable}" -m trinamo.cli.main "$@"'
+        script(self.bin / "trinamo", self.server_script)
+
+    def configure(self, **settings):
+        (self.folder / "package.json").write_text(json.dumps({"trinamo": settings}))
+
+    def servers(self):
+        """Return the ids of the server processes that were started."""
+        return [int(line) for line in self.starts.read_text().split()]
+
+    def start(self, program, *arguments, **variables):
+        environment = {
+            name: value for name, value in os.environ.items() if not name.startswith(("AWS_", "TRINAMO_"))
+        }
+        environment |= {
+            "PATH": f"{self.bin}{os.pathsep}{self.programs}",
+            "TMPDIR": str(self.temporary),
+            "NO_COLOR": "1",
+            "NODE_NO_WARNINGS": "1",
+            "AWS_EC2_METADATA_DISABLED": "true",
+        }
+        return subprocess.Popen(
+            [program, *arguments],
+            cwd=self.folder,
+            env=environment | variables,
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+        )
+
+    def run(self, *command, status=0, **variables):
+        """Return the output of a command that ends with this status."""
+        with self.start(*command, **variables) as process:
+            try:
+                output, _ = process.communicate(timeout=SECONDS_MAX)
+            finally:
+                process.kill()
+        assert process.returncode == status, output
+        return output
