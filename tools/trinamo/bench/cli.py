@@ -25,6 +25,7 @@ from trinamo.bench.benchmarks import program, suites
 from trinamo.bench.benchmarks import regions as regions_benchmark
 from trinamo.bench.benchmarks import stages as stages_benchmark
 from trinamo.bench.benchmarks import trading as trading_benchmark
+from trinamo.bench.benchmarks import vitest as vitest_benchmark
 from trinamo.bench.harness import lifecycle, options, payload, rounds, systems
 from trinamo.bench.harness.rounds import Plan, Progress, Workload
 from trinamo.bench.harness.selection import SystemSelection
@@ -528,6 +529,31 @@ def testing(also: tuple[Path, ...], peers: tuple[str, ...], cache: Path, rounds_
         click.echo(report.suites_as_json(found))
     else:
         report.show_suites(found, Console())
+
+
+@bench.command(epilog=examples("trinamo bench vitest client/javascript --files 1 --rounds 1"))
+@click.argument("package", type=click.Path(path_type=Path, exists=True, file_okay=False))
+@click.option(
+    "--files",
+    callback=options.integers(1, vitest_benchmark.TESTS),
+    default="1,10",
+    show_default=True,
+    help="The numbers of test files to spread the tests over.",
+)
+@options.cache
+@options.rounds
+def vitest(package: Path, files: tuple[int, ...], cache: Path, rounds_: int) -> None:
+    """Time a Vitest suite of 150 tests with three tables, beside vitest-dynamodb-lite.
+
+    PACKAGE is the folder client/javascript of a checkout. This installs it with npm, together with Vitest and the peer.
+    """
+    with measuring() as progress:
+        rows = vitest_benchmark.measure(package, files, cache, rounds_, progress)
+    click.echo(f"files  {TRINAMO}  {vitest_benchmark.PEER}  ratio")
+    for row in rows:
+        click.echo(
+            f"{row.files:5} {row.trinamo_s:6.2f} s {row.peer_s:19.2f} s {row.trinamo_s / row.peer_s:6.2f}"
+        )
 
 
 @bench.command(
