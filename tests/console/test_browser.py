@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from console.browser import Browser
-from console.calls import call, make_table
+from console.calls import make_table
 from console.javascript import run_javascript
 from dynamodb.support.server import Server, serving
 
@@ -208,9 +208,11 @@ def test_copied_code_sends_the_same_request(browser: Browser, server: Server) ->
         }));
         """
     )
-    javascript = codes.pop("JavaScript")
+    javascript, text = codes.pop("JavaScript"), 'it\'s "quoted" \\ and\n$HOME é 🚲'
     if shutil.which("node") is not None:
-        call(browser, "PutItem", **run_javascript(javascript)["input"])
+        values = [{"digits": "1.50"}, True, None, {"set": ["x"]}, {"B": "no bytes"}]
+        native = {"id": "JavaScript", "text": text, "list": values, "bytes": "AAH/"}
+        assert run_javascript(javascript)["input"] == {"TableName": "code", "Item": native}
     bin_ = Path(sys.executable).parent
     environment = {**os.environ, "PATH": f"{bin_}:{os.environ['PATH']}"}
     for name, code in codes.items():
@@ -223,7 +225,7 @@ def test_copied_code_sends_the_same_request(browser: Browser, server: Server) ->
         return (await call("Scan", { TableName: "code", ConsistentRead: true })).Items;
         """
     )
-    assert {item.pop("id")["S"] for item in items} - {"JavaScript"} == set(codes)
+    assert {item.pop("id")["S"] for item in items} == set(codes)
     assert [item.pop("bytes", None) for item in items].count({"B": "AAH/"}) == len(items) - 1
-    assert items[0]["text"] == {"S": 'it\'s "quoted" \\ and\n$HOME é 🚲'}
+    assert items[0]["text"] == {"S": text}
     assert all(item == items[0] for item in items)

@@ -32,7 +32,7 @@ def test_nodes_are_isolated_and_restarted_and_partitions_split(browser: Browser,
     browser.click("Isolate")
     browser.wait_for("isolated")
     browser.click("Reconnect")
-    browser.wait_until("return !document.body.innerText.includes('cut off')")
+    browser.wait_until("return !document.body.innerText.includes('isolated')")
     assert browser.script("return document.querySelectorAll('.replica').length") == 3
     browser.click("Split")
     browser.wait_for("2 partitions")

@@ -139,7 +139,7 @@ def test_a_table_gets_an_index_a_stream_and_a_time_to_live(browser: Browser, ser
     browser.write("Index: Partition key", "city")
     browser.press("Index: Partition key")
     browser.wait_for("by-city")
-    for setting in ("The stream has all changes", "Items expire at the time in expires"):
+    for setting in ("The stream keeps changes", "Items expire at the time in the attribute expires"):
         browser.click("Turn on")  # the first of those that are off
         if "expire" in setting:
             browser.press("Attribute")

@@ -17,6 +17,6 @@ def test_the_page_of_a_table_shows_its_targets_and_activities(browser, server):
     call(browser, "application-autoscaling:PutScalingPolicy", **policy("scaled"))
     call(browser, register, **named("scaled", "idx", "Read"), MinCapacity=8, MaxCapacity=20)
     browser.open(f"{server.url}/#/tables/scaled/details")
-    for text in ("1,500", "50 % used", "Reads of idx", "minimum capacity was set to 8"):
+    for text in ("1,500", "50% utilization", "Reads of idx", "minimum capacity was set to 8"):
         browser.wait_for(text)
     assert browser.errors() == []

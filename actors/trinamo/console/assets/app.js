@@ -33,6 +33,7 @@ const ALL_PAGES = { ...PAGES, differences: ["Differences", differencesPage] }; /
 
 const top = document.getElementById("top");
 const main = document.getElementById("main");
+const opened = { link: location.href, path: readLocation().path }; // before a page goes to its first table
 let page = "tables";
 let cluster = null; // until it is known
 let sandboxes = new Map(); // by id
@@ -114,12 +115,15 @@ function chooseNamespace(name, link = `#/${page}`) {
   show();
 }
 
-// Begins with the account and Region that have the most tables.
+// Begins with the account and Region that have the most tables, unless the URL names a table of the present ones.
 function chooseFirstNamespace() {
+  const [first, table] = opened.path;
+  if (cluster.tables?.some(({ account, region, name }) => name === table && `${account} ${region}` === present())) return;
   const counts = countTables();
   const [most] = [...counts].filter(([name]) => !name.startsWith(SANDBOX_PREFIX)).sort(([, a], [, b]) => b - a);
   // The Regions of a global table have as many, and then the present one stays.
-  if (most && most[1] > (counts.get(present()) ?? 0) && !session.isChosen) chooseNamespace(most[0], location.href);
+  if (most && most[1] > (counts.get(present()) ?? 0) && !session.isChosen)
+    chooseNamespace(most[0], first === page ? opened.link : undefined);
 }
 
 // A link may name the account and Region of its table. With access keys, the keys decide the account.

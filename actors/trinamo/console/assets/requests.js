@@ -17,13 +17,13 @@ const NOT_KEPT =
 const sorted = (id, value) => ({ sort: { id, value }, cell: (row) => value(row) ?? "" });
 const COLUMNS = [
   { title: "Time", width: 120, ...sorted("time", (row) => row.at), cell: (row) => time(row.at) },
-  { title: "Operation", width: 150, ...sorted("operation", (row) => row.operation) },
-  { title: "Table", width: 100, grows: 0.3, ...sorted("table", (row) => row.table) },
-  { title: "Index", width: 90, grows: 0.25, ...sorted("index", (row) => row.index) },
-  { title: "Key", width: 220, grows: 1.25, ...sorted("key", (row) => row.key), cell: (row) => withTitle(row.key) },
-  { title: h("span", { title: UNITS }, "Units"), width: 70, class: "number", ...sorted("units", (row) => row.units) },
-  { title: "ms", width: 66, class: "number", ...sorted("ms", (row) => row.ms), cell: (row) => milliseconds(row.ms) },
-  { title: "Response", width: 200, grows: 0.8, ...sorted("response", outcome), cell: (row) => withTitle(outcome(row)) },
+  { title: "Operation", width: 116, grows: 0.52, ...sorted("operation", (row) => row.operation) },
+  { title: "Table", width: 70, grows: 0.4, ...sorted("table", (row) => row.table) },
+  { title: "Index", width: 62, grows: 0.3, ...sorted("index", (row) => row.index) },
+  { title: "Key", width: 110, grows: 1.4, ...sorted("key", (row) => row.key), cell: (row) => withTitle(row.key) },
+  { title: h("span", { title: UNITS }, "Units"), width: 66, class: "number", ...sorted("units", (row) => row.units) },
+  { title: "ms", width: 58, class: "number", ...sorted("ms", (row) => row.ms), cell: (row) => milliseconds(row.ms) },
+  { title: "Response", width: 92, grows: 0.9, ...sorted("response", outcome), cell: (row) => withTitle(outcome(row)) },
 ];
 const withTitle = (text) => text && h("span", { title: text }, text); // the cell may cut it
 
