@@ -108,9 +108,14 @@ def shop(dynamodb: Any, rng: random.Random, stopped: threading.Event) -> None:
     orders = dynamodb.Table("orders")
     while not stopped.wait(rng.random() / 20):
         item = order(rng, 12)
-        orders.put_item(Item=item, ReturnConsumedCapacity="TOTAL")
+        orders.put_item(Item=item)
         key = {name: item[name] for name in ("customer", "placed")}
-        orders.get_item(Key=key, ReturnConsumedCapacity="TOTAL")
+        orders.get_item(Key=key)
+        dynamodb.Table("shop").query(
+            IndexName="GSI1",
+            KeyConditionExpression="GSI1PK = :status",
+            ExpressionAttributeValues={":status": f"STATUS#{item['status']}"},
+        )
         with suppress(ClientError):  # it shall be seen in the picture
             orders.update_item(
                 Key=key,
@@ -124,6 +129,20 @@ def shop(dynamodb: Any, rng: random.Random, stopped: threading.Event) -> None:
 def take(browser: Browser, name: str, seconds: float = 1.0) -> None:
     time.sleep(seconds)  # until animations end, and plots have something to show
     (FOLDER / f"console-{name}.png").write_bytes(browser.screenshot())
+
+
+def take_advice(browser: Browser, server: Server, dynamodb: Any) -> None:
+    """Take the picture of a credit that is read and then written without a condition."""
+    customers, key = dynamodb.Table("customers"), {"id": "c-104"}
+    customers.put_item(Item={**key, "credit": 50})
+    server.change("advice")
+    for _ in range(3):
+        item = customers.get_item(Key=key)["Item"]
+        customers.put_item(Item={**item, "credit": item["credit"] - 10})
+    browser.open(f"{server.url}/#/advice")
+    browser.wait_for("Caller B")
+    take(browser, "advice")
+    server.remove("advice")
 
 
 def take_history(browser: Browser, server: Server, dynamodb: Any) -> None:
@@ -182,7 +201,7 @@ def take_regions(browser: Browser, server: Server) -> None:
 
 def main() -> None:
     FOLDER.mkdir(exist_ok=True)
-    with serving(*FLAGS) as server, browsing("--window-size=1200,800") as browser:
+    with serving(*FLAGS) as server, browsing("--window-size=1280,860") as browser:
         keys = {"region_name": "us-east-1", "aws_access_key_id": "any", "aws_secret_access_key": "any"}
         config = Config(retries={"total_max_attempts": 1})
         dynamodb = boto3.resource("dynamodb", endpoint_url=server.url, config=config, **keys)
@@ -197,7 +216,7 @@ def main() -> None:
             browser.wait_for("#PROFILE")
             take(browser, "collections")
             browser.click("Grid")
-            browser.open(f"{server.url}/#/tables/orders/items")
+            browser.open(f"{server.url}/#/tables/orders/items?pk=c-104&sort=total&order=desc")
             browser.wait_until("return document.querySelector('.nested')")
             browser.script("document.querySelectorAll('.nested')[2].click()")
             take(browser, "tables")
@@ -218,6 +237,7 @@ def main() -> None:
         finally:
             stopped.set()
             shopping.join()
+        take_advice(browser, server, dynamodb)
         take_history(browser, server, dynamodb)
         take_regions(browser, server)
 
