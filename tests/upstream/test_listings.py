@@ -1,5 +1,7 @@
 """A temporary run lists its own resources, wherever the pages of the engine end."""
 
+from trinamo.access.operations import ROWS
+from upstream import engines
 from upstream.engines import table
 from upstream.relay import in_front_of, relayed
 
@@ -71,3 +73,12 @@ async def test_an_invalid_limit_or_start_gets_the_error_of_the_engine(autojump_c
     async with relayed() as relay, in_front_of(relay, tmp_path, temporary=True) as front:
         for request in {"Limit": 0}, {"Limit": 101}, {"ExclusiveStartTableName": "a b"}:
             assert await front.code("ListTables", request) == "ValidationException"
+
+
+async def test_each_listing_has_the_fields_that_the_engine_returns(autojump_clock, tmp_path):
+    """A listing under a prefix is built anew, so a misspelled field would hide all its elements."""
+    operations = [name for name in ROWS if name.startswith("List") and "Tags" not in name]
+    assert "ListBulkOperations" in operations
+    async with relayed() as relay, engines.front(relay.url, tmp_path, temporary=True) as front:
+        for operation in operations:
+            assert await front.request(operation, {}) == await relay.ask(operation, {}), operation
