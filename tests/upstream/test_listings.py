@@ -82,3 +82,22 @@ async def test_each_listing_has_the_fields_that_the_engine_returns(autojump_cloc
     async with relayed() as relay, engines.front(relay.url, tmp_path, temporary=True) as front:
         for operation in operations:
             assert await front.request(operation, {}) == await relay.ask(operation, {}), operation
+
+
+async def test_a_run_lists_only_the_bulk_puts_that_it_has_started(engine, tmp_path):
+    request = {
+        "TableName": "melons",
+        "InputS3Configuration": {
+            "S3Bucket": "bucket",
+            "S3KeyPrefix": "harvest",
+            "InputFormat": "DYNAMODB_JSON",
+        },
+        "OutputS3Configuration": {"OutputType": []},
+    }
+    engine.request("CreateTable", table("melons"))
+    engine.request("StartBulkPutItems", request)
+    async with engines.front(engine.url, tmp_path, temporary=True) as front:
+        await front.load(table("melons"))
+        started = (await front.request("StartBulkPutItems", request))["BulkOperationDescription"]
+        listed = (await front.request("ListBulkOperations", {}))["BulkOperationsSummaryList"]
+    assert [each["BulkOperationArn"] for each in listed] == [started["BulkOperationArn"]]

@@ -53,6 +53,7 @@ class Prefix:
         self._send = send
         self.prefix = prefix
         self._encoded = prefix.encode()
+        self._bulk_operations: set[str] = set()  # by ARN; their summaries name no table
 
     def __repr__(self) -> str:
         return f"<Prefix {self.prefix}>"
@@ -64,6 +65,9 @@ class Prefix:
             if operation in _LISTINGS:
                 return await self._list(operation, request, _LISTINGS[operation])
             answer = await self._send(operation, request)
+            if operation == "StartBulkPutItems":
+                started = tree_of(answer).get("BulkOperationDescription") or {}
+                self._bulk_operations.add(str(started.get("BulkOperationArn")))
             if (
                 operation == "DescribeStream"
             ):  # the ids of shards are opaque, although some have the table's name
@@ -110,14 +114,17 @@ class Prefix:
             page = tree_of(await self._send(operation, request))
             if operation == "ListTables" and not page.get("TableNames") and await self._is_gone(request):
                 return None
-            texts = map(orjson.dumps, page.get(listing.elements) or ())
-            found += (
-                orjson.loads(text.replace(self._encoded, b"")) for text in texts if self._encoded in text
-            )
+            own = filter(self._is_own, page.get(listing.elements) or ())
+            found += (orjson.loads(orjson.dumps(each).replace(self._encoded, b"")) for each in own)
             last = page.get(listing.last)
             if last is None or last == request.get(listing.start):
                 return found
             request[listing.start] = last
+
+    def _is_own(self, element: Any) -> bool:
+        if isinstance(element, dict) and element.get("BulkOperationArn") in self._bulk_operations:
+            return True
+        return self._encoded in orjson.dumps(element)
 
     async def _is_gone(self, request: Tree) -> bool:
         """Whether the table after which a page begins was deleted. Alternator then ends the listing."""
