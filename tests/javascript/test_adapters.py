@@ -119,7 +119,6 @@ def test_outcomes_are_reported_and_failures_leave_nothing_behind(project, record
         ("passes", "passed"),
         ("fails", "failed"),
         ("hook > fails", "failed"),
-        ("concurrent tests", "failed"),
         ("starts clean", "passed"),
     ]
     assert not any("at" in caller for caller in recorder.callers)
@@ -127,7 +126,7 @@ def test_outcomes_are_reported_and_failures_leave_nothing_behind(project, record
 
 @pytest.mark.parametrize("runner", RUNNERS)
 def test_only_the_tests_that_chaos_names_are_run(project, recorder, runner):
-    titles = ("outer > inner > second", "concurrent tests", "at the end")
+    titles = ("outer > inner > second", "concurrent > b")
     names = [f"test/isolation.test.ts > {title}" for title in titles]
     (selection := project.folder / "selection.json").write_text(json.dumps(names))
     project.run(*RUNNERS[runner], "isolation", TRINAMO_URL=recorder.url, TRINAMO_TESTS=str(selection))

@@ -24,9 +24,7 @@ interface Entry {
   parent: Block;
   mode?: string;
   concurrent?: boolean;
-  failing?: boolean;
   errors: unknown[];
-  fn: () => unknown;
 }
 
 interface Circus {
@@ -54,7 +52,7 @@ root.hooks.unshift(
 );
 
 // Jest runs `afterAll` hooks in the order of their definition, and lists them before any hook runs. Ours must stay last.
-root.hooks.push(hook(root, "afterAll", () => file.isolation.close()));
+root.hooks.push(hook(root, "afterAll", () => file.sandbox.delete()));
 root.hooks.push = (...added) => {
   root.hooks.splice(-1, 0, ...added);
   return root.hooks.length;
@@ -94,24 +92,9 @@ function plan(block: Block, suite: Suite): void {
       plan(child, suite.suite(child.name));
       continue;
     }
-    const test = suite.test(child.name, child.concurrent);
+    const test = suite.test(child.name);
     tests.set(child, test);
     if (child.mode !== "todo" && !isSelected(test)) child.mode = "skip";
-    if (child.concurrent) wrapConcurrent(child, test);
+    child.concurrent = false; // the tests of a file take turns with its sandbox
   }
-}
-
-/** Jest runs no hooks around a concurrent test. */
-function wrapConcurrent(entry: Entry, test: Test): void {
-  const { fn, failing = false } = entry;
-  entry.fn = async () => {
-    let hasThrown = true;
-    try {
-      await file.begin(test, () => true);
-      await fn();
-      hasThrown = false;
-    } finally {
-      await file.end(test, hasThrown === failing ? "passed" : "failed");
-    }
-  };
 }

@@ -11,7 +11,6 @@ export class Suite {
   constructor(
     readonly name: string,
     readonly parent?: Suite,
-    readonly isConcurrent = false,
   ) {}
 
   /** The suites from the file down to this one. */
@@ -19,31 +18,27 @@ export class Suite {
     return [...(this.parent?.path ?? []), this];
   }
 
-  suite(title: string, isConcurrent = false): Suite {
-    return new Suite(`${this.name} > ${title}`, this, this.isConcurrent || isConcurrent);
+  suite(title: string): Suite {
+    return new Suite(`${this.name} > ${title}`, this);
   }
 
   /** Call this in the order of the source, which gives tests with the same title their numbers. */
-  test(title: string, isConcurrent = false): Test {
+  test(title: string): Test {
     const file = this.path[0] as Suite;
-    if (this.isConcurrent || isConcurrent) {
-      return { name: `${file.name} > concurrent tests`, suite: this, isConcurrent: true };
-    }
     const name = [...`${this.name} > ${title}`]
       .slice(0, NAME_MAX)
       .join("")
       .replace(/\p{Cc}|\p{Cs}/gu, " ");
     const count = (file.#counts.get(name) ?? 0) + 1;
     file.#counts.set(name, count);
-    return { name: count === 1 ? name : `${name} (${count})`, suite: this, isConcurrent: false };
+    return { name: count === 1 ? name : `${name} (${count})`, suite: this };
   }
 }
 
 export interface Test {
-  /** The same in every run. Concurrent tests have one name, since they count as one test. */
+  /** The same in every run. */
   name: string;
   suite: Suite;
-  isConcurrent: boolean;
 }
 
 /** Returns a function that says whether a test is to run. */

@@ -22,7 +22,6 @@ export class TestFile {
   readonly suite: Suite;
   /** The test that is running, from its first `beforeEach` to its last `afterEach`. */
   running: { test: Test; calls: Calls; isInBody: () => boolean } | undefined;
-  #runningCount = 0;
   readonly #region: string;
   readonly #stacks: Stacks | undefined;
 
@@ -53,14 +52,12 @@ export class TestFile {
 
   /** `isInBody` says whether the test's own function is running, and not one of its hooks. */
   async begin(test: Test, isInBody: () => boolean): Promise<void> {
-    this.#runningCount += 1;
-    this.running = { test, calls: this.running?.calls ?? new Calls(), isInBody };
-    await this.isolation.begin(test);
+    this.running = { test, calls: new Calls(), isInBody };
+    await this.isolation.prepare(test.suite);
   }
 
   end(test: Test, outcome: Outcome): Promise<void> {
-    this.#runningCount -= 1;
-    if (!this.#runningCount) this.running = undefined;
+    this.running = undefined;
     return this.isolation.end(test, outcome);
   }
 

@@ -23,29 +23,29 @@ vitest.beforeAll(async function () {
   root = (arguments[1] ?? arguments[0]) as Task;
   plan(root, file.suite);
   const { afterAll } = getHooks(root);
-  afterAll.splice(0, afterAll.length, ...afterAll.map(closingOnFailure));
+  afterAll.splice(0, afterAll.length, ...afterAll.map(deletingOnFailure));
   await file.isolation.enter(file.suite);
-  return () => file.isolation.close(); // this runs after all `afterAll` hooks, in any order of hooks
+  return () => file.sandbox.delete(); // this runs after all `afterAll` hooks, in any order of hooks
 }, TIMEOUT_MS);
 
 vitest.afterAll(async () => {
-  if (root?.result?.state === "fail") await file.isolation.close(); // a failed `beforeAll` cancels the cleanup above
+  if (root?.result?.state === "fail") await file.sandbox.delete(); // a failed `beforeAll` cancels the cleanup above
 }, TIMEOUT_MS);
 
 vitest.beforeEach(async ({ task, onTestFinished }) => {
   const test = tests.get(task) as Test;
   onTestFinished(() => file.end(test, outcomeOf(task)), TIMEOUT_MS);
   const isInBody = () => task.result?.state === "run" && task.result.hooks?.beforeEach !== "run";
-  await file.begin(test, test.isConcurrent ? () => true : isInBody);
+  await file.begin(test, isInBody);
 }, TIMEOUT_MS);
 
 /** A failed `afterAll` cancels all later hooks, including ours. */
-function closingOnFailure(hook: Hook): Hook {
+function deletingOnFailure(hook: Hook): Hook {
   return async (...args) => {
     try {
       return await hook(...args);
     } catch (error) {
-      await file.isolation.close().catch(() => {}); // the hook's error matters more
+      await file.sandbox.delete().catch(() => {}); // the hook's error matters more
       throw error;
     }
   };
@@ -53,13 +53,14 @@ function closingOnFailure(hook: Hook): Hook {
 
 function plan(parent: Task, suite: Suite): void {
   for (const task of parent.tasks ?? []) {
+    task.concurrent = false; // the tests of a file take turns with its sandbox
     if (task.tasks) {
-      const inner = suite.suite(task.name, task.concurrent);
+      const inner = suite.suite(task.name);
       const { beforeAll, afterAll } = getHooks(task);
       if (beforeAll.length || afterAll.length) beforeAll.unshift(() => file.isolation.enter(inner));
       plan(task, inner);
     } else {
-      const test = suite.test(task.name, task.concurrent);
+      const test = suite.test(task.name);
       tests.set(task, test);
       if (task.mode === "run" && !isSelected(test)) task.mode = "skip";
     }

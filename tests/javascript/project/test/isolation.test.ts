@@ -58,12 +58,9 @@ describe("outer", () => {
 });
 
 describe("concurrent", () => {
-  test.concurrent("fast", () => add("fast"));
-  test.concurrent("slow", async () => {
-    await add("slow");
-    while (!(await ids()).includes("fast"));
-    await expect(usage()).rejects.toThrow("concurrent");
-    expect(await ids()).toEqual(expect.arrayContaining(["fast", "file", "slow"]));
+  test.concurrent.each(["a", "b"])("%s", async (id) => {
+    await add(id);
+    await has(id);
   });
 });
 

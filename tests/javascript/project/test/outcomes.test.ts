@@ -22,9 +22,4 @@ describe("failed setup", () => {
   test("does not run", () => {});
 });
 
-describe("group", () => {
-  test.concurrent("fails", () => Promise.reject(new Error("as planned")));
-  test.concurrent("passes", () => add("a"));
-});
-
 test("starts clean", async () => expect(await ids()).toEqual(["init"]));
