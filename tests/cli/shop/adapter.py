@@ -49,7 +49,11 @@ def _caller():
         ("at", f"{os.path.relpath(f.f_code.co_filename)}:{f.f_lineno}:{f.f_code.co_name}") for f in frames
     ]
     return urlencode(
-        [("test", _state["test"]), ("call", _state["call"]) if frames else ("test-code", 1), *lines]
+        [
+            ("test", _state["test"]),
+            ("call", "{test} {call}".format(**_state)) if frames else ("test-code", 1),
+            *lines,
+        ]
     )
 
 

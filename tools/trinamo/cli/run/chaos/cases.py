@@ -68,7 +68,11 @@ class Case:
         """
         if self.knows_calls:
             call = self.sent.address.call
-            return [each for each in trace.sent if each.address.call == call and not each.is_test_code]
+            return [
+                each
+                for each in trace.sent
+                if each.is_replayed or (each.address.call == call and not each.is_test_code)
+            ]
         first = trace.find(self.sent.address)
         later = [] if first is None else [first, *trace.after(first)]
         own = [each for each in later if not each.is_replayed and not each.is_test_code][:length]

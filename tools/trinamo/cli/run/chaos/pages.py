@@ -73,7 +73,9 @@ class _Script:
         model = real if has_cursor(real) else await with_cursor(first, real) or {}
         items, key = items_in(real), model.get("LastEvaluatedKey", ())
         fixed = fixed_attributes(hit.accesses[0])
-        pages = self.layout(items, lambda number: filler(items[-1], number, Likeness.OTHER_KEY, key, fixed))
+        pages = self.layout(
+            items, lambda number: filler((items or [{}])[-1], number, Likeness.OTHER_KEY, key, fixed)
+        )
         cursors = [made_up_cursor(model, number) for number in range(len(pages) - 1)]
         number = next((at + 1 for at, each in enumerate(cursors) if start in each.values()), 0)
         if not model or not (number or turn.is_hit):

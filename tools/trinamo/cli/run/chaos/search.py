@@ -200,7 +200,14 @@ class Search:
         return shlex.join(["trinamo", "run", *kept, *own, "--", *self._command.arguments])
 
 
-_NOT_REPEATED: Final = ("--chaos-only", "--chaos-test", "--sarif", "--baseline", "--policy-file")
+_NOT_REPEATED: Final = (
+    "--chaos-only",
+    "--chaos-test",
+    "--sarif",
+    "--baseline",
+    "--policy-file",
+    "--control-token",
+)
 
 
 def _has_passed(trace: Trace, execution: Execution) -> bool:
