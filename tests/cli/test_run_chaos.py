@@ -139,6 +139,12 @@ def test_a_test_that_proves_nothing_is_named_and_not_blamed(project, test, reaso
     assert re.search(rf"skipped 1 test that {reason}.*\n.* {test}\n", result.stderr)
 
 
+def test_a_reset_removes_the_items_of_the_second_caller(project):
+    result = project.chaos("signing_up", "looking", flags=["--chaos-only=race"], tells="resets header")
+    assert {kind for _, kind in reported(result)} == {"race"}, result.stderr
+    assert not (project.folder / "leaked").exists()
+
+
 def test_a_command_that_hangs_under_chaos_is_ended(project):
     result = project.chaos("hanging", flags=["--chaos-only=short_pages", "--chaos-timeout=5"])
     assert "did not examine 1 request, because the test did not end in time" in result.stderr

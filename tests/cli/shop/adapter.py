@@ -1,6 +1,6 @@
 """A test runner and a client for `test_run_chaos.py`, as small as an adapter for another language.
 
-`ADAPTER` lists what it tells the server: `sandboxes`, `outcomes`, `header`.
+`ADAPTER` lists what it tells the server: `sandboxes`, `outcomes`, `header`. With `resets`, all tests run, in one sandbox.
 """
 
 import json
@@ -92,13 +92,13 @@ def values(**given):
 def main(module):
     """Run the tests of a module: those that the arguments name, or all."""
     names = sys.argv[1:] or [name for name in module if name.startswith("test_")]
-    if "TRINAMO_TESTS" in os.environ:
+    if "TRINAMO_TESTS" in os.environ and "resets" not in TELLS:
         with open(os.environ["TRINAMO_TESTS"]) as file:
             names = sorted(set(names) & set(json.load(file)))
     status = 0
     for name in names:
         _state.update(test=name, call=0, entry=None)
-        if "sandboxes" in TELLS:
+        if "sandboxes" in TELLS or ("resets" in TELLS and name == names[0]):
             sandbox = control("POST", "sandboxes", name=name, advice=False)
             _state.update(key=sandbox["AccessKeyId"], sandbox=sandbox["id"])
         try:
@@ -107,7 +107,9 @@ def main(module):
         except Exception as error:  # noqa: BLE001  # it fails the test
             outcome, status = "failed", 1
             print(name, "failed:", repr(error))
-        if "sandboxes" in TELLS:
+        if "resets" in TELLS:
+            control("POST", f"sandboxes/{sandbox['id']}/reset", outcome=outcome, test=name)
+        elif "sandboxes" in TELLS:
             control(
                 "DELETE", f"sandboxes/{sandbox['id']}", **{"outcome": outcome} if "outcomes" in TELLS else {}
             )

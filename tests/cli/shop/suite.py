@@ -171,6 +171,15 @@ def faulted():
     test_two_orders()
 
 
+def signing_up():
+    shop.sign_up("ann@example.com")
+
+
+def looking():
+    if send("Scan")["Count"]:
+        Path("leaked").touch()
+
+
 def counting():
     """It fails unless the tables are restored between executions."""
     assert benign.next_number() == "1"

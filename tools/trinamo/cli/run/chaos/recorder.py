@@ -20,6 +20,7 @@ from trinamo.server.layers.callers import Caller, declared_caller
 from trinamo.server.layers.chaos.engine import Downstream, Tree, can_be_copied, copied
 from trinamo.server.layers.chaos.journal import Journal
 from trinamo.server.layers.chaos.recent_writes import LAG_S
+from trinamo.server.sandboxes.sandboxes import Sandboxes
 
 REQUESTS_MAX: Final = 2_000  # of one test
 BYTES_MAX: Final = 64 << 20  # the JSON of the requests and responses of one execution
@@ -34,6 +35,8 @@ class Turn:
     sent: Sent
     request: ApiRequest
     following: Handle
+    as_other: Handle
+    """Performs the request of a second caller. A reset restores only the tables that its sandbox has seen written."""
     journal: Journal
     seeds: list[Sent]
     """The writes by which setup code outside the test has created items."""
@@ -91,14 +94,14 @@ class Recorder:
         engine: Handle,
         now: Callable[[], float],
         has_faults: Callable[[str], bool],
-        is_sandbox: Callable[[str], bool],
+        sandboxes: Sandboxes,
         plans: Mapping[TestId, Plan | None] | None = None,
     ) -> None:
         self.traces: dict[TestId, Trace] = {}
         self._engine = engine
         self._now = now
         self._has_faults = has_faults
-        self._is_sandbox = is_sandbox
+        self._sandboxes = sandboxes
         self._plans = plans
         self._accounts: dict[str, _Account] = {}
         self._occurrences: Counter[TestId] = Counter()
@@ -122,7 +125,8 @@ class Recorder:
         if trace.flaw or not is_wanted:
             return await following(request)
         sent = self._note(account, trace, caller, request)
-        turn = Turn(trace, sent, request, following, account.journal, account.seeds)
+        as_other = partial(self._sandboxes.answer, following)
+        turn = Turn(trace, sent, request, following, as_other, account.journal, account.seeds)
         try:
             sent.answer = answer = await self._answer(turn)
         finally:
@@ -169,7 +173,7 @@ class Recorder:
 
     def _trace(self, account: _Account, caller: Caller, request: ApiRequest) -> Trace:
         if caller.test not in account.traces:
-            is_isolated = self._is_sandbox(request.account)
+            is_isolated = request.account in self._sandboxes
             first = masked(orjson.dumps(request.parameters, option=orjson.OPT_SORT_KEYS).decode())[:500]
             test = TestId(caller.test, "" if caller.test or not is_isolated else first)
             self._occurrences[test] += 1

@@ -136,7 +136,7 @@ async def _send(turn: Turn, recorded: Sent, operation: str, parameters: Tree) ->
     sent = Sent(recorded.address, request, is_replayed=True)
     turn.trace.sent.insert(turn.trace.sent.index(turn.sent), sent)
     sent.answer = await perform(
-        turn.journal, turn.following, sent, attrs.evolve(request, parameters=copied(parameters))
+        turn.journal, turn.as_other, sent, attrs.evolve(request, parameters=copied(parameters))
     )
     return sent
 

@@ -152,7 +152,7 @@ class Search:
             cluster.layers.engine,
             cluster.clock.monotonic,
             self._has_faults,
-            cluster.sandboxes.__contains__,
+            cluster.sandboxes,
             plans,
         )
         cluster.layers.set(Place.CHAOS, recorder)
