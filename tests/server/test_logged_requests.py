@@ -59,6 +59,8 @@ REQUESTS = [
         4.0,
     ),
     ("get_item", {"TableName": "missing", "Key": {"id": {"B": b"\x01"}}}, "id = AQ==", None, None),
+    # The fast path counts the units of indexes by itself, and the first put may not take that path.
+    ("put_item", {**ORDERS, "Item": OTHER | {"state": {"S": "paid"}}}, SHOWN.replace("1", "2"), None, 2.0),
     ("delete_table", ORDERS, None, None, None),
 ]
 
