@@ -157,7 +157,7 @@ def test_the_examples_of_node_and_run_are_valid_calls(name, tmp_path, monkeypatc
 def test_the_examples_of_bench_are_valid_calls(
     path: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    for name in ("here/docs/examples", "other-worktree/runtime/trinamo"):
+    for name in ("here/docs/examples", "here/client/javascript", "other-worktree/runtime/trinamo"):
         (tmp_path / name).mkdir(parents=True)
     monkeypatch.chdir(tmp_path / "here")
     for line in lines(ALL[path]):
