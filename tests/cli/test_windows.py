@@ -36,7 +36,7 @@ for name in "resource", "fcntl", "termios", "pwd", "grp", "pty", "tty":
 """
 
 TESTS = """
-import asyncio, os, pathlib, select, subprocess, sys
+import asyncio, os, pathlib, re, select, subprocess, sys
 import boto3, pytest, trio
 import trinamo.testing
 from trinamo.cli.main import run
@@ -109,9 +109,10 @@ def test_the_server_in_memory(project):
 
 
 def test_run_with_a_cmd_file(project):
-    flags = "--init", "template.yaml", "--usage", "--policy", "--sarif", "found.sarif"
+    flags = "--init", "template.yaml", "--chaos-only", "throttle", "--advice", "--usage", "--policy", "--sarif", "found.sarif"
     ended = subprocess.run([*TRINAMO, "run", *flags, "--", "check"], capture_output=True, text=True)
     assert (ended.returncode, "dynamodb:Scan" in ended.stderr) == (0, True), ended.stderr
+    assert re.search("in [1-9][0-9]* extra execution", ended.stderr)
 
 
 def test_a_large_snapshot_goes_to_a_file():

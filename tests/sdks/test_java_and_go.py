@@ -49,25 +49,39 @@ def run(project, flags, command):
     )
 
 
-def line_of(project, path, code):
-    lines = (project / path).read_text().splitlines()
-    return f"{path}:{next(number for number, line in enumerate(lines, 1) if code in line)}"
+def assert_finds_the_unread_page(project, command, test, path=None, code=None, flags=()):
+    """If a `path` is given, the finding must also name the line of that file that has the `code`."""
+    status, output, results = run(project, ["--chaos", *flags], command)
+    found = [(each["ruleId"], each["level"], each["properties"]["tests"]) for each in results]
+    assert (status, found) == (1, [("short_pages", "error", [test])]), output
+    assert "request:  Query {" in output
+    assert "chaos examined 2 tests" in output
+    if path is not None:
+        lines = (project / path).read_text().splitlines()
+        [number] = [number for number, line in enumerate(lines, 1) if code in line]
+        assert f"\n{path}:{number}: confirmed: " in output
 
 
 @pytest.mark.slow
 @needs("go")
-def test_go_test_runs_again_despite_its_cache(tmp_path):
-    project = shutil.copytree(DOCS / "examples/go", tmp_path / "go")
-    for _ in range(2):
-        status, output, results = run(project, [], ["go", "test", "./..."])
-        assert (status, results) == (0, []), output
-        assert "the adviser examined 4 requests of 2 tests" in output
+def test_go_test_passes_and_chaos_names_the_test_the_request_and_with_the_header_the_line(tmp_path):
+    project, command = shutil.copytree(DOCS / "examples/go", tmp_path / "go"), ["go", "test", "./..."]
+    status, output, results = run(project, [], command)
+    assert (status, results) == (0, []), output
+    assert "the adviser examined 4 requests of 2 tests" in output
+    # Go's test cache now has a result for this command.
+    assert_finds_the_unread_page(project, command, "TestTotalAddsAllOrders", "orders.go", "db.Query(")
+    (project / "caller_test.go").unlink()
+    helper = project / "sandbox_test.go"
+    helper.write_text(re.sub(r".*callerHeader.*\n", "", helper.read_text()))
+    assert_finds_the_unread_page(project, command, "TestTotalAddsAllOrders")
 
 
 @pytest.mark.slow
 @needs("java")
-def test_mvn_test(tmp_path):
+def test_mvn_test_passes_and_chaos_names_the_test_the_request_and_the_line(tmp_path):
+    """Chaos begins only if the undisturbed execution passes."""
     project = shutil.copytree(DOCS / "examples/java", tmp_path / "java")
-    status, output, results = run(project, [], ["mvn", "-B", "test"])
-    assert (status, results) == (0, []), output
-    assert "the adviser examined 4 requests of 2 tests" in output
+    test, path = "OrdersTest > totalAddsAllOrders()", "src/main/java/shop/Orders.java"
+    only = "--chaos-only", "short_pages"  # each execution starts two JVMs
+    assert_finds_the_unread_page(project, ["mvn", "-B", "test"], test, path, "table.query(", only)
