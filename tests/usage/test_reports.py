@@ -209,3 +209,18 @@ def test_with_auth_an_account_neither_scrapes_nor_clears_the_usage_of_another(tm
         with other.usage() as used:
             other.request("GetItem", get("a"))
         assert (one.usage().requests, other.usage().requests, used.requests) == (0, 2, 1)
+
+
+def test_the_command_says_when_a_pause_lowers_the_rate_of_a_table(capsys, monkeypatch):
+    def usage():
+        assert run(["usage", "--endpoint", cluster.url]) == 0
+        return capsys.readouterr().out
+
+    monkeypatch.setattr("trinamo.cli.admin.usage.is_interactive", lambda as_json: True)
+    with cluster_in_thread(nodes=1) as cluster:
+        cluster.request("CreateTable", PLAIN)
+        cluster.request("PutItem", put("a"))
+        assert "idle" not in usage()
+        cluster.clock.advance("2d5h30m")
+        cluster.request("PutItem", put("a"))
+        assert "Table plain was idle for 2d5h" in usage()

@@ -19,17 +19,26 @@ Tree = dict[str, Any]
 def estimate(report: Mapping[str, Any], prices: Prices, runs: int = RUNS) -> Tree:
     """Return the cost of the traffic once, of a number of runs spread evenly over a month, and of a month at its rate.
 
+    Each table has its own rate, so traffic on one table does not change the month of another.
     `provisioned` is the least capacity that carries it. `as_declared` is a month of the capacity that the tables have.
     """
     classes = {_name(each): each.get("table_class") for each in report["tables"] if each["index"] is None}
-    per_month = SECONDS_PER_MONTH / max(1, report["seconds"])
-    once = others = for_runs = for_month = declared = 0.0
+    once = others = month = others_month = for_runs = for_month = declared = 0.0
     for table in report["tables"]:
         of_class, totals = prices.of_class(classes.get(_name(table))), table["totals"]
-        once += _units(totals, of_class)
-        others += _others(totals, of_class, prices)
+        # Vector indexes and stream reads are paid by use in both billing modes.
+        units, vectors = _units(totals, of_class), _vectors(totals, of_class)
+        stream = totals.get(charges.STREAM_READS, 0) * prices.stream_reads_million / _MILLION
+        per_month, stream_per_month = (
+            SECONDS_PER_MONTH / (table.get(period) or report["seconds"] or 1)
+            for period in ("seconds", "stream_seconds")
+        )
+        once += units
+        others += vectors + stream
+        month += units * per_month
+        others_month += vectors * per_month + stream * stream_per_month
         if any(table.get("load", {}).values()):
-            even = {kind: units * runs / SECONDS_PER_MONTH for kind, units in table["load"].items()}
+            even = {kind: load * runs / SECONDS_PER_MONTH for kind, load in table["load"].items()}
             for_runs += _capacity(even, of_class)
             for_month += _capacity(table["peak"], of_class)
         if "provisioned" in table:
@@ -41,8 +50,8 @@ def estimate(report: Mapping[str, Any], prices: Prices, runs: int = RUNS) -> Tre
         "once": once + others,
         "runs": {"count": runs, "on_demand": (once + others) * runs, "provisioned": for_runs + others * runs},
         "month": {
-            "on_demand": (once + others) * per_month,
-            "provisioned": for_month + others * per_month,
+            "on_demand": month + others_month,
+            "provisioned": for_month + others_month,
             "as_declared": declared,
         },
     }
@@ -66,11 +75,9 @@ def _units(totals: Mapping[str, float], prices: ClassPrices) -> float:
     ) / _MILLION
 
 
-def _others(totals: Mapping[str, float], of_class: ClassPrices, prices: Prices) -> float:
-    """Return what is paid by use in both billing modes."""
+def _vectors(totals: Mapping[str, float], of_class: ClassPrices) -> float:
     return (
-        totals.get(charges.STREAM_READS, 0) * prices.stream_reads_million / _MILLION
-        + totals.get(charges.VECTOR_WRITE_BYTES, 0) * of_class.vector_write_gb / _GB
+        totals.get(charges.VECTOR_WRITE_BYTES, 0) * of_class.vector_write_gb / _GB
         + totals.get(charges.VECTOR_SEARCH_BYTES, 0) * of_class.vector_search_gb / _GB
     )
 

@@ -1,10 +1,11 @@
 """The report of `GET /_trinamo/usage`: a snapshot by table and index, with their settings, as a tree for JSON."""
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
 import orjson
 
+from trinamo.model.tables.specs import TableAddress
 from trinamo.usage import charges
 from trinamo.usage.charges import LOAD, Resource, Units
 from trinamo.usage.hot_keys import weight
@@ -44,7 +45,7 @@ class BillingSettings(NamedTuple):
 
 def report_of(snapshot: Snapshot, settings: Mapping[Resource, BillingSettings], now: float) -> Tree:
     """Return the report. A table that was deleted has no settings."""
-    seconds = 0 if snapshot.span is None else snapshot.span[1] - snapshot.span[0] + 1
+    seconds = _length(span for (_, is_stream), span in snapshot.spans.items() if not is_stream)
     resources = sorted({*settings, *(key[0] for key in snapshot.counts)})
     tables = {resource: _resource_tree(resource, settings.get(resource)) for resource in resources}
     totals: Tree = dict.fromkeys(_ALWAYS_SHOWN, 0)
@@ -57,11 +58,16 @@ def report_of(snapshot: Snapshot, settings: Mapping[Resource, BillingSettings], 
             sums[measure] = _number(sums.get(measure, 0) + amount)
     loads = _loads(snapshot)
     minutes = snapshot.by_minute()
-    for resource, load in loads.items():
-        if resource in tables:
-            tables[resource] |= _rates(load, minutes.get(resource, {}).values(), seconds)
-        else:  # only its local indexes were used, and it was deleted since
-            tables[resource] = _resource_tree(resource, None) | _rates(load, (), seconds)
+    for resource in loads:
+        if resource not in tables:  # only its local indexes were used, and it was deleted since
+            tables[resource] = _resource_tree(resource, None)
+    active: dict[TableAddress, set[int]] = {}
+    for resource, by_minute in minutes.items():
+        active.setdefault(resource.table, set()).update(by_minute)
+    for resource, table in tables.items():
+        table |= _periods(snapshot, resource.table, active.get(resource.table, ()))
+        if resource in loads:
+            table |= _rates(loads[resource], minutes.get(resource, {}).values(), table["seconds"] or seconds)
     return {
         "now": now,
         "seconds": seconds,
@@ -113,6 +119,24 @@ def _loads(snapshot: Snapshot) -> dict[Resource, Units]:
     """Return the whole load on each table, with its local indexes, and on each global index."""
     sums = {(*key, LOAD[key[2]]): amount for key, amount in snapshot.counts.items() if key[2] in LOAD}
     return group_units(sums, lambda key: key[0].provisioned)
+
+
+def _length(spans: Iterable[tuple[int, int] | None]) -> int:
+    """Return the seconds from the start of the first span to the end of the last."""
+    moments = [moment for span in spans for moment in span or ()]
+    return max(moments) - min(moments) + 1 if moments else 0
+
+
+def _periods(snapshot: Snapshot, table: TableAddress, minutes: Collection[int]) -> Tree:
+    """Return the periods from which a table's rates are computed. `minutes` are those in which it had load.
+
+    The stream has its own period, because a consumer polls also while the table is idle.
+    """
+    return {
+        "seconds": _length([snapshot.spans.get((table, False))]),
+        "idle_seconds": 60 * (max(minutes) - min(minutes) + 1 - len(minutes)) if minutes else 0,
+        "stream_seconds": _length([snapshot.spans.get((table, True))]),
+    }
 
 
 def _rates(load: Units, minutes: Iterable[Units], seconds: int) -> Tree:

@@ -11,6 +11,9 @@ from trinamo.usage.charges import Resource, Units
 Sums = dict[tuple[Any, ...], float]
 """Numbers by a tuple that begins with a `Resource`, and goes on with strings and integers."""
 
+Spans = dict[tuple[TableAddress, bool], tuple[int, int]]
+"""The first and the last second with traffic, by table and by whether the traffic reads its stream."""
+
 PARTS: Final = ("counts", "minutes", "seconds", "heat", "keys")
 T = TypeVar("T")
 
@@ -41,8 +44,7 @@ class Snapshot:
     """By resource, partition, second since 1970 and column."""
     keys: Sums = attrs.field(factory=dict)
     """By resource, the JSON of a partition key and column."""
-    span: tuple[int, int] | None = None
-    """The first and the last second with a request."""
+    spans: Spans = attrs.field(factory=dict)
     log: list[LoggedRequest] = attrs.field(factory=list)
 
     def total(self, measure: str, *, table: str | None = None, index: str | None = None) -> float:
@@ -68,7 +70,8 @@ class Snapshot:
             ]
             for part in PARTS
         }
-        return {**rows, "span": self.span, "log": [list(each) for each in self.log]}
+        spans = [[*table, is_stream, *span] for (table, is_stream), span in self.spans.items()]
+        return {**rows, "spans": spans, "log": [list(each) for each in self.log]}
 
     @classmethod
     def from_trees(cls, trees: Iterable[dict[str, Any]]) -> "Snapshot":
@@ -80,12 +83,17 @@ class Snapshot:
                 for account, region, name, index, local, *rest, amount in tree[part]:
                     key = (Resource(TableAddress(account, region, name), index, local), *rest)
                     sums[key] = sums.get(key, 0.0) + amount
-            if tree["span"] is not None:
-                moments = (*tree["span"], *(whole.span or ()))
-                whole.span = min(moments), max(moments)
+            for account, region, name, is_stream, first, last in tree["spans"]:
+                widen(whole.spans, (TableAddress(account, region, name), is_stream), first, last)
             whole.log += [LoggedRequest(*each) for each in tree["log"]]
         whole.log.sort(key=lambda each: each.at)
         return whole
+
+
+def widen(spans: Spans, key: tuple[TableAddress, bool], first: int, last: int) -> None:
+    """Extend a span so that it includes the seconds from `first` to `last`."""
+    known = spans.get(key, (first, last))
+    spans[key] = min(known[0], first), max(known[1], last)
 
 
 def group_units(sums: Sums, group: Callable[[tuple[Any, ...]], T]) -> dict[T, Units]:

@@ -6,9 +6,9 @@ from typing import Any, Final
 import orjson
 
 from trinamo.model.tables.specs import TableAddress
-from trinamo.usage.charges import LOAD, Resource
+from trinamo.usage.charges import LOAD, STREAM_READS, VECTOR_SEARCH_BYTES, Resource
 from trinamo.usage.hot_keys import HotKeys
-from trinamo.usage.snapshot import LoggedRequest, Snapshot, Sums
+from trinamo.usage.snapshot import LoggedRequest, Snapshot, Spans, Sums, widen
 
 SUMS_MAX: Final = 50_000  # of each kind; a table has some dozen totals
 MINUTES_KEPT: Final = 1_440
@@ -64,7 +64,7 @@ class Tally:
         self.heat = Timeline(SECONDS_KEPT)
         self.keys = HotKeys()
         self.log: list[tuple[Resource, LoggedRequest]] = []
-        self._spans: dict[tuple[str, str], tuple[int, int]] = {}  # by account and Region
+        self._spans: Spans = {}
 
     def add(self, second: int, counts: Sums) -> None:
         """Add the counts of one second."""
@@ -78,25 +78,19 @@ class Tally:
                 load = resource.provisioned, column
                 self.minutes.add(second // 60, load, amount)
                 self.seconds.add(second, load, amount)
-                first, last = self._spans.get(resource.table[:2], (second, second))
-                self._spans[resource.table[:2]] = min(first, second), max(last, second)
+            if column is not None or measure in (STREAM_READS, VECTOR_SEARCH_BYTES):
+                widen(self._spans, (resource.table, measure == STREAM_READS), second, second)
 
     def remove(self, selects: Selects) -> None:
         """Forget the resources of some accounts or Regions."""
         self.counts = _without(self.counts, selects)
         for each in (self.minutes, self.seconds, self.heat, self.keys):
             each.remove(selects)
-        self._spans = {
-            owner: span
-            for owner, span in self._spans.items()
-            if not selects(Resource(TableAddress(*owner, "")))
-        }
+        self._spans = {key: span for key, span in self._spans.items() if not selects(Resource(key[0]))}
 
     def snapshot(self, parts: Collection[str], selects: Selects, since: float) -> Snapshot:
         """Return some parts, for some resources. `since` limits those that are kept by time."""
         counts = {key: amount for key, amount in self.counts.items() if selects(key[0])}
-        owners = {key[0].table[:2] for key in counts}
-        moments = [moment for owner in owners for moment in self._spans.get(owner, ())]
         keys = self.keys.top(KEYS_SHOWN, selects) if "keys" in parts else []
         return Snapshot(
             counts if "counts" in parts else {},
@@ -109,7 +103,7 @@ class Tally:
                 for column, amount in enumerate(units)
                 if amount
             },
-            (min(moments), max(moments)) if moments else None,
+            {key: span for key, span in self._spans.items() if selects(Resource(key[0]))},
             [request for resource, request in self.log if selects(resource)],
         )
 

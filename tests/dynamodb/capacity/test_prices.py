@@ -154,3 +154,30 @@ async def test_an_expired_item_is_paid_where_its_deletion_is_replicated(autojump
         await cluster.wall_clock.advance(3600)
         totals = (await routes_of(cluster).perform("GET", "usage", {}))["totals"]
         assert (totals["write_units"], totals["replicated_write_units"]) == (0, 1)
+
+
+async def test_the_month_of_a_table_depends_only_on_its_own_traffic(autojump_clock):
+    async with running() as cluster:
+        for table in PLAIN, ORDERS:
+            await cluster.ask("CreateTable", table)
+        await send(cluster, "GetItem", {"TableName": "orders", "Key": item(pk="a", sk="1")})
+        await cluster.wall_clock.advance(86_400)
+        for pause in 1999, 0:  # 200 units in 2,000 seconds
+            await send(cluster, "PutItem", put("a", 100 * 1024 - 10))
+            await cluster.wall_clock.advance(pause)
+        plain, orders = [(await cost(cluster, table=name))["month"] for name in ("plain", "orders")]
+        assert plain["on_demand"] == pytest.approx(0.1 * 1.6425, rel=0.01)
+        assert plain["provisioned"] == pytest.approx(2 * 0.4745 + 0.0949)
+        assert (await cost(cluster))["month"] == pytest.approx(
+            {each: plain[each] + orders[each] for each in plain}
+        )
+
+
+async def test_a_polled_stream_has_its_own_rate(autojump_clock):
+    async with running() as cluster:
+        await cluster.ask("CreateTable", PLAIN | STREAM)
+        await send(cluster, "PutItem", put("a"))
+        for pause in 1999, 0:  # 2 calls in 2,000 seconds
+            await read_stream(cluster)
+            await cluster.wall_clock.advance(pause)
+        assert (await cost(cluster))["month"]["on_demand"] == pytest.approx(1.6425 + 0.001 * 2.628 * 0.20, abs=1e-5)

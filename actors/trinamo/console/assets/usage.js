@@ -1,6 +1,7 @@
 // The page Usage: what a table and its indexes consume over time, by partition, by key and by operation.
 
 import { count, h, poll, redirector, render } from "./dom.js";
+import { duration } from "./alerts.js";
 import { control, session } from "./api.js";
 import { sortableTable } from "./sorting.js";
 import { capacityPlot, heatMap, number } from "./usage_plots.js";
@@ -91,18 +92,23 @@ function details(name, report, draw) {
     ),
     h(
       "div.scrolls",
-      h("p", costText(cost)),
+      h("p", costText(cost, report.tables.find((each) => !each.index))),
       report.tables.filter((each) => each.series).map(plots),
       h("div.pair-view", hotKeys(report.hot_keys), operations(report.tables)),
     ),
   ];
 }
 
-function costText({ currency, month, prices_date: date }) {
+function costText({ currency, month, prices_date: date }, { seconds = 0, idle_seconds: idle = 0 } = {}) {
   const money = (amount) => amount.toLocaleString("en", { style: "currency", currency });
-  const declared = month.as_declared ? ` Its present capacity costs ${money(month.as_declared)}.` : "";
+  const declared = month.as_declared ? ` Its current capacity costs ${money(month.as_declared)}.` : "";
   const prices = `${money(month.on_demand)} on demand, or ${money(month.provisioned)} provisioned`;
-  return [`A month at this rate would cost ${prices}.${declared} `, h("span.faint", `Prices of ${date}, without storage.`)];
+  const pause = idle > seconds / 2 ? `, of which the table was idle for ${duration(idle)}` : "";
+  const basis = seconds ? `The rate is the average over ${duration(seconds)}${pause}. ` : "";
+  return [
+    `A month at this rate would cost ${prices}.${declared} `,
+    h("span.faint", `${basis}Prices of ${date}, without storage.`),
+  ];
 }
 
 const cells = (...numbers) => numbers.map((each) => h("td.number", each ? number(each) : ""));

@@ -6,9 +6,10 @@ from urllib.parse import quote
 
 import click
 
+from trinamo.base.text import printable
 from trinamo.cli.common.control import cluster_options, control_request
 from trinamo.cli.common.examples import examples
-from trinamo.cli.common.output import is_interactive, json_option, print_json, print_table
+from trinamo.cli.common.output import duration_text, is_interactive, json_option, print_json, print_table
 from trinamo.cli.common.prices import prices_option, read_price_file
 from trinamo.cli.common.values import display_item
 
@@ -102,7 +103,14 @@ def print_report(report: dict[str, Any]) -> None:
     ]
     if keys:
         print_table(["hottest keys", "table", "share", *columns], keys)
-    _print_cost(report["cost"], report["seconds"])
+    _print_cost(report["cost"])
+    for table in report["tables"]:
+        # A server of an earlier version reports no idle time.
+        if table["index"] is None and table.get("idle_seconds", 0) > table.get("seconds", 0) / 2:
+            idle, whole = duration_text(table["idle_seconds"]), duration_text(table["seconds"])
+            click.echo(
+                f"Table {printable(name(table))} was idle for {idle} of {whole}, which lowers its observed rate."
+            )
 
 
 def _numbers(sums: dict[str, Any]) -> list[str]:
@@ -112,7 +120,7 @@ def _numbers(sums: dict[str, Any]) -> list[str]:
     return [f"{number:,.12g}" if number else "" for number in numbers]
 
 
-def _print_cost(cost: dict[str, Any], seconds: int) -> None:
+def _print_cost(cost: dict[str, Any]) -> None:
     from trinamo.usage.costs import money
 
     def row(title: str, *amounts: float | None) -> list[str]:
@@ -122,10 +130,10 @@ def _print_cost(cost: dict[str, Any], seconds: int) -> None:
     rows = [
         row("this traffic", cost["once"], None),
         row(f"{runs['count']:,} runs in a month", runs["on_demand"], runs["provisioned"]),
-        row(f"a month at the rate of these {max(1, seconds):,} s", month["on_demand"], month["provisioned"]),
+        row("a month at each table's observed rate", month["on_demand"], month["provisioned"]),
     ]
     if month["as_declared"]:
-        rows.append(row("a month of the tables' capacity", None, month["as_declared"]))
+        rows.append(row("a month of the current capacity", None, month["as_declared"]))
     print_table(["cost on AWS", "on demand", "provisioned"], rows)
     click.echo(
         f"Prices of {cost['prices_date']}. A month has {cost['hours_per_month']} hours. Storage is not included."

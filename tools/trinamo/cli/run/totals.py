@@ -3,7 +3,8 @@
 from typing import TYPE_CHECKING, Any
 
 from trinamo.gateway.seen_actions import ACTIONS_MAX
-from trinamo.usage.snapshot import Snapshot
+from trinamo.model.tables.specs import TableAddress
+from trinamo.usage.snapshot import Snapshot, widen
 from trinamo.usage.tally import OTHERS, SUMS_MAX
 
 if TYPE_CHECKING:
@@ -31,15 +32,19 @@ class UsageTotals:
         whole = self._sums
         for sums, more in (whole.counts, part.counts), (whole.minutes, part.minutes):
             for (resource, *rest), amount in more.items():
-                table = resource.table
-                if self._cluster.node_config.namespace.is_sandbox(table.account):
-                    table = table._replace(account=self._cluster.account)
-                key = resource._replace(table=table), *rest
+                key = resource._replace(table=self._original(resource.table)), *rest
                 if key not in sums and len(sums) >= SUMS_MAX:  # each test may have tables with new names
                     key = OTHERS, *rest
                 sums[key] = sums.get(key, 0.0) + amount
-        if moments := (*(whole.span or ()), *(part.span or ())):
-            whole.span = min(moments), max(moments)
+        for (table, is_stream), span in part.spans.items():
+            name = self._original(table), is_stream
+            if name not in whole.spans and len(whole.spans) >= SUMS_MAX:
+                name = OTHERS.table, is_stream
+            widen(whole.spans, name, *span)
+
+    def _original(self, table: TableAddress) -> TableAddress:
+        is_copy = self._cluster.node_config.namespace.is_sandbox(table.account)
+        return table._replace(account=self._cluster.account) if is_copy else table
 
 
 class ActionTotals:
