@@ -3,7 +3,8 @@
 import click
 import pytest
 
-from cli.calls import output_of
+from cli.calls import error_of, output_of
+from trinamo.base.byte_sizes import size_text
 from trinamo.cli.serve.dev import read_dev_server
 from trinamo.cli.serve.dev_options import dev_options
 from trinamo.server.config import Config
@@ -59,3 +60,29 @@ def test_nodes_get_the_settings_of_the_same_name_and_their_share_of_the_limits()
     of_nodes = config.node_config()
     assert (of_nodes.partition_limit, of_nodes.feed_bytes_max, of_nodes.history_bytes_max) == (7, 100, 200)
     assert config.node_config(alone=True).history_bytes_max == 800
+
+
+def test_sizes_take_units_and_the_help_shows_them():
+    flags = "--memory", "0.5GiB", "--history-bytes", "3 MB", "--stream-bytes", "64k", "--split-bytes", "4097"
+    assert server_of(*flags).config == Config(
+        memory=1 << 29, history_bytes=3 << 20, stream_bytes=65_536, split_bytes=4097
+    )
+    shown = " ".join(" ".join(output_of("dev", "--help")).split())
+    assert all(f"[default: {size}]" in shown for size in ("160MiB", "256MiB", "10GiB"))
+    with pytest.raises(click.UsageError, match=r"at least 64MiB, .* not 1,024 bytes"):
+        server_of("--memory", "1KiB")
+
+
+@pytest.mark.parametrize("size", ["", "MiB", "1.5", "1,5GiB", "-1MiB", "2XB", "1e3", "3iB"])
+def test_a_wrong_size_is_rejected_with_examples(size):
+    assert "'--split-bytes': " + f"{size!r} is not a size, such as" in error_of(
+        "dev", "--split-bytes", size, status=2
+    )
+
+
+@pytest.mark.parametrize(
+    ("size", "text"),
+    [(0, "0B"), (1023, "1023B"), (1024, "1KiB"), ((1 << 20) - 1, "1MiB"), (5 << 50, "5120TiB")],
+)
+def test_a_size_is_shown_in_the_largest_unit(size, text):
+    assert size_text(size) == text

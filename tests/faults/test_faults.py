@@ -32,7 +32,7 @@ def add(faults: Faults, **body: Any) -> Fault:
 @pytest.mark.parametrize(
     ("body", "text"),
     [
-        ({"verb": "explode"}, "unknown verb 'explode'; known are throttle, "),
+        ({"verb": "explode"}, "unknown verb 'explode'; the verbs are throttle, "),
         ({"verb": "crash"}, "crash needs node"),
         ({"verb": "crash", "node": "n1", "ms": 1}, "crash takes node, not 'ms'"),
         ({"verb": "delay", "ms": 0}, "ms of delay is a number above 0"),

@@ -190,12 +190,12 @@ def test_every_operation_is_supported(server: Server) -> None:
 
 
 def test_the_table_has_all_flags_of_dev() -> None:
-    table = (ROOT / "docs/server.md").read_text().split("| flag |", 1)[1].split("\n\n", 1)[0]
+    table = (ROOT / "docs/server.md").read_text()
     documented = set(re.findall(r"^\| `(--[a-z0-9-]+)`", table, re.MULTILINE))
     command = [sys.executable, "-m", "trinamo.cli.main", "dev", "--help"]
     wide = {**os.environ, "COLUMNS": "200"}
     shown = subprocess.run(command, capture_output=True, text=True, check=True, timeout=30, env=wide).stdout
-    assert set(re.findall(r"^\s+(--[a-z0-9-]+)", shown, re.MULTILINE)) - {"--help"} == documented
+    assert set(re.findall(r"^\s+(--[a-z0-9-]+)", shown, re.MULTILINE)) == documented
 
 
 def test_linked_files_exist() -> None:

@@ -67,7 +67,7 @@ _EVERY: Final = (
         Kind.REQUEST,
         (*_SELECTORS, *_FREQUENCY, "seconds", "error"),
         errors=SERVER_ERRORS,
-        summary="Answer requests with a 500 without executing them.",
+        summary="Return HTTP 500 without executing the request.",
         label="Answer with a 500, and do nothing",
         examples=("fail-before --operation UpdateItem --count 1",),
     ),
@@ -76,7 +76,7 @@ _EVERY: Final = (
         Kind.REQUEST,
         (*_SELECTORS, *_FREQUENCY, "seconds", "error"),
         errors=SERVER_ERRORS,
-        summary="Execute requests, and answer them with a 500.",
+        summary="Execute the request, but return HTTP 500.",
         label="Execute, but answer with a 500",
         examples=("lost-answer --operation PutItem --table orders --count 1",),
     ),
@@ -84,7 +84,7 @@ _EVERY: Final = (
         "drop_reply",
         Kind.REQUEST,
         (*_SELECTORS, *_FREQUENCY, "seconds"),
-        summary="Execute requests, and close the connection without an answer.",
+        summary="Execute the request, but close the connection without a response.",
         label="Execute, but close the connection",
         examples=("drop-reply --operation PutItem --count 1",),
     ),
@@ -92,7 +92,7 @@ _EVERY: Final = (
         "conflict",
         Kind.REQUEST,
         ("table", "operation", "key", "sandbox", *_FREQUENCY, "seconds"),
-        summary="Refuse writes as if a transaction was changing the item.",
+        summary="Reject writes as if a transaction were changing the item.",
         label="Refuse writes: transaction conflict",
         examples=(
             """transaction-conflict --table orders --key '{"customer": {"S": "ada"}, "placed": {"N": "1"}}'""",
@@ -102,7 +102,7 @@ _EVERY: Final = (
         "unprocessed",
         Kind.REQUEST,
         ("table", "operation", "key", "sandbox", *_FREQUENCY, "seconds", "items"),
-        summary="Leave items of batches unprocessed.",
+        summary="Leave batch items unprocessed.",
         label="Leave items of batches unprocessed",
         examples=("unprocessed --table orders --items 2 --count 3",),
     ),
@@ -111,7 +111,7 @@ _EVERY: Final = (
         Kind.REQUEST,
         ("table", "index", "operation", "sandbox", *_FREQUENCY, "seconds", "items", "bytes"),
         one_of=("items", "bytes"),
-        summary="End pages of Query and Scan early.",
+        summary="End Query and Scan pages early.",
         label="End pages early",
         examples=("short-pages --operation Query --items 1",),
     ),
@@ -120,7 +120,7 @@ _EVERY: Final = (
         Kind.REQUEST,
         (*_SELECTORS, *_FREQUENCY, "seconds", "lag_ms"),
         needs=("lag_ms",),
-        summary="Make eventually consistent reads return old data.",
+        summary="Make eventually consistent reads return stale data.",
         label="Return stale data",
         examples=("stale-reads --table orders --lag-ms 200",),
     ),
@@ -129,7 +129,7 @@ _EVERY: Final = (
         Kind.INDEX,
         ("table", "index", "sandbox", "seconds", "lag_ms"),
         needs=("lag_ms",),
-        summary="Make global indexes lag behind their table.",
+        summary="Make GSIs lag behind their table.",
         label="Let global indexes lag",
         examples=("index-lag --table orders --lag-ms 500 --seconds 30",),
     ),
@@ -138,7 +138,7 @@ _EVERY: Final = (
         Kind.REQUEST,
         (*_SELECTORS, *_FREQUENCY, "seconds", "ms"),
         needs=("ms",),
-        summary="Delay requests or, with --node, --from or --to, messages between nodes.",
+        summary="Delay requests. With --node, --from or --to, delay messages between nodes instead.",
         label="Delay requests",
         examples=("delay --operation GetItem --ms 50 --probability 0.1", "delay --from n1 --to n2 --ms 20"),
     ),
@@ -155,7 +155,7 @@ _EVERY: Final = (
         Kind.NETWORK,
         ("groups", "seconds"),
         needs=("groups",),
-        summary="Cut the network between groups of nodes: --groups n1/n2,n3",
+        summary="Cut the network between groups of nodes.",
         examples=("partition --groups n1,n2/n3 --seconds 10",),
     ),
     Verb(
@@ -163,7 +163,7 @@ _EVERY: Final = (
         Kind.NETWORK,
         ("node", "seconds"),
         needs=("node",),
-        summary="Cut a node off from all others.",
+        summary="Cut a node off from all other nodes.",
         examples=("isolate --node n3 --seconds 10",),
     ),
     Verb(
@@ -179,7 +179,7 @@ _EVERY: Final = (
         Kind.REGION,
         ("table", "from", "to", "seconds", "lag_ms"),
         needs=("lag_ms",),
-        summary="Make the writes of global tables reach other Regions late.",
+        summary="Delay the replication of global tables.",
         examples=("replica-lag --table orders --from us-east-1 --to eu-west-1 --lag-ms 2000",),
     ),
     Verb(
@@ -187,7 +187,7 @@ _EVERY: Final = (
         Kind.REGION,
         ("groups", "seconds"),
         needs=("groups",),
-        summary="Stop replication between groups of Regions: --groups us-east-1/eu-west-1,eu-west-2",
+        summary="Stop replication between groups of Regions.",
         examples=("partition-regions --groups us-east-1/eu-west-1 --seconds 10",),
     ),
     Verb(
@@ -195,7 +195,7 @@ _EVERY: Final = (
         Kind.REGION,
         ("region", "seconds"),
         needs=("region",),
-        summary="Answer all requests to a Region with a 503, and stop its replication.",
+        summary="Return HTTP 503 for all requests to a Region, and stop its replication.",
         examples=("region-outage --region eu-west-1 --seconds 10",),
     ),
     Verb(
@@ -218,7 +218,7 @@ _EVERY: Final = (
         "repair",
         Kind.ACT,
         (),
-        summary="End all faults between nodes.",
+        summary="Remove all faults between nodes.",
         examples=("isolate --node n3", "repair"),
     ),
     Verb(
@@ -260,7 +260,11 @@ def read_verb(body: Mapping[str, Any]) -> tuple[Verb, dict[str, Any]]:
         name = "delay"
     if not isinstance(name, str) or name not in (*KNOWN, *_SPELLINGS):
         known = ", ".join(EVENT_NAMES.get(each, each) for each in KNOWN)
-        raise InvalidFault(f"unknown verb {name!r}; known are {known}")
+        from difflib import get_close_matches  # only for this error
+
+        nearest = get_close_matches(str(name)[:100].lower(), known.split(", "), n=1, cutoff=0.7)
+        hint = f" (did you mean {nearest[0]!r}?)" if nearest else ""
+        raise InvalidFault(f"unknown verb {name!r}{hint}; the verbs are {known}")
     spelling = _SPELLINGS.get(name, {"verb": name})
     given = {field: value for field, value in body.items() if value is not None}
     fields = {field: value for field, value in {**spelling, **given}.items() if field != "verb"}

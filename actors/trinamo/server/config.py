@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, Final, Literal
 import attrs
 
 from trinamo.base import NodeId
+from trinamo.base.byte_sizes import size_text
 from trinamo.gateway.memory_budget import COPIES, DEFAULT_SIZE
 from trinamo.model.requests.limits import PARTITION_WRITE_UNITS, REQUEST_SIZE_MAX
 from trinamo.node.settings import NodeSettings
@@ -165,7 +166,8 @@ class Config:
         open_store(self.s3)
         if self.memory < MEMORY_MIN:
             raise ValueError(
-                f"--memory must be at least {MEMORY_MIN}, four times the largest request, not {self.memory}"
+                f"--memory must be at least {size_text(MEMORY_MIN)}, four times the largest request,"
+                f" not {self.memory:,} bytes"
             )
         for origin in self.cors:
             if not _ORIGIN.fullmatch(origin):

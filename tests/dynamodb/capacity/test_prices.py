@@ -180,4 +180,6 @@ async def test_a_polled_stream_has_its_own_rate(autojump_clock):
         for pause in 1999, 0:  # 2 calls in 2,000 seconds
             await read_stream(cluster)
             await cluster.wall_clock.advance(pause)
-        assert (await cost(cluster))["month"]["on_demand"] == pytest.approx(1.6425 + 0.001 * 2.628 * 0.20, abs=1e-5)
+        assert (await cost(cluster))["month"]["on_demand"] == pytest.approx(
+            1.6425 + 0.001 * 2.628 * 0.20, abs=1e-5
+        )

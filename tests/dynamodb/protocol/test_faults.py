@@ -332,7 +332,7 @@ def test_a_token_is_valid_for_ten_minutes(server: Server, db: Any) -> None:
 @pytest.mark.parametrize(
     ("body", "text"),
     [
-        ({"verb": "melt"}, "unknown verb 'melt'; known are throttle, "),
+        ({"verb": "melt"}, "unknown verb 'melt'; the verbs are throttle, "),
         ({"verb": "throttle", "color": "red"}, "throttle takes table, index, operation, key, "),
         ({"verb": "throttle", "probability": 2}, "probability of throttle is a number from 0 to 1, not 2"),
         ({"verb": "throttle", "seed": 2}, "seed of throttle is for a probability"),

@@ -12,60 +12,61 @@ from typing import Final
 
 import click
 
-_COMMANDS: Final = {
-    "advise": ("trinamo.cli.admin.advise", "advise", "Show mistakes and waste in the requests of a program."),
-    "backup": (
-        "trinamo.cli.data.backup",
-        "backup",
-        "Back up tables, and restore them, also to a point in time.",
-    ),
-    "bench": ("trinamo.bench.cli", "bench", "Measure how fast Trinamo is, beside other servers."),
-    "clock": ("trinamo.cli.admin.fault", "clock", "Show or advance the clock of a running cluster."),
-    "copy": ("trinamo.cli.data.copy", "copy", "Copy tables from one endpoint to another, and verify them."),
-    "credentials": (
-        "trinamo.cli.admin.permissions",
-        "credentials",
-        "Make an access key that has an IAM policy.",
-    ),
-    "dev": ("trinamo.cli.serve.dev", "dev", "Run a cluster on this machine until Ctrl-C."),
-    "export": ("trinamo.cli.data.import_export", "export", "Write all items of a table into files."),
-    "fault": ("trinamo.cli.admin.fault", "fault", "Inject faults into a running cluster, and end them."),
-    "import": ("trinamo.cli.data.import_export", "import_", "Write the items in files into a table."),
-    "item": ("trinamo.cli.data.item", "item", "Read and write items."),
-    "node": ("trinamo.cli.serve.node", "node", "Run one node of a cluster until Ctrl-C."),
-    "nodes": ("trinamo.cli.admin.nodes", "nodes", "List, add and remove the nodes of a running cluster."),
-    "policy": (
-        "trinamo.cli.admin.permissions",
-        "policy",
-        "Print the smallest IAM policy that allows what was seen.",
-    ),
-    "query": ("trinamo.cli.data.query", "query", "Show the items that match a condition on the key."),
-    "replay": ("trinamo.cli.serve.replay", "replay", "Repeat a difference that --compare has found."),
-    "reset": ("trinamo.cli.admin.snapshots", "reset", "Remove all tables."),
-    "restore": ("trinamo.cli.admin.snapshots", "restore", "Restore the tables of a snapshot."),
-    "run": ("trinamo.cli.run.command", "run", "Run a command, such as a test suite, with its own cluster."),
-    "scan": ("trinamo.cli.data.query", "scan", "Show all items of a table, or those that match a filter."),
-    "sim": ("trinamo.sim.command", "sim", "Run whole clusters in virtual time, with faults."),
-    "snapshot": (
-        "trinamo.cli.admin.snapshots",
-        "snapshot",
-        "Keep a copy of all tables as they are at one moment.",
-    ),
-    "split": ("trinamo.cli.admin.split", "split", "Split a partition of a table into two."),
-    "table": ("trinamo.cli.data.table", "table", "Create, show and delete tables."),
-    "transactions": (
-        "trinamo.cli.admin.transactions",
-        "transactions",
-        "List the transactions that have locked items.",
-    ),
-    "usage": (
-        "trinamo.cli.admin.usage",
-        "usage",
-        "Show what the requests have consumed, and their cost on AWS.",
-    ),
-    "version": ("trinamo.cli.deprecated", "version", None),
+_SECTIONS: Final = {
+    "Run a cluster": {
+        "dev": ("trinamo.cli.serve.dev:dev", "Run a cluster on this machine until Ctrl-C."),
+        "run": ("trinamo.cli.run.command:run", "Run a command, such as a test suite, with its own cluster."),
+        "node": ("trinamo.cli.serve.node:node", "Run one node of a cluster that spans several machines."),
+    },
+    "Read and write tables": {
+        "table": ("trinamo.cli.data.table:table", "Create, list, describe and delete tables."),
+        "item": ("trinamo.cli.data.item:item", "Get, put, update and delete items."),
+        "query": ("trinamo.cli.data.query:query", "Show the items that match a key condition."),
+        "scan": ("trinamo.cli.data.query:scan", "Show all items of a table, or those that match a filter."),
+    },
+    "Move and back up data": {
+        "import": ("trinamo.cli.data.import_export:import_", "Import items from files into a table."),
+        "export": ("trinamo.cli.data.import_export:export", "Export all items of a table to files."),
+        "copy": ("trinamo.cli.data.copy:copy", "Copy tables between endpoints, and verify the copies."),
+        "backup": ("trinamo.cli.data.backup:backup", "Manage backups and point-in-time recovery (PITR)."),
+    },
+    "Control a cluster in tests": {
+        "fault": ("trinamo.cli.admin.fault:fault", "Inject, list and remove faults."),
+        "clock": ("trinamo.cli.admin.clock:clock", "Show or advance the cluster's clock."),
+        "reset": ("trinamo.cli.admin.snapshots:reset", "Delete all tables."),
+        "snapshot": ("trinamo.cli.admin.snapshots:snapshot", "Take a snapshot of all tables."),
+        "restore": ("trinamo.cli.admin.snapshots:restore", "Restore all tables from a snapshot."),
+        "credentials": (
+            "trinamo.cli.admin.permissions:credentials",
+            "Create an access key that is limited by an IAM policy.",
+        ),
+    },
+    "Analyze a program's requests": {
+        "advise": ("trinamo.cli.admin.advise:advise", "Show mistakes and waste in the requests."),
+        "usage": ("trinamo.cli.admin.usage:usage", "Show consumed capacity units and their cost on AWS."),
+        "policy": (
+            "trinamo.cli.admin.permissions:policy",
+            "Print the least-privilege IAM policy for the requests.",
+        ),
+    },
+    "Advanced": {
+        "nodes": ("trinamo.cli.admin.nodes:nodes", "List, add and remove the nodes of a cluster."),
+        "split": ("trinamo.cli.admin.split:split", "Split a partition of a table in two."),
+        "transactions": (
+            "trinamo.cli.admin.transactions:transactions",
+            "List the transactions that hold locks.",
+        ),
+        "replay": ("trinamo.cli.serve.replay:replay", "Reproduce a difference that --compare found."),
+        "sim": ("trinamo.sim.command:sim", "Simulate clusters with faults, in virtual time."),
+        "bench": ("trinamo.bench.cli:bench", "Benchmark Trinamo and compare it with other servers."),
+    },
 }
-"""The module, the attribute and the line in the help of each command, by name. A deprecated one has no line."""
+"""The sections of the help, with the location and the summary of each command."""
+
+_COMMANDS: Final = {
+    **{name: location for section in _SECTIONS.values() for name, (location, _) in section.items()},
+    "version": "trinamo.cli.deprecated:version",
+}
 
 _INTERRUPTED: Final = 130  # as shells report a program that SIGINT ended: 128 + 2
 
@@ -79,7 +80,7 @@ class LazyGroup(click.Group):
     def get_command(self, context: click.Context, name: str) -> click.Command | None:
         if name not in _COMMANDS:
             return None
-        module, attribute, _ = _COMMANDS[name]
+        module, _, attribute = _COMMANDS[name].partition(":")
         command = getattr(importlib.import_module(module), attribute)
         assert isinstance(command, click.Command)
         return command
@@ -95,8 +96,10 @@ class LazyGroup(click.Group):
         return name, command, rest
 
     def format_commands(self, context: click.Context, formatter: click.HelpFormatter) -> None:
-        with formatter.section("Commands"):
-            formatter.write_dl([(name, line) for name, (_, _, line) in _COMMANDS.items() if line is not None])
+        width = max(map(len, _COMMANDS))
+        for title, section in _SECTIONS.items():
+            with formatter.section(title):
+                formatter.write_dl([(name.ljust(width), line) for name, (_, line) in section.items()])
 
 
 _EPILOG: Final = """\b
@@ -105,20 +108,22 @@ Start with:
   trinamo table create --help    every command shows examples
 
 \b
-For completion with the tab key, add a line to your shell's start-up file:
+For tab completion, add one of these lines to your shell's startup file:
   eval "$(_TRINAMO_COMPLETE=bash_source trinamo)"                  ~/.bashrc
   eval "$(_TRINAMO_COMPLETE=zsh_source trinamo)"                   ~/.zshrc
   _TRINAMO_COMPLETE=fish_source trinamo | source    ~/.config/fish/config.fish
 """
 
 
-@click.group(cls=LazyGroup, epilog=_EPILOG)
+@click.group(cls=LazyGroup, epilog=_EPILOG, context_settings={"help_option_names": ["-h", "--help"]})
 @click.version_option(package_name="trinamo", message="%(prog)s %(version)s")
 def trinamo() -> None:
-    """DynamoDB as a real distributed system that fits in your hand.
+    """A local DynamoDB for development and tests, built as a real distributed system.
 
-    On a terminal, results are shown as tables; in a pipe, or with --json, as JSON. Commands that read and write tables
-    use http://127.0.0.1:8000, the cluster at TRINAMO_URL or AWS_ENDPOINT_URL_DYNAMODB, or AWS with --aws REGION.
+    Commands connect to http://127.0.0.1:8000 unless you pass --endpoint, or set TRINAMO_URL or
+    AWS_ENDPOINT_URL_DYNAMODB. To read and write tables on AWS, pass --aws REGION.
+
+    Results are tables on a terminal. They are JSON in a pipe, or with --json.
     """
 
 
@@ -137,9 +142,11 @@ def run(arguments: list[str]) -> int:
             error.show()
             return error.exit_code
         from trinamo.base.text import printable
+        from trinamo.cli.common.suggestions import explain
 
+        message = explain(error, arguments) if isinstance(error, click.UsageError) else error.format_message()
         # A message may quote a file, an item or a server.
-        click.echo("trinamo: " + printable(" ".join(error.format_message().split())), err=True)
+        click.echo("trinamo: " + printable(" ".join(message.split())), err=True)
         return error.exit_code
     except click.Abort:
         return _INTERRUPTED

@@ -21,6 +21,9 @@ def transactions(as_json: bool, url: str, token: str | None) -> None:
         for transaction in found:
             print_json(transaction)
         return
+    if not found:
+        click.echo("No transaction holds locks.")
+        return
     rows = [
         (
             transaction["id"],

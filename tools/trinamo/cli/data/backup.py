@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import click
 
+from trinamo.base.byte_sizes import size_text
 from trinamo.base.text import printable
 from trinamo.cli.common.examples import examples
 from trinamo.cli.common.output import is_interactive, json_option, print_json, print_table
@@ -84,12 +85,12 @@ def list_(table: str | None, as_json: bool, target: Target) -> None:
             each["TableName"],
             _shown(each["BackupCreationDateTime"]),
             each["BackupStatus"].lower(),
-            f"{each.get('BackupSizeBytes', 0):,}",
+            size_text(each.get("BackupSizeBytes", 0)),
             _id(each),
         )
         for each in found
     ]
-    print_table(["backup", "table", "created", "status", "bytes", "id"], rows)
+    print_table(["backup", "table", "created", "status", "size", "id"], rows)
 
 
 @backup.command(

@@ -1,6 +1,5 @@
 """`trinamo table`: list, describe, create and delete tables."""
 
-import json
 import os
 import sys
 import time
@@ -15,6 +14,7 @@ from trinamo.cli.common.examples import examples
 from trinamo.cli.common.output import is_interactive, json_option, print_json, print_table
 from trinamo.cli.common.parameters import assignments, parameter_option
 from trinamo.cli.common.target import Target, complete_table, target_options
+from trinamo.cli.data.descriptions import print_description, table_row
 
 if TYPE_CHECKING:
     from trinamo.cli.common.service import Service
@@ -59,18 +59,7 @@ def list_(as_json: bool, target: Target) -> None:
             print_json(name)
         return
     described = [describe_table(service, name) for name in names]
-    print_table(
-        ["table", "key", "status", "items", "bytes"],
-        [
-            (
-                each["TableName"],
-                _key_text(each),
-                each.get("TableStatus", "-"),
-                *(f"{each[name]:,}" if name in each else "-" for name in ("ItemCount", "TableSizeBytes")),
-            )
-            for each in described
-        ],
-    )
+    print_table(["table", "key", "status", "items", "size"], map(table_row, described))
 
 
 @table.command(epilog=examples("trinamo table describe orders", "trinamo table describe orders --json"))
@@ -81,13 +70,9 @@ def describe(name: str, as_json: bool, target: Target) -> None:
     """Show the key, indexes, capacity and status of a table."""
     described = describe_table(target.open(), name)
     if is_interactive(as_json):
-        print_table(["", "value"], [(member, _text(value)) for member, value in described.items()])
+        print_description(described)
     else:
         print_json(described)
-
-
-def _text(value: Any) -> str:
-    return value if isinstance(value, str) else json.dumps(value, ensure_ascii=False)
 
 
 @table.command(
@@ -189,11 +174,6 @@ def key_names(described: dict[str, Any], index: str | None = None) -> list[str]:
     schema = TableSchema.of(described)
     first = schema.indexes[index].key if index and index in schema.indexes else ()
     return list(dict.fromkeys((*first, *schema.key)))
-
-
-def _key_text(described: dict[str, Any]) -> str:
-    types = TableSchema.of(described).types
-    return ", ".join(f"{name}:{types[name]}" for name in key_names(described))
 
 
 def table_request(name: str, key: Sequence[str], indexes: Sequence[str] = ()) -> dict[str, Any]:

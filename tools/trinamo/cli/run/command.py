@@ -7,27 +7,37 @@ from typing import Any, Final
 import click
 
 from trinamo.cli.common.examples import examples
+from trinamo.cli.common.sections import SectionedCommand
 from trinamo.cli.run.chaos.options import chaos_options, read_chaos_options
 from trinamo.cli.run.package_json import with_templates
 from trinamo.cli.serve.dev import read_dev_server
-from trinamo.cli.serve.dev_options import dev_options
+from trinamo.cli.serve.dev_options import DEV_SECTIONS, dev_options
 from trinamo.cli.serve.server import write_warnings_to_stderr
 
 _FILE: Final = click.Path(path_type=Path, dir_okay=False)
 _REJECTED: Final = {
     "processes": "--processes does not work with `trinamo run`, which watches all requests in one process;"
     " use `trinamo dev --processes`",
-    "chaos_rate": "--chaos-rate belongs to `trinamo dev`; `trinamo run --chaos` chooses the requests itself",
+    "chaos_rate": "--chaos-rate works only with `trinamo dev`; `trinamo run --chaos` chooses the requests itself",
 }
+_OWN_SECTIONS: Final = {
+    "Common options": ("--init", "--chaos", "--advice", "--usage", "--policy"),
+    "Reports": ("--sarif", "--baseline", "--update-baseline", "--policy-file", "--prices"),
+    "Chaos": ("--chaos-only", "--chaos-test", "--chaos-runs", "--chaos-timeout", "--seed"),
+    "Server": DEV_SECTIONS["Common options"],
+}
+_SECTIONS: Final = {**_OWN_SECTIONS, **DEV_SECTIONS, "Common options": _OWN_SECTIONS["Common options"]}
 _HELP: Final = {
-    "port": "The port of the cluster. [default: a free one]",
+    "port": "The port to listen on. [default: a free port]",
     "advice": "Report mistakes and waste in the requests.",
-    "chaos": "Run the command again with what AWS may do, such as short pages and stale reads, and report what fails.",
-    "chaos_seed": "Makes random choices, such as those of faults, the same for the same requests. [default: random]",
+    "chaos": "Rerun the command under conditions that occur on AWS, such as short pages and stale reads, and report the failures.",
+    "chaos_seed": "The seed for faults and other random choices. The same seed and requests give the same choices. [default: random]",
 }
 
 
 @click.command(
+    cls=SectionedCommand,
+    sections=_SECTIONS,
     context_settings={"allow_interspersed_args": False},
     epilog=examples(
         "trinamo run -- npm test",
@@ -36,28 +46,26 @@ _HELP: Final = {
         "trinamo run --chaos --sarif findings.sarif -- npx vitest run",
     ),
 )
-@click.option(
-    "--usage", is_flag=True, help="Report the capacity units of all requests, and their cost on AWS."
-)
-@click.option("--policy", is_flag=True, help="Report the smallest IAM policy that allows all requests.")
-@click.option("--policy-file", type=_FILE, help="Write that policy to a file.")
+@click.option("--usage", is_flag=True, help="Report the consumed capacity units and their cost on AWS.")
+@click.option("--policy", is_flag=True, help="Report the least-privilege IAM policy for the requests.")
+@click.option("--policy-file", type=_FILE, help="Write the least-privilege policy to this file.")
 @click.option(
     "--sarif",
     type=_FILE,
-    help="Write the findings to a file, as SARIF. Without --chaos, it implies --advice.",
+    help="Write the findings to this file as SARIF. Without --chaos, this implies --advice.",
 )
 @click.option("--baseline", type=_FILE, help="Report only findings that are not in this file.")
-@click.option("--update-baseline", is_flag=True, help="Write all findings to the file of --baseline.")
+@click.option("--update-baseline", is_flag=True, help="Write all findings to the --baseline file.")
 @chaos_options
 @dev_options
 @click.argument("command", nargs=-1, type=click.UNPROCESSED, metavar="-- COMMAND...")
 def run(command: tuple[str, ...], **values: Any) -> int:
-    """Start a cluster, run COMMAND against it, and exit with the status of COMMAND.
+    """Start a cluster, run COMMAND against it, and exit with COMMAND's status.
 
-    The environment of COMMAND directs AWS's SDKs to the cluster, and has none of your AWS credentials.
+    Environment variables point the AWS SDKs at the cluster. Your AWS credentials are not passed to COMMAND.
     """
     if not command or not command[0]:
-        raise click.UsageError("give the command to run, as in: trinamo run -- npm test")
+        raise click.UsageError("specify the command to run, for example: trinamo run -- npm test")
     for name, reason in _REJECTED.items():
         if values[name] is not None and values[name] is not False:
             raise click.UsageError(reason)

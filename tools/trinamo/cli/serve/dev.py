@@ -10,7 +10,8 @@ import click
 
 from trinamo.cli.common.examples import examples
 from trinamo.cli.common.prices import read_price_file
-from trinamo.cli.serve.dev_options import CHAOS_RATE, dev_options
+from trinamo.cli.common.sections import SectionedCommand
+from trinamo.cli.serve.dev_options import CHAOS_RATE, DEV_SECTIONS, dev_options
 from trinamo.cli.serve.remote import read_remote
 from trinamo.cli.serve.server import LossyStderr, report_errors, upgrade_data, write_warnings_to_stderr
 from trinamo.cli.serve.settings import read_config
@@ -24,6 +25,8 @@ if TYPE_CHECKING:
 
 
 @click.command(
+    cls=SectionedCommand,
+    sections=DEV_SECTIONS,
     epilog=examples(
         "trinamo dev",
         "trinamo dev --port 8001 --data ./data",
@@ -32,13 +35,15 @@ if TYPE_CHECKING:
         "trinamo dev --processes --partitions 6",
         "trinamo dev --init template.yaml --parameter Stage=test",
         "trinamo dev --trigger orders=http://127.0.0.1:9000/",
-    )
+    ),
 )
 @dev_options
 def dev(**values: Any) -> None:
     """Run a cluster on this machine until Ctrl-C.
 
-    When it is ready, it prints one line with its URL. Data is kept in memory unless --data is given.
+    Prints the cluster's URL when it is ready. Data is kept in memory unless you pass --data.
+
+    A SIZE is a number of bytes, or has a unit: 64KiB, 256MiB, 8GiB.
     """
     gc.disable()  # saves 60 ms while thousands of classes are created; `serve` enables it again
     write_warnings_to_stderr()
@@ -115,7 +120,7 @@ def read_dev_server(
             initial, specs = read_init(init, parameters, functions, specs, shared=values["shared"])
             tables, own["environments"] = initial.tables, initial.environments
         elif functions:
-            raise ValueError("--function names a function of --init; without that, give --trigger TABLE=URL")
+            raise ValueError("--function needs --init; without a template, use --trigger TABLE=URL")
         if chaos:
             values["chaos_rate"] = CHAOS_RATE if chaos_rate is None else chaos_rate
         elif chaos_rate is not None:

@@ -11,6 +11,8 @@ import click
 
 from trinamo.cli.common.parameters import parameter_option
 from trinamo.cli.common.prices import prices_option
+from trinamo.cli.common.sections import Sections
+from trinamo.cli.common.sizes import SIZE
 from trinamo.cli.serve.remote import REMOTE_OPTIONS
 from trinamo.cli.serve.server import (
     auth_option,
@@ -28,35 +30,58 @@ F = TypeVar("F", bound=Callable[..., Any])
 
 CHAOS_RATE: Final = 0.05
 
+DEV_SECTIONS: Final[Sections] = {
+    "Common options": ("--port", "--host", "--data", "--init", "--shared", "--log"),
+    "Templates, triggers and other services": (
+        "--parameter", "--function", "--trigger", "--s3", "--kinesis-endpoint"
+    ),
+    "Behave like AWS": ("--mode", "--throttling", "--partition-limit", "--wording"),
+    "Find bugs and waste": ("--chaos", "--chaos-rate", "--seed", "--advice", "--prices"),
+    "Access": ("--auth", "--control-token", "--cors", "--allowed-host", "--tcp-port"),
+    "Use another backend": ("--upstream", "--allow-writes", "--compare"),
+    "Nodes and partitions": (
+        "--nodes", "--replicas", "--partitions", "--processes", "--spread-leaders", "--transport",
+        "--durability", "--split-bytes", "--split-heat", "--replace-after",
+    ),
+    "Limits": ("--memory", "--history-bytes", "--stream-bytes", "--shard-hours"),
+}  # fmt: skip
+
 _OPTIONS: Final = (
     click.option(
         "--host",
         "hosts",
+        metavar="ADDRESS",
         multiple=True,
         help="The address to listen on. May be repeated. [default: loopback]",
     ),
     click.option(
-        "--port", type=click.IntRange(0, 65_535), default=8000, show_default=True, help="0 picks a free port."
+        "--port",
+        type=click.IntRange(0, 65_535),
+        metavar="PORT",
+        default=8000,
+        show_default=True,
+        help="The port to listen on. 0 picks a free port.",
     ),
     click.option(
         "--tcp-port",
+        metavar="PORT",
         type=click.IntRange(0, 65_535),
         help="Also serve trinamo.client at tcp://HOST:PORT, which is faster than HTTP. 0 picks a free port.",
     ),
-    setting("--nodes", type=int, show_default=True, help="The number of nodes of a new cluster."),
+    setting("--nodes", type=int, show_default=True, help="The number of nodes in a new cluster."),
     setting(
         "--replicas",
         type=int,
         show_default=True,
-        help="The replicas of each partition in a new cluster: 3 or 5. With fewer nodes, each node has one.",
+        help="Replicas per partition in a new cluster: 3 or 5. With fewer nodes, each node holds one replica.",
     ),
-    setting("--partitions", type=int, show_default=True, help="The number of partitions of each new table."),
+    setting("--partitions", type=int, show_default=True, help="The number of partitions in each new table."),
     click.option(
         "--init",
         type=click.Path(path_type=Path, exists=True),
         multiple=True,
-        help="A file or directory with tables to create at the start: DynamoDB's JSON, also with items, or that of"
-        " CloudFormation, SAM, CDK, Serverless, Terraform, NoSQL Workbench or dynamodump. May be repeated.",
+        help="Create the tables and items in this file or directory at startup. Reads DynamoDB API JSON,"
+        " CloudFormation, SAM, CDK, Serverless, Terraform, NoSQL Workbench and dynamodump. May be repeated.",
     ),
     parameter_option,
     click.option(
@@ -64,12 +89,12 @@ _OPTIONS: Final = (
         "functions",
         multiple=True,
         metavar="NAME=URL",
-        help="The URL of a function in the files of --init: its event source mappings become triggers. May be repeated.",
+        help="The URL of a Lambda function that --init declares. Its event source mappings become triggers. May be repeated.",
     ),
     click.option(
-        "--shared", is_flag=True, help="Ignore the account and region of requests: all see the same tables."
+        "--shared", is_flag=True, help="Give all clients the same tables, whatever their account and Region."
     ),
-    setting("--spread-leaders", is_flag=True, help="Distribute the partitions' leaders over all nodes."),
+    setting("--spread-leaders", is_flag=True, help="Spread the partition leaders across all nodes."),
     data_option,
     durability_option,
     history_bytes_option,
@@ -77,12 +102,12 @@ _OPTIONS: Final = (
         "--transport",
         type=click.Choice(["memory", "tcp"]),
         show_default=True,
-        help="The network between the nodes: channels in memory, or TCP on loopback.",
+        help="The network between the nodes: in-memory channels, or TCP on loopback.",
     ),
     setting(
         "--processes",
         is_flag=True,
-        help="Run each node in a process of its own, behind the same port. Uses several processors.",
+        help="Run each node in its own process, to use several CPU cores. All nodes share the port.",
     ),
     setting(
         "--mode",
@@ -95,20 +120,20 @@ _OPTIONS: Final = (
     click.option(
         "--chaos",
         is_flag=True,
-        help="Now and then do what AWS may do: short pages, unprocessed items, stale reads, lost answers and more.",
+        help="Randomly inject behavior that occurs on AWS, such as short pages, unprocessed items, stale reads and lost responses.",
     ),
     click.option(
         "--chaos-rate",
         type=float,
-        metavar="SHARE",
-        help=f"The share of requests that --chaos tries to disturb, from 0 to 1. [default: {CHAOS_RATE}]",
+        metavar="FRACTION",
+        help=f"The fraction of requests that --chaos tries to disturb, from 0 to 1. [default: {CHAOS_RATE}]",
     ),
     setting(
         "--seed",
         "chaos_seed",
         type=int,
         needs_nodes=False,
-        help="Makes the random choices of --chaos and of faults the same for the same requests. [default: random]",
+        help="The seed for --chaos and faults. The same seed and requests give the same random choices. [default: random]",
     ),
     click.option(
         "--advice", is_flag=True, help="Look for mistakes and waste in requests. `trinamo advise` shows them."
@@ -117,77 +142,78 @@ _OPTIONS: Final = (
         "--shard-hours",
         type=float,
         show_default=True,
-        help="The time after which a stream shard is closed and a child shard continues it.",
+        help="The hours after which a stream shard closes and a child shard takes over.",
     ),
     setting(
         "--stream-bytes",
-        type=int,
+        type=SIZE,
         show_default=True,
-        help="The limit for stream records, all replicas together. Beyond it the oldest are dropped before 24 hours are over.",
+        help="The total size of stream records across all replicas. Above it, the oldest records are dropped before their 24 hours end.",
     ),
     setting(
         "--split-bytes",
-        type=int,
+        type=SIZE,
         show_default=True,
-        help="A partition is split into two when its items are larger than this together.",
+        help="Split a partition when the total size of its items exceeds this size.",
     ),
     setting(
         "--split-heat",
         type=int,
         metavar="WRITES",
-        help="A partition is split when it has more writes a second for 10 seconds, or three times as many reads."
+        help="Split a partition that exceeds this many writes per second, or three times as many reads, for 10 seconds."
         " [default: never; --partition-limit in realistic mode or with --throttling]",
     ),
     setting(
         "--replace-after",
         "replace_after_s",
+        metavar="SECONDS",
         type=float,
         show_default=True,
-        help="The seconds after which the replicas of a node that is down are rebuilt on other nodes.",
+        help="When a node has been down this long, rebuild its replicas on other nodes.",
     ),
     setting(
         "--memory",
-        type=int,
+        type=SIZE,
         show_default=True,
         needs_nodes=False,
-        help="The limit in bytes for requests and answers, all connections together. Beyond it requests wait, then fail with 503.",
+        help="The memory for requests and responses across all connections. When it is full, requests wait and then fail with HTTP 503.",
     ),
     auth_option,
     click.option(
         "--cors",
         multiple=True,
         metavar="ORIGIN",
-        help="Also accept requests from web pages of this origin; * is any. May be repeated. [default: pages of this machine]",
+        help="Also accept requests from web pages at this origin, or at any origin with *. May be repeated. [default: pages on this machine]",
     ),
     click.option(
         "--allowed-host",
         "allowed_hosts",
         multiple=True,
         metavar="NAME",
-        help="A name by which browsers may use the server, besides localhost, IP addresses and names without a dot. May be repeated.",
+        help="A host name that browsers may use for the server. IP addresses, localhost and names without a dot are always allowed. May be repeated.",
     ),
     click.option(
         "--log",
         type=click.Choice(["requests"]),
-        help="requests: write a line for each request to stderr, and without --processes a summary at the end.",
+        help="Log each request to stderr. Without --processes, also print a summary on exit.",
     ),
     setting(
         "--wording",
         type=click.Choice(["older", "newer"]),
         show_default=True,
-        help="DynamoDB changed many error messages in 2026. This selects the older or the newer ones.",
+        help="DynamoDB changed many error messages in 2026. Choose the older or the newer messages.",
     ),
     click.option(
         "--trigger",
         "triggers",
         multiple=True,
         metavar="TABLE=URL",
-        help="Send the changes of a table to a URL, as Lambda events. Or a JSON file with triggers and all their settings.",
+        help="Send a table's changes to a URL as Lambda events. Also accepts a JSON file that defines triggers. May be repeated.",
     ),
     setting(
         "--kinesis-endpoint",
         metavar="URL",
-        help="The URL of Kinesis, for tables with Kinesis streaming destinations.",
+        help="The Kinesis endpoint for tables that have a Kinesis streaming destination.",
     ),
     s3_option,
     prices_option,

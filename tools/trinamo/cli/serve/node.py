@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from trinamo.cli.common.examples import examples
+from trinamo.cli.common.sections import SectionedCommand
 from trinamo.cli.serve.server import (
     auth_option,
     control_token_option,
@@ -26,39 +27,48 @@ if TYPE_CHECKING:
 
 
 @click.command(
+    cls=SectionedCommand,
+    sections={
+        "Common options": ("--id", "--listen", "--http", "--join", "--data"),
+        "Access": ("--tls-cert", "--tls-key", "--tls-ca", "--auth", "--control-token"),
+        "Storage": ("--durability", "--history-bytes", "--s3"),
+        "Behave like AWS": ("--throttling", "--partition-limit"),
+    },
     epilog=examples(
         "trinamo node --id n1 --listen 127.0.0.1:7001 --http 127.0.0.1:8001 --data ./data",
         "trinamo node --id n2 --listen 127.0.0.1:7002 --http 127.0.0.1:8002 --data ./data --join 127.0.0.1:7001",
-    )
+    ),
 )
 @click.option("--id", "name", required=True, metavar="NAME", help="The name of the node: n1, n2, …")
 @click.option(
     "--listen",
     required=True,
     metavar="HOST:PORT",
-    help="The address at which the other nodes reach this one. It stays the same when the node is started again.",
+    help="The address that other nodes connect to. It must stay the same when the node restarts.",
 )
 @click.option(
     "--http",
     default="127.0.0.1:8000",
     show_default=True,
     metavar="HOST:PORT",
-    help="The address for clients. Port 0 picks a free one.",
+    help="The address for clients. Port 0 picks a free port.",
 )
 @click.option(
     "--join",
     metavar="HOST:PORT",
-    help="Join the cluster of the node that listens there. [default: begin a new cluster]",
+    help="Join a cluster through the --listen address of one of its nodes. [default: start a new cluster]",
 )
 @data_option
 @durability_option
 @history_bytes_option
-@click.option("--tls-cert", type=click.Path(path_type=Path), help="The certificate of this node, a PEM file.")
-@click.option("--tls-key", type=click.Path(path_type=Path), help="The private key of --tls-cert, a PEM file.")
+@click.option("--tls-cert", type=click.Path(path_type=Path), help="This node's certificate, as a PEM file.")
+@click.option(
+    "--tls-key", type=click.Path(path_type=Path), help="The private key for --tls-cert, as a PEM file."
+)
 @click.option(
     "--tls-ca",
     type=click.Path(path_type=Path),
-    help="The CA of the cluster, a PEM file. Only nodes with its certificates can connect.",
+    help="The cluster's CA certificate, as a PEM file. Only nodes with a certificate from this CA can connect.",
 )
 @auth_option
 @s3_option
@@ -78,8 +88,8 @@ def node(
 ) -> None:
     """Run one node of a cluster until Ctrl-C.
 
-    The first node begins a cluster, and the others join it. Each answers clients at its --http address, and gets its share
-    of the data. Nodes on other machines need TLS.
+    The first node starts a cluster, and the other nodes join it. Each node serves clients at its --http address, and stores
+    a share of the data. Nodes on other machines need TLS.
     """
     gc.disable()  # as in `trinamo dev`
     write_warnings_to_stderr()
@@ -113,5 +123,5 @@ def _read_tls(cert: Path | None, key: Path | None, ca: Path | None) -> "Tls | No
     if cert is None and key is None and ca is None:
         return None
     if cert is None or key is None or ca is None:
-        raise ValueError("--tls-cert, --tls-key and --tls-ca are needed together")
+        raise ValueError("--tls-cert, --tls-key and --tls-ca must be used together")
     return read_tls(cert, key, ca)

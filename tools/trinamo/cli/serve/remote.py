@@ -12,17 +12,17 @@ REMOTE_OPTIONS: Final = (
     click.option(
         "--upstream",
         metavar="URL|aws://REGION",
-        help="Run no nodes: forward requests to this engine, with the credentials of your environment.",
+        help="Forward requests to this endpoint instead of running nodes. Uses your AWS credentials.",
     ),
     click.option(
         "--allow-writes",
         is_flag=True,
-        help="With an --upstream that is not on this machine: also change tables that this run has not created.",
+        help="With an --upstream on another machine: also allow changes to tables that this run did not create.",
     ),
     click.option(
         "--compare",
         metavar="URL|aws://REGION",
-        help="Send each request to this endpoint too, in temporary tables, and report the answers that differ.",
+        help="Also send each request to this endpoint, using temporary tables, and report responses that differ.",
     ),
 )
 
@@ -32,13 +32,13 @@ def read_remote(upstream: str | None, compare: str | None, allow_writes: bool) -
     if upstream is not None:
         options = click.get_current_context().command.params
         names = [each.name for each in options if isinstance(each, Setting) and each.needs_nodes]
-        _refuse([*names, "compare"], "needs Trinamo's own nodes, and with --upstream there are none")
+        _refuse([*names, "compare"], "needs Trinamo's own nodes, so it cannot be used with --upstream")
         return {"upstream": _remote("--upstream", upstream, allow_writes=allow_writes), "shared": True}
     if allow_writes:
-        raise ValueError("--allow-writes needs --upstream; --compare only uses tables of its own")
+        raise ValueError("--allow-writes needs --upstream; --compare uses only temporary tables")
     if compare is not None:
         _refuse(
-            {"data", "processes"}, "does not work with --compare, which begins without tables in one process"
+            {"data", "processes"}, "does not work with --compare, which needs an empty cluster in one process"
         )
         return {"compare": _remote("--compare", compare, temporary=True), "shared": True}
     return {}

@@ -7,18 +7,19 @@ from pathlib import Path
 
 import click
 
+from trinamo.cli.common.sizes import SIZE
 from trinamo.cli.serve.settings import setting
 
 data_option = setting(
     "--data",
     type=click.Path(path_type=Path, file_okay=False),
-    help="A directory for the data. [default: in memory]",
+    help="Store the data in this directory. [default: in memory]",
 )
 history_bytes_option = setting(
     "--history-bytes",
-    type=int,
-    help="The limit for the earlier versions of items that point-in-time recovery keeps, all replicas of this command"
-    " together. Beyond it the earliest restorable time moves forward. [default: 256 MiB; 8 GiB with --data]",
+    type=SIZE,
+    help="The total size of the history for point-in-time recovery (PITR), across the replicas that this command"
+    " runs. Above it, the earliest restorable time moves forward. [default: 256MiB; 8GiB with --data]",
 )
 durability_option = setting(
     "--durability",
@@ -28,30 +29,30 @@ durability_option = setting(
 auth_option = click.option(
     "--auth",
     type=click.Path(path_type=Path, exists=True, dir_okay=False),
-    help="Verify signatures; the keys are in this AWS credentials file. [default: any signature is accepted]",
+    help="Verify request signatures against the keys in this AWS credentials file. [default: any signature is accepted]",
 )
 s3_option = setting(
     "--s3",
     metavar="DIR|URL",
-    help="The buckets of exports and imports: the folders of a directory, or those of an S3 server. [default: none]",
+    help="The S3 storage for exports and imports: an S3 server, or a directory with one subdirectory per bucket. [default: none]",
 )
 throttling_option = setting(
     "--throttling",
     is_flag=True,
-    help="Refuse requests beyond the capacity of a table, an index or a partition, as DynamoDB does.",
+    help="Throttle requests that exceed the capacity of a table, an index or a partition, as DynamoDB does.",
 )
 partition_limit_option = setting(
     "--partition-limit",
     type=int,
     show_default=True,
     metavar="WRITES",
-    help="With --throttling: the write units a second that a partition accepts, and a third of its read units.",
+    help="With --throttling: the write units per second that a partition accepts. It accepts three times as many read units.",
 )
 control_token_option = click.option(
     "--control-token",
     envvar="TRINAMO_CONTROL_TOKEN",
     show_envvar=True,
-    help="Requests that change something under /_trinamo/ need this token. Without one, they are only accepted on loopback.",
+    help="Require this token for changes through the control API (/_trinamo/). Without a token, changes are accepted only on loopback.",
 )
 
 

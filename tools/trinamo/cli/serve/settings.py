@@ -7,6 +7,9 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 import click
 
+from trinamo.base.byte_sizes import size_text
+from trinamo.cli.common.sizes import SIZE
+
 if TYPE_CHECKING:
     from trinamo.server.config import Config
 
@@ -23,7 +26,8 @@ class Setting(click.Option):
     def get_help_record(self, ctx: click.Context) -> tuple[str, str] | None:
         shown = copy.copy(self)
         if self.show_default:
-            shown.default = str(getattr(read_config(), self.name or ""))
+            default = getattr(read_config(), self.name or "")
+            shown.default = size_text(default) if self.type is SIZE else str(default)
         return click.Option.get_help_record(shown, ctx)
 
 
