@@ -19,6 +19,7 @@ _LINK = re.compile(r"\]\((?!https?:|#)(?P<target>[^)#]+)(?P<anchor>#[^)]*)?\)")
 def on_files(files: Files, config: Any) -> Files:
     for name, page in ELSEWHERE.items():
         files.append(File.generated(config, page, content=_for_site((ROOT / name).read_text())))
+    files.append(File.generated(config, "site.css", abs_src_path=str(Path(__file__).with_name("site.css"))))
     return files
 
 

@@ -20,6 +20,8 @@ theme:
     - navigation.sections
     - navigation.top
     - search.highlight
+extra_css:
+  - site.css
 plugins:
   - search
   - mkdocstrings:
