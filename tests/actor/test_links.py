@@ -88,7 +88,7 @@ async def test_a_request_past_its_deadline_has_an_unknown_outcome_and_its_late_a
         both.n1.fail_overdue(4.9)
         assert not asked.done
         both.n1.fail_overdue(5.0)
-        with pytest.raises(OutcomeUnknown, match="no answer from n2 in time"):
+        with pytest.raises(OutcomeUnknown, match="no response from n2 in time"):
             await asked.wait()
         echo(actor.heard[0])
         await wait_all_tasks_blocked()
@@ -111,7 +111,7 @@ async def test_requests_to_a_silent_peer_are_given_up(autojump_clock: MockClock)
             assert not first.done
         both.n1.fail_overdue(11.1 + SILENCE_MAX_S)
         for asked in (first, second):
-            with pytest.raises(OutcomeUnknown, match="no answer from n2 in time"):
+            with pytest.raises(OutcomeUnknown, match="no response from n2 in time"):
                 await asked.wait()
         third = both.n1.ask(N2, "listener", Ping(3), 100.0)
         both.n1.fail_overdue(11.2 + SILENCE_MAX_S)
@@ -168,7 +168,7 @@ async def test_a_message_too_large_for_any_frame_is_dropped_and_the_link_stays(
 async def test_a_request_or_answer_too_large_for_any_frame_fails_at_once(autojump_clock: MockClock) -> None:
     async with pair() as both:
         both.host(both.n2, Listener(answer_vast))
-        with pytest.raises(OutcomeUnknown, match="the answer is too large"):
+        with pytest.raises(OutcomeUnknown, match="the response is too large"):
             await both.n1.ask(N2, "listener", Ping(1), SOON).wait()
         with pytest.raises(WireError, match="the request is too large"):
             await both.n1.ask(N2, "listener", VastPing(bytes(FRAME_SIZE_MAX)), SOON).wait()

@@ -84,7 +84,7 @@ def test_the_clock_is_shown_and_advanced(server: Server) -> None:
         (("fault", "remove"), "specify the IDs of the faults to remove, or --all"),
         (("fault", "throttle", "--key", "a"), "the key must be DynamoDB JSON"),
         (("fault", "melt"), "No such command 'melt'"),
-        (("clock", "--advance", "yesterday"), "'yesterday' is not a time to advance by"),
+        (("clock", "--advance", "yesterday"), "'yesterday' is not a valid duration"),
     ],
 )
 def test_errors_are_one_line_on_stderr(server: Server, arguments: tuple[str, ...], reason: str) -> None:
@@ -94,5 +94,5 @@ def test_errors_are_one_line_on_stderr(server: Server, arguments: tuple[str, ...
 
 def test_no_answer_is_one_line_on_stderr() -> None:
     assert (
-        "no cluster answers at http://127.0.0.1:9" in error_of("clock", "--url", "http://127.0.0.1:9").stderr
+        "no cluster responds at http://127.0.0.1:9" in error_of("clock", "--url", "http://127.0.0.1:9").stderr
     )

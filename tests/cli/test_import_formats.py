@@ -146,9 +146,9 @@ REFUSED = {
     "typed.json": (json.dumps(TEA), ("--plain",), "DynamoDB JSON is read without --plain"),
     "sheet.xlsx": (b"PK\x03\x04\x14\x00", (), "Excel workbook: unpack it, or save the sheet as CSV"),
     "goods.yaml": ("- sku: tea\n", (), "is YAML, which is not read"),
-    "date.ion": ('{Item:{sku:"a",picked:2020-05-01T}}', (), "date.ion, item 1: this is not Ion of DynamoDB: picked is a timestamp"),
-    "open.ion": ("$ion_1_0 [", (), "open.ion, item 1: this is not Ion"),
-    "cut.ion": ('{Item:{sku:"a"', (), "cut.ion, item 1: this is not Ion"),
+    "date.ion": ('{Item:{sku:"a",picked:2020-05-01T}}', (), "date.ion, item 1: this is not valid DynamoDB Ion: picked is a timestamp"),
+    "open.ion": ("$ion_1_0 [", (), "open.ion, item 1: this is not valid DynamoDB Ion"),
+    "cut.ion": ('{Item:{sku:"a"', (), "cut.ion, item 1: this is not valid DynamoDB Ion"),
 }  # fmt: skip
 
 

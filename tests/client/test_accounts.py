@@ -213,7 +213,7 @@ def test_the_endpoint_of_a_profile_is_used(aws, write, monkeypatch, config):
 
 def test_without_botocore_no_endpoint_is_guessed(without_botocore, monkeypatch):
     with pytest.raises(
-        ValueError, match=r"eu-isoe-west-1 is not a region of the usual partitions, which needs"
+        ValueError, match=r"eu-isoe-west-1 is not a Region of a standard AWS partition, which needs"
     ):
         endpoints("eu-isoe-west-1")
     monkeypatch.setenv("AWS_USE_FIPS_ENDPOINT", "True")

@@ -68,7 +68,7 @@ async def test_account_and_region_select_the_tables(stage: Stage) -> None:
 async def test_a_client_cannot_be_used_after_its_block(stage: Stage) -> None:
     async with connect(stage.target) as db:
         await db.list_tables()
-    with pytest.raises(RuntimeError, match="the block of this client's `connect` has ended"):
+    with pytest.raises(RuntimeError, match="this client is closed: its `connect` block has ended"):
         await db.list_tables()
 
 

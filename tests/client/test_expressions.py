@@ -97,7 +97,7 @@ def test_a_placeholder_with_two_meanings_is_an_error() -> None:
         "(a = :v1) AND #n0 = :v2 AND #n1 = :v3"
     )
     names.condition(Raw("#n0", {"#n0": "mine"}) & A.exists())
-    with pytest.raises(ValueError, match="#n0 is a placeholder of the client"):
+    with pytest.raises(ValueError, match="#n0 is a placeholder reserved by the client"):
         names.parameters()
 
 

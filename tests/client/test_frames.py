@@ -282,9 +282,7 @@ def test_the_tcp_port_of_dev_accepts_only_callers_that_know_the_secret(tmp_path:
         target = server.ready_line.strip().rstrip(")").partition("calls at ")[2]
         assert target.startswith("tcp://127.0.0.1:")
         assert use(target, Credentials("AKIA", "secret")) == []
-        with pytest.raises(
-            Unreachable, match="the access key, its secret or its session token is not known here"
-        ):
+        with pytest.raises(Unreachable, match="the access key, its secret or its session token is invalid"):
             use(target, Credentials("AKIA", "wrong"))
         assert server.stop() == 0
         with pytest.raises(Unreachable, match="no server is running at"):

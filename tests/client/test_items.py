@@ -174,8 +174,8 @@ async def test_an_invalid_value_is_an_error_before_a_request_is_sent(stage: Stag
     for value, reason in (
         (0.1, "v: 0.1 is a float"),
         (10**38 + 1, "more than 38 significant digits"),
-        (set(), "no empty sets"),
-        ({1, "a"}, "a set holds"),
+        (set(), "does not allow empty sets"),
+        ({1, "a"}, "a set must contain only"),
         (object(), "DynamoDB has no object"),
         ([{"x": 1j}], r"v\[0\].x: DynamoDB has no complex"),
     ):

@@ -125,7 +125,7 @@ async def test_a_token_of_several_segments_continues_in_each(stage: Stage) -> No
     rest = await orders.scan(segments=4, start=first.token).all()
     users = [item["user"] for item in [*first.items, *rest]]
     assert sorted(users) == sorted(f"u{n}" for n in range(40))
-    with pytest.raises(ValueError, match="of a read with 4 segments, not 1"):
+    with pytest.raises(ValueError, match="belongs to a read with 4 segments, not 1"):
         orders.scan(start=first.token)
 
 

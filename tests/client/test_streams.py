@@ -114,9 +114,9 @@ async def test_a_missing_stream_and_an_invalid_checkpoint_are_errors(stage: Stag
     orders = await stage.orders()
     with pytest.raises(ValueError, match="table orders has no stream"):
         await orders.stream().begin()
-    with pytest.raises(ValueError, match="that is not the checkpoint"):
+    with pytest.raises(ValueError, match="that is not a stream checkpoint"):
         orders.stream(start="yesterday")
-    with pytest.raises(ValueError, match="has not begun"):
+    with pytest.raises(ValueError, match="has not started"):
         orders.stream().checkpoint  # noqa: B018 - it raises
 
 

@@ -55,7 +55,7 @@ async def test_tables_are_listed_by_name(stage: Stage) -> None:
 
 @everywhere
 async def test_a_key_with_three_attributes_is_an_error(stage: Stage) -> None:
-    with pytest.raises(ValueError, match="a key has one attribute or two, not 3"):
+    with pytest.raises(ValueError, match="a key must have one or two attributes, not 3"):
         await stage.db.table("t").create({"a": "S", "b": "S", "c": "S"})
 
 
@@ -86,9 +86,11 @@ async def test_an_unknown_operation_is_an_attribute_error(stage: Stage) -> None:
 @everywhere
 async def test_invalid_settings_of_a_table_are_errors(stage: Stage) -> None:
     orders = stage.db.table("orders")
-    with pytest.raises(ValueError, match="stream is one of new_and_old, new, old, keys, not 'new_image'"):
+    with pytest.raises(
+        ValueError, match="stream must be one of new_and_old, new, old, keys, not 'new_image'"
+    ):
         await orders.create({"id": "S"}, stream="new_image")  # type: ignore[arg-type]
     wrong: Any = Index("by-day", {"day": "N"}, projection="everything")
-    with pytest.raises(ValueError, match="a projection is 'all', 'keys', or a list of attributes"):
+    with pytest.raises(ValueError, match="a projection must be 'all', 'keys', or a list of attributes"):
         await orders.create({"id": "S"}, indexes=[wrong])
     assert not await orders.exists()

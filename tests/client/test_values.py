@@ -62,10 +62,10 @@ def test_whole_numbers_are_int_and_others_decimal(text: str, number: Any) -> Non
         (10**38 + 1, "a: 1000.*: Attempting to store more than 38 significant digits"),
         (Decimal("1E+126"), "a: 1E.126: Number overflow"),
         (Decimal("NaN"), "a: NaN: The parameter cannot be converted"),
-        (set(), "a: DynamoDB has no empty sets"),
-        ({1, "x"}, "a: a set holds str, or numbers, or bytes"),
-        ({True}, "a: a set holds"),
-        ([{"b": {1: 2}}], r"a\[0\].b: attribute names are str, not int"),
+        (set(), "a: DynamoDB does not allow empty sets"),
+        ({1, "x"}, "a: a set must contain only str, only numbers or only bytes"),
+        ({True}, "a: a set must contain only"),
+        ([{"b": {1: 2}}], r"a\[0\].b: attribute names must be str, not int"),
         (range(3), "a: DynamoDB has no range"),
     ],
 )
@@ -77,7 +77,7 @@ def test_a_value_that_dynamodb_does_not_have_is_an_error_with_the_path(value: An
 def test_a_value_that_contains_itself_is_an_error() -> None:
     loop: list[Any] = []
     loop.append(loop)
-    with pytest.raises(NotAnAttribute, match="nested too deep"):
+    with pytest.raises(NotAnAttribute, match="nested too deeply"):
         to_attribute(loop)
 
 
@@ -91,5 +91,5 @@ def test_floats_become_their_shortest_decimals_on_request() -> None:
 
 def test_binary_values_may_be_bytes() -> None:
     assert from_item({"a": {"B": b"x"}, "b": {"BS": ["eA==", b"y"]}}) == {"a": b"x", "b": {b"x", b"y"}}
-    with pytest.raises(ValueError, match="X is not a type"):
+    with pytest.raises(ValueError, match="X is not a DynamoDB type"):
         from_attribute({"X": 1})

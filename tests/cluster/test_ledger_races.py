@@ -106,7 +106,7 @@ async def test_a_transaction_whose_record_may_be_missing_is_not_begun(autojump_c
     async with table() as one:
         with Interleaving(monkeypatch) as steps:
             steps.fail(swaps, LOST)
-            with pytest.raises(Unroutable, match="not begun"):
+            with pytest.raises(Unroutable, match="not started"):
                 await one.transact(*put_all(2), token=TOKEN)
         assert (await one.values(), one.locked(), await recorded(one)) == ([0] * PARTITIONS, 0, None)
 

@@ -174,8 +174,8 @@ async def test_errors_are_answered_and_the_connection_stays_open(asked: Call, an
     ("sent", "reason"),
     [
         (encode_messages([call(1)]), "the first message must be Hello"),
-        (encode_messages([Hello(2, "", "")]), "this server supports version 1 of calls, not 2"),
-        (encode_messages([Hello(CALLS_VERSION, "", "a region")]), "that is not the name of a region"),
+        (encode_messages([Hello(2, "", "")]), "this server supports protocol version 1, not 2"),
+        (encode_messages([Hello(CALLS_VERSION, "", "a region")]), "that is not a valid Region name"),
         (b"GET / HTTP/1.1\r\n\r\n", "frame announces"),
         (encode_frame(b"x" * (GREETING_SIZE_MAX + 1)), "frame announces"),
         (encode_messages([HELLO, HELLO]), "a caller may only send calls, not Hello"),
@@ -302,4 +302,4 @@ async def test_a_caller_that_does_not_know_the_secret_is_refused(
         await peer.send(Proof(proof(secret, proven, challenge.nonce)))
         (farewell,) = await peer.rest()
         assert isinstance(farewell, Farewell)
-        assert farewell.reason == "the access key, its secret or its session token is not known here"
+        assert farewell.reason == "the access key, its secret or its session token is invalid"

@@ -82,7 +82,7 @@ def test_damage_of_most_nodes_is_refused_and_changes_nothing(damage: str, tmp_pa
         DAMAGES[damage](path / node)
     before = files(path)
     with pytest.raises(
-        StorageDamaged, match=r"has lost nothing: the data of n2 \(.*\) and n3 \(.*\) is damaged"
+        StorageDamaged, match=r"no data was lost: the data of n2 \(.*\) and n3 \(.*\) is damaged"
     ):
         migrate(path, lambda _line: None)
     assert files(path) == before
@@ -109,7 +109,7 @@ def _error_of_dev(path: Path, prepare: Callable[[], None] | None = None) -> str:
 def test_a_directory_that_the_old_release_has_open_is_left_alone(tmp_path: Path) -> None:
     path = unpack("format1-stopped", tmp_path).path
     engine = RocksEngine(path / "n2")
-    assert _error_of_dev(path).endswith("has lost nothing: it is in use by another process")
+    assert _error_of_dev(path).endswith("no data was lost: it is in use by another process")
     engine.close()
 
 

@@ -55,7 +55,7 @@ def test_damage_of_a_new_store_is_not_blamed_on_an_old_one(tmp_path, monkeypatch
     with monkeypatch.context() as patch:
         patch.setattr("trinamo.migration.stores.BATCH_SIZE", 1)  # so it writes while an old store is read
         patch.setattr(RocksEngine, "write", fail)
-        with pytest.raises(StorageError, match="has lost nothing: checksum mismatch") as caught:
+        with pytest.raises(StorageError, match="no data was lost: checksum mismatch") as caught:
             migrate(directory.path, lambda _line: None)
     assert not isinstance(caught.value, StorageDamaged)
     assert files(directory.path) == before

@@ -155,12 +155,12 @@ def test_invalid_requests_and_missing_tables_have_their_usual_errors(cluster):
     ("condition", "reason"),
     [
         ({"StringEquals": {"aws:SourceVpce": "vpce-1"}}, "only AWS knows aws:sourcevpce"),
-        ({"StringSimilar": {"aws:username": "a"}}, "the condition operator StringSimilar is not known"),
+        ({"StringSimilar": {"aws:username": "a"}}, "the condition operator StringSimilar is unknown"),
         (
             {"StringEquals": {"dynamodb:SortKeys": "a"}},
             "the condition key dynamodb:SortKeys cannot be evaluated",
         ),
-        ("nonsense", "a Condition is an object"),
+        ("nonsense", "a Condition must be an object"),
     ],
 )
 def test_a_stored_condition_that_cannot_be_evaluated_refuses_what_depends_on_it(condition, reason):
@@ -307,7 +307,7 @@ def test_a_deeply_nested_member_is_no_failure_of_the_server(cluster):
     ):
         text = json.dumps(document).replace('"DEEP"', deep)
         assert caller.code("PutResourcePolicy", {"ResourceArn": ARN + "docs", "Policy": text})
-        with pytest.raises(ValueError, match="must be a text"):
+        with pytest.raises(ValueError, match="must be a string"):
             read_principal({"policy": text}, "0" * 12)
 
 

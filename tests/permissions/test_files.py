@@ -119,7 +119,7 @@ def test_the_parameters_of_a_template_name_its_tables(tmp_path):
 @pytest.mark.parametrize(
     ("text", "role", "line"),
     [
-        (SAM, None, "has several functions or roles: choose one; there are Reader, Crud,"),
+        (SAM, None, "has several functions or roles: choose one; the choices are Reader, Crud,"),
         (SAM, "Writer", "has no function or role Writer"),
         (
             SAM.replace("DynamoDBReadPolicy", "DynamoDbReadPolicy"),
@@ -136,11 +136,11 @@ def test_the_parameters_of_a_template_name_its_tables(tmp_path):
             "Role",
             "are only known on AWS",
         ),
-        (json.dumps(policy(allow())), "Role", "is no template"),
+        (json.dumps(policy(allow())), "Role", "is not a template"),
         ('{"Statements": []}', None, "this is not a policy"),
-        (json.dumps(policy({**allow(), "Action": " dynamodb:Scan"})), None, "an action is written as"),
+        (json.dumps(policy({**allow(), "Action": " dynamodb:Scan"})), None, "an action must have the form"),
         ('{"Statement": [', None, "not JSON"),
-        (json.dumps(policy(allow(resource="docs"))), None, 'statement 1: a Resource is "\\*" or an ARN'),
+        (json.dumps(policy(allow(resource="docs"))), None, 'statement 1: a Resource must be "\\*" or an ARN'),
     ],
     ids=range(10),
 )
@@ -201,7 +201,7 @@ def test_the_stacks_of_cdk_know_their_exports_and_keep_their_roles_apart(tmp_pat
     (tmp_path / "manifest.json").write_text("{}")
     for name, stack in stacks.items():
         (tmp_path / f"{name}.template.json").write_text(json.dumps(stack))
-    with pytest.raises(ValueError, match="choose one; there are App/Role0A1B2C3D, Data/Role0A1B2C3D"):
+    with pytest.raises(ValueError, match="choose one; the choices are App/Role0A1B2C3D, Data/Role0A1B2C3D"):
         describe_principal(tmp_path, role="Role")
     [document] = describe_principal(tmp_path, role="App/Role")["policy"]
     assert document["Statement"] == [allow("Scan", [ARN + "docs"])]

@@ -75,8 +75,8 @@ def test_a_refusal_that_fails_a_test_says_which_statement_did_not_apply(cluster)
         connect(cluster.url).get_item(**get("bob"))
     assert raised.value.__notes__ == [
         (
-            "Trinamo's last refusal: dynamodb:GetItem on table/docs denied: statement Own in the identity-based policy does"
-            " not apply, since dynamodb:LeadingKeys is 'bob'"
+            "Trinamo's last denial: dynamodb:GetItem on table/docs denied: statement Own in the identity-based policy does"
+            " not apply, because dynamodb:LeadingKeys is 'bob'"
         )
     ]
 

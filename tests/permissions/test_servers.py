@@ -47,7 +47,7 @@ def test_with_auth_nobody_gets_more_through_the_control_api(tmp_path):
             {"principal": f"arn:aws:iam::{ONE}:role/a"},
             {"account": ONE, "signer": ONE},
         ):
-            with pytest.raises(ControlRefused, match=f"account {TWO} cannot act for the account {ONE}"):
+            with pytest.raises(ControlRefused, match=f"account {TWO} cannot act for account {ONE}"):
                 two.control("POST", "credentials", policy=OF_ANN, **more)
         with pytest.raises(ControlRefused, match="other accounts may trust aws:principalorgid"):
             two.credentials(OF_ANN, context={"aws:PrincipalOrgID": "o-1"})
@@ -61,7 +61,7 @@ def test_with_auth_nobody_gets_more_through_the_control_api(tmp_path):
             ["dynamodb:GetItem allowed by statement Own in the identity-based policy"],
             [
                 (
-                    "dynamodb:GetItem on table/docs denied: statement Own in the identity-based policy does not apply, since"
+                    "dynamodb:GetItem on table/docs denied: statement Own in the identity-based policy does not apply, because"
                     " dynamodb:LeadingKeys is 'bob'"
                 )
             ],

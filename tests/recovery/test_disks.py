@@ -69,7 +69,7 @@ async def test_a_disk_that_is_almost_full_refuses_new_data_only(
                 ("TransactWriteItems", {"TransactItems": [{"Put": {"TableName": "tab", "Item": one}}]}),
             ):
                 with pytest.raises(
-                    ApiError, match="The disk is almost full, so writes are refused"
+                    ApiError, match="The disk is almost full, so writes are rejected"
                 ) as refused:
                     await cluster.ask(operation, request)
                 assert refused.value.status == 503

@@ -121,16 +121,16 @@ async def test_the_times_of_changes_lead_to_each_version_of_an_item(autojump_clo
 async def test_a_wrong_question_about_the_past_gets_one_line(autojump_clock):
     async with database() as db:
         await db.create()
-        assert "has no point-in-time recovery" in (await get(db, "past", table="tab"))["error"]
+        assert "does not have point-in-time recovery enabled" in (await get(db, "past", table="tab"))["error"]
         await db.recover()
         for query, text in (
             ({"table": "none"}, "Table not found: none"),
-            ({"at": db.now + 60}, "the table can be read as it was from"),
+            ({"at": db.now + 60}, "the table can be read at times from"),
             ({"at": "nan"}, "at must be seconds since 1970, not 'nan'"),
-            ({"key": "[1"}, "the key must be in DynamoDB's JSON"),
+            ({"key": "[1"}, "the key must be in DynamoDB JSON"),
             ({"key": '{"id": {"S": "a"}}'}, "does not match the schema"),
             ({"key": '{"pk": {"N": "abc"}}'}, "cannot be converted"),
-            ({"after": "x"}, "after must be the next of an earlier answer"),
+            ({"after": "x"}, 'after must be the value of "next" in an earlier response'),
             ({"limit": 1}, "past takes ?table=orders"),
         ):
             assert text in (await get(db, "past", **{"table": "tab"} | query))["error"]

@@ -33,7 +33,7 @@ async def test_a_success_returns_the_reply(answer: bytes, reply: Any) -> None:
         (response(b"", "500 Internal Server Error"), "answered 500"),
         (response(b"", "302 Found"), "answered 302"),
         (response(b'{"errorMessage": "no", "errorType": "KeyError"}'), "KeyError: no"),
-        (b"", "ended before the answer did"),
+        (b"", "closed before the response was complete"),
         (b"SSH-2.0-OpenSSH_9.2\r\n", "Expected HTTP/"),
         (b"HTTP/1.1 101 Switching\r\nconnection: upgrade\r\nupgrade: x\r\n\r\nx", "another protocol"),
         (b"HTTP/1.1 200 OK\r\ncontent-length: many\r\n\r\n", "Content-Length"),

@@ -19,8 +19,8 @@ from trinamo.templates.initial_data import read_initial
 
 REGION = "eu-west-3"
 UNKNOWN = (
-    'this has neither a CreateTable request, nor "tables" or "items", nor the resources of CloudFormation, SAM, Serverless'
-    " or Terraform"
+    'this file contains no CreateTable request, no "tables" or "items", and no CloudFormation, SAM, Serverless'
+    " or Terraform resources"
 )
 
 
@@ -165,7 +165,7 @@ async def test_waiting_for_an_active_table_has_a_limit(tmp_path: Path, autojump_
 
     service.change_answer = stay
     began = trio.current_time()
-    with pytest.raises(ValueError, match="table never does not become ACTIVE"):
+    with pytest.raises(ValueError, match="table never did not become ACTIVE"):
         await service.load(write(tmp_path / "a.json", creation("never")))
     assert initial.TABLE_WAIT_S <= trio.current_time() - began < initial.TABLE_WAIT_S + 1
 
@@ -177,10 +177,10 @@ async def test_waiting_for_an_active_table_has_a_limit(tmp_path: Path, autojump_
         ({"tables": [], "table": []}, "{path}:1: " + UNKNOWN),
         ({}, "{path}:1: " + UNKNOWN),
         ({"tables": {}}, '{path}:1: "tables" is not a list of CreateTable requests'),
-        ({"items": []}, '{path}:1: "items" is not an object of lists by table'),
+        ({"items": []}, '{path}:1: "items" must map table names to lists of items'),
         ({"tables": [{}]}, '{path}:1: a CreateTable request in "tables" has no TableName'),
         ({"tables": [creation("a")] * 2}, "{path}:1: table a is already in {path}:1"),
-        ({"items": {"a": []}}, "{path}:1: items for table a, which is not among the tables"),
+        ({"items": {"a": []}}, "{path}:1: items for table a, which is not declared"),
         ({"items": {"a": [1]}}, "{path}:1: the items of table a are not a list of objects"),
     ],
 )

@@ -215,7 +215,7 @@ async def test_data_is_only_used_by_the_node_that_has_written_it(
         await one.stop()
         with pytest.raises(JoinFailed, match=r"the other nodes know n1 at \S*:7001: start it with --listen"):
             await start(nursery, "n1", at="n5", storage=storage())
-        with pytest.raises(JoinFailed, match="n1 has begun a cluster of its own: start it without --join"):
+        with pytest.raises(JoinFailed, match="n1 has started its own cluster: start it without --join"):
             await start(nursery, "n1", join="n2", storage=storage())
         again = await start(nursery, "n1", storage=storage())
         assert await again.read() == KEY
@@ -242,7 +242,7 @@ async def test_a_node_that_waits_for_others_says_why(
             nursery.start_soon(partial(start, nursery, "n1", storage=storage))
             await until(one.cluster, lambda: any(map(is_report, logs)))
     report = next(filter(is_report, logs))
-    assert re.fullmatch(r"n2 at 127\.\S*:7002 does not answer: .+", report["unreachable"])
+    assert re.fullmatch(r"n2 at 127\.\S*:7002 does not respond: .+", report["unreachable"])
 
 
 async def test_a_node_cannot_join_itself(nursery: trio.Nursery) -> None:
@@ -265,7 +265,9 @@ async def test_a_node_cannot_join_while_most_nodes_are_down(nursery: trio.Nurser
         await until(one.cluster, lambda: len(one.cluster.nodes[0].view.topology.system.replicas) == 2)
         await until(one.cluster, lambda: one.cluster.nodes[0].view.topology.system.move is None)
         await two.stop()
-        with pytest.raises(JoinFailed, match="n3 was not added: most nodes of the cluster do not answer"):
+        with pytest.raises(
+            JoinFailed, match="n3 was not added: most nodes of the cluster are not responding"
+        ):
             await start(nursery, "n3", join="n1")
 
 
@@ -277,5 +279,5 @@ async def test_a_node_does_not_start_if_no_member_answers() -> None:
         port=TcpPort({}, b""),
         connect_max_s=0.0,
     )
-    with trio.fail_after(SECONDS_MAX), pytest.raises(JoinFailed, match=r":7001 does not answer: Connection"):
+    with trio.fail_after(SECONDS_MAX), pytest.raises(JoinFailed, match=r":7001 does not respond: Connection"):
         await member.prepare(MemoryStorage(), SystemClock(), system_random())

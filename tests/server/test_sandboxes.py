@@ -361,7 +361,7 @@ async def test_idle_sandboxes_expire_and_their_number_is_bounded(autojump_clock,
     monkeypatch.setattr(sandboxes, "SANDBOXES_MAX", 2)
     async with outside() as out:
         idle, busy = await out.sandbox(ttl=3), await out.sandbox(ttl=3)
-        with pytest.raises(BadControlRequest, match="there are 2 sandboxes already"):
+        with pytest.raises(BadControlRequest, match="there are already 2 sandboxes"):
             await out.sandbox()
         for _ in range(3):
             await trio.sleep(2)

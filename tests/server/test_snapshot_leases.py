@@ -102,7 +102,7 @@ async def test_concurrent_snapshots_succeed_up_to_the_limit(autojump_clock: Mock
     async with two_processes() as (one, _), trio.open_nursery() as nursery:
         for _number in range(SNAPSHOTS_MAX + 1):
             nursery.start_soon(take, one)
-    assert errors == [f"there are {SNAPSHOTS_MAX} snapshots already; a reset removes them"]
+    assert errors == [f"there are already {SNAPSHOTS_MAX} snapshots; a reset removes them"]
 
 
 async def test_only_a_control_request_has_no_time_limit(autojump_clock: MockClock) -> None:

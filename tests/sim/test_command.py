@@ -57,12 +57,12 @@ def test_many_seeds_are_summed_up() -> None:
     assert result.exit_code == 0
     lines = result.output.splitlines()
     assert lines[0] == "4 seeds, 0 failed: counter 4"
-    assert re.fullmatch(r"operations: [\d,]+, \d+ of unknown outcome, \d+ refused", lines[1])
+    assert re.fullmatch(r"operations: [\d,]+, \d+ of unknown outcome, \d+ rejected", lines[1])
     assert lines[2].startswith("faults: ")
     assert lines[3].startswith("rare branches: ")
     assert lines[4].startswith("rare states: ")
     assert re.fullmatch(r"elections: [1-9]\d*", lines[5])
-    assert re.search(r"\d\.\d\d virtual hours in \d+ s: \d+ seeds a minute", lines[-1])
+    assert re.search(r"\d\.\d\d virtual hours in \d+ s: \d+ seeds per minute", lines[-1])
 
 
 @pytest.mark.slow
@@ -87,7 +87,7 @@ def test_processes_find_the_same() -> None:
         (("--seed", "1", "--seeds", "1..2"), "give either --seed or --seeds"),
         (("--seeds", "1-2"), "'1-2' is not of the form A..B"),
         (("--seeds", "2..2"), "there is no seed between A and B"),
-        (("--seeds", "1..2", "--shrink"), "--trace and --shrink go with --seed"),
+        (("--seeds", "1..2", "--shrink"), "--trace and --shrink need --seed"),
         (("--seed", "1", "--without", "1;2"), "'1;2' is not of the form N,N"),
         (("--seed", "1", "--workload", "chess"), "is not one of 'append'"),
     ],

@@ -196,7 +196,7 @@ def test_a_log_on_disk_is_another() -> None:
         run.checker._seen[id(run.replica(run.follower))][1].last += 1  # as if it had just been longer
 
     [fault] = found_after(tamper)
-    assert "of p2 on disk, and believes to have" in fault
+    assert "of p2 on disk, and believes that it has" in fault
 
 
 def test_a_state_is_not_what_its_log_makes() -> None:

@@ -137,7 +137,7 @@ def test_a_partition_stops_both_ways_until_healed() -> None:
         with trio.move_on_after(5) as scope:
             await channel.receive()
         assert scope.cancelled_caught
-        with pytest.raises(LinkDown, match="does not answer"):
+        with pytest.raises(LinkDown, match="does not respond"):
             await context.connect(A, C)
         context.hub.heal()
         await channel.send(b"found")

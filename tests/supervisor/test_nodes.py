@@ -83,7 +83,7 @@ async def test_a_node_is_not_removed_if_too_few_would_be_left(autojump_clock: Mo
     async with running() as cluster:
         with pytest.raises(BadControlRequest, match="a partition has 3 replicas, and 2 nodes would be left"):
             await cluster.remove_node("n3")
-        with pytest.raises(BadControlRequest, match="there is no node n9; known are n1, n2, n3"):
+        with pytest.raises(BadControlRequest, match="there is no node n9; the nodes are n1, n2, n3"):
             await cluster.remove_node("n9")
     async with running(nodes=2) as cluster:
         with pytest.raises(BadControlRequest, match="and 1 node would be left"):

@@ -182,7 +182,7 @@ async def test_a_deletion_that_cannot_deliver_warns_and_at_last_counts_the_write
             await table.call(EU, "DeleteTable")
             await until_gone(table)
         assert warnings_in(logs)[:2] == [
-            "stopped waiting for a change of a table to take effect",
+            "stopped waiting for a table change to take effect",
             "deleted replica is still draining",
         ]
         assert [each["key"] for each in await table.cluster.lost_writes(NAME)] == [key("a")]
@@ -194,7 +194,7 @@ async def test_reads_that_give_up_waiting_for_another_region_warn_once(autojump_
         await table.put(EU, "a", "1")
         with capture_logs() as logs:
             assert [await table.get(US, "a") for _ in range(2)] == [None, None]
-        assert warnings_in(logs) == ["requests may miss writes of other Regions: replication lags"]
+        assert warnings_in(logs) == ["requests may miss writes from other Regions: replication lags"]
 
 
 async def test_a_write_arrives_after_a_transaction_has_locked_its_item_for_long(autojump_clock):

@@ -250,7 +250,7 @@ async def test_only_the_last_lost_writes_are_kept_and_large_items_are_left_out(a
         assert (shown["lost_writes"], len(shown["last_lost_writes"])) == (102, 100)
         assert shown["last_lost_writes"][0]["lost"].keys() == {"region", "time"}
         assert (await show({"table": "other"}))["tables"] == (await show({"account": "1"}))["tables"] == []
-        with pytest.raises(BadControlRequest, match="lost is a whole number from 0 to 100"):
+        with pytest.raises(BadControlRequest, match="lost must be an integer from 0 to 100"):
             await show({"lost": "101"})
 
 

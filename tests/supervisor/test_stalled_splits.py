@@ -92,7 +92,7 @@ async def test_a_split_that_lags_is_cancelled_before_writes_are_refused(autojump
         held = HeldRequests(monkeypatch, ApplyIndexChanges)
 
         async def split():
-            with pytest.raises(BadControlRequest, match="the split was cancelled"):
+            with pytest.raises(BadControlRequest, match="the split was canceled"):
                 await split_table(cluster, "tab", {"pk": {"S": pks[10]}})
 
         with trio.fail_after(30):

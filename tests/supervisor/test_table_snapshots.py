@@ -308,7 +308,7 @@ async def test_a_snapshot_has_each_item_once_although_a_partition_is_split(autoj
 async def test_a_snapshot_fails_if_its_table_is_removed_meanwhile(autojump_clock: MockClock) -> None:
     async with running(partitions=3) as cluster:
         await node(cluster, "n1").database.tables.create(HERE, spec())
-        with pytest.raises(WrongEpoch, match="removed meanwhile"):
+        with pytest.raises(WrongEpoch, match="removed in the meantime"):
             await take(cluster, cluster.reset)
 
 

@@ -284,7 +284,7 @@ def test_a_resource_that_only_uses_a_table_on_aws_is_named_and_others_are_not(tm
         Queue=typed("SQS::Queue", {"QueueName": {"Ref": "Books"}}),
     )
     assert [note.partition(" ")[2] for note in Project(tmp_path, {"t.json": tree}).read().notes] == [
-        "this type of resource is not evaluated here; this part is left out",
+        "Trinamo does not evaluate this resource type; this part is left out",
         "this uses the table Books, and only runs on AWS; Seed is left out",
         "this uses the table Books, and only runs on AWS; Pipe is left out",
     ]

@@ -229,7 +229,7 @@ def test_macros_and_modules_are_named(tmp_path):
     template = {"Transform": ["AWS::Serverless-2016-10-31", "Count"], "Resources": resources}
     notes = Project(tmp_path, {"t.json": template}).read().notes
     assert [note.split(": ")[1].partition(";")[0] for note in notes] == [
-        "this type of resource is not evaluated here",
+        "Trinamo does not evaluate this resource type",
         "the macro Count only runs on AWS",
     ]
 

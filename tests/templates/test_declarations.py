@@ -150,7 +150,7 @@ def test_variables_of_the_serverless_framework_are_resolved(tmp_path: Path) -> N
         ("a.yaml", "Resources:\n  A: [}", "a.yaml:2: this is not YAML: "),
         ("a.json", '{\n"Resources": }', "a.json:2: this is not JSON: "),
         ("a.yaml", "- 1", "a.yaml:1: this is not an object"),
-        ("a.json", '{"a": 1}', "a.json:1: this has neither a CreateTable request, nor "),
+        ("a.json", '{"a": 1}', "a.json:1: this file contains no CreateTable request, no "),
         (
             "a.yaml",
             CLOUDFORMATION.replace("!Ref Units", "!Ref Unit"),

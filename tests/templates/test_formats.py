@@ -69,7 +69,7 @@ def test_a_model_of_workbench_has_indexes_and_the_items_of_its_facets(tmp_path):
     initial = Project(tmp_path, {"model.json": {"ModelName": "Library", "DataModel": [modelled]}}).read()
     assert initial.tables[0].creation["GlobalSecondaryIndexes"][0]["IndexName"] == "by-title"
     assert initial.tables[0].items == [book("1"), book("2")]
-    assert initial.notes[0].endswith("later ones with the same key replace 1")
+    assert initial.notes[0].endswith("has items with duplicate keys; later items replace 1 earlier ones")
 
 
 @pytest.mark.parametrize("path", ["dump", "dump/books"])
@@ -87,7 +87,7 @@ def test_a_directory_may_have_requests_for_items_and_other_files(tmp_path):
     }
     initial = Project(tmp_path, files).read(".")
     assert initial.tables[0].items == [book("1")]
-    assert initial.notes[0].startswith("package.json:1: this has neither")
+    assert initial.notes[0].startswith("package.json:1: this file contains no CreateTable request")
 
 
 @pytest.mark.parametrize(
@@ -96,7 +96,7 @@ def test_a_directory_may_have_requests_for_items_and_other_files(tmp_path):
         (
             "jest-dynamodb-config.js",
             "module.exports = async () => ({tables: await read()});",
-            "make JSON of it with node -e",
+            "convert it to JSON with node -e",
         ),
         ("serverless.ts", "const c = {service: name()};\nmodule.exports = c;", "`serverless print`"),
         ("stack.py", "from aws_cdk import Stack", "`cdk synth`"),
@@ -106,7 +106,7 @@ def test_a_directory_may_have_requests_for_items_and_other_files(tmp_path):
         ("books.csv", "isbn,title\n1,Odes\n", "`trinamo import`"),
         ("empty.yaml", "\n", "this is empty"),
         ("tabs.yaml", "Resources:\n\tBooks: 1", "tabs.yaml:2: this is not YAML: it is indented with a tab"),
-        ("main.tf", "locals {\n  a = = 1\n}", "main.tf:2: this is not Terraform's syntax"),
+        ("main.tf", "locals {\n  a = = 1\n}", "main.tf:2: this is not valid Terraform syntax"),
         ("main.tf", table("t", "uuid()"), "main.tf:2: the function uuid is not evaluated here"),
         (
             "t.yaml",
@@ -114,7 +114,7 @@ def test_a_directory_may_have_requests_for_items_and_other_files(tmp_path):
             "t.yaml:4: there is no parameter or resource Town",
         ),
         ("t.yaml", YAML.replace("books,", '!Ref "\\e[31m",'), "there is no parameter or resource \\x1b[31m"),
-        ("model.json", {"DataModel": [{"TableName": "books"}]}, "has no member 'KeyAttributes'"),
+        ("model.json", {"DataModel": [{"TableName": "books"}]}, "this table has no KeyAttributes"),
     ],
 )
 def test_a_refusal_says_what_a_file_is_and_what_to_do(name, content, reason, tmp_path):

@@ -219,8 +219,8 @@ def test_serverless_prefers_the_environment_file_of_the_stage(tmp_path):
 def test_a_misspelled_type_of_table_and_a_region_that_is_none_are_named(tmp_path):
     resources = {"Books": resource("books"), "Maps": {**resource("maps"), "Type": "AWS::DynamoDb::Table"}}
     notes = Project(tmp_path, {"t.json": {"Resources": resources}}).read(**{"AWS::Region": "EU West"}).notes
-    assert notes[0].endswith("this type of resource is not evaluated here; this part is left out")
-    assert notes[1:] == ["'EU West' is not the name of a Region; it is left out"]
+    assert notes[0].endswith("Trinamo does not evaluate this resource type; this part is left out")
+    assert notes[1:] == ["'EU West' is not a valid Region name; it is left out"]
 
 
 def test_yes_and_no_are_words_for_serverless_and_booleans_for_cloudformation(tmp_path):

@@ -75,7 +75,7 @@ def test_a_running_server_gets_the_auto_scaling_unless_another_engine_is_behind_
             assert minimums(running) == [7]
         assert minimums(engine) == []
         with serving("--upstream", engine.url, "--init", str(path)) as front:
-            assert "the server has no auto scaling" in front.complaints()
+            assert "the server does not support auto scaling" in front.complaints()
         assert (engine.request("ListTables", {})["TableNames"], minimums(engine)) == (["books"], [])
 
 
@@ -85,7 +85,7 @@ def test_a_running_server_gets_the_auto_scaling_unless_another_engine_is_behind_
         ({"MinCapacity": 99}, "cannot be less than minimum"),
         ({"MinCapacity": "few"}, "'few' is not a valid MinCapacity"),
         ({"MaxCapacity": {"Fn::ImportValue": "limit"}}, "only known on AWS"),
-        ({"ResourceId": "table/other"}, "table other, which is not among the tables"),
+        ({"ResourceId": "table/other"}, "table other, which is not declared"),
         ({"ResourceId": ["table"]}, "SerializationException"),
     ],
 )

@@ -110,7 +110,7 @@ def test_the_environment_gives_a_variable_without_a_default(tmp_path):
     }
     initial = Project(tmp_path, files).read(environment={"ONE": "a", "THREE": "x"})
     assert initial.tables[0].name == "a-b-c"
-    assert "the default is taken, not THREE of the environment" in initial.notes[0]
+    assert "the default is used, not the environment variable THREE" in initial.notes[0]
 
 
 def test_stream_events_are_triggers(tmp_path):

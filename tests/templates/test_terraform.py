@@ -139,7 +139,7 @@ def test_dynamic_blocks_settings_and_tags(tmp_path):
     assert [operation for operation, _ in books.updates] == ["UpdateTimeToLive", "UpdateContinuousBackups"]
     assert tags_of(books) == {"team": "loans", "floor": "3"}
     assert [note.rpartition("; ")[2] for note in initial.notes] == [
-        "the key of the encryption is left out",
+        "the encryption key is left out",
         "this tag is left out",
     ]
 
@@ -285,9 +285,9 @@ def test_a_block_that_cannot_be_parsed_only_matters_if_it_is_a_table(tmp_path):
         tmp_path, {"main.tf": 'resource "aws_sqs_queue" "q" {\n  name = = 1\n}\n' + table("t", '"books"')}
     )
     assert project.names() == ["books"]
-    assert project.read().notes[0].startswith("main.tf:2: this is not Terraform's syntax")
+    assert project.read().notes[0].startswith("main.tf:2: this is not valid Terraform syntax")
     project = Project(tmp_path, {"main.tf": table("a", '"maps"') + table("b", "= 1")})
-    assert project.refusal().startswith("main.tf:12: this is not Terraform's syntax")
+    assert project.refusal().startswith("main.tf:12: this is not valid Terraform syntax")
 
 
 def test_configurations_and_states_of_terraform_0_11_are_read(tmp_path):

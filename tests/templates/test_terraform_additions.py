@@ -53,7 +53,7 @@ def test_indexes_in_another_file_belong_to_their_table_in_each_of_its_regions(pa
 @pytest.mark.parametrize(
     ("old", "new", "reason"),
     [
-        ("aws_dynamodb_table.books.name", '"maps"', "there is no such table among those of us-east-1"),
+        ("aws_dynamodb_table.books.name", '"maps"', "no such table is declared in us-east-1"),
         (
             'attribute_type = "S"',
             'attribute_type = "B"',

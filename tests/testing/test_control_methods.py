@@ -54,7 +54,7 @@ async def check_methods(cluster, refusal):
         (cluster.restore, empty, "there is no snapshot"),
         (cluster.split, "orders", "orders"),
         (cluster.remove_node, "n9", "n9"),
-        (cluster.clock.advance, "soon", "not a time to advance by"),
+        (cluster.clock.advance, "soon", "not a valid duration"),
     ]:
         with pytest.raises(refusal, match=text):
             await done(method(argument))
@@ -101,5 +101,5 @@ def test_another_kind_of_server_and_a_closed_port_are_named():
         threading.Thread(target=server.handle_request, daemon=True).start()
         with pytest.raises(ControlRefused, match=f"at {cluster.url}: /_trinamo/cluster has status 404"):
             cluster.describe()
-    with pytest.raises(ConnectionError, match=f"no cluster answers at {cluster.url}"):
+    with pytest.raises(ConnectionError, match=f"no cluster responds at {cluster.url}"):
         cluster.describe()

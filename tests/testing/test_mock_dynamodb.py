@@ -87,7 +87,7 @@ class TestStartAndStop(unittest.TestCase):
 
         assert "none.yaml: No such file" in Wrong().run().errors[0][1]
         self.assertRaisesRegex(RuntimeError, "without start", mock_dynamodb().stop)
-        self.assertRaisesRegex(TypeError, "tables are a keyword", mock_dynamodb, [table("a")])
+        self.assertRaisesRegex(TypeError, "pass tables as a keyword argument", mock_dynamodb, [table("a")])
         self.assertRaisesRegex(ValueError, "settled, not realistic", mock_dynamodb(mode="realistic").start)
 """
 

@@ -229,7 +229,7 @@ def test_a_mistake_in_the_mark_is_refused_with_a_hint(tmp_path: Path) -> None:
     marks = {
         "tables={'TableName': 'orders'}": "must be a list: tables=[ORDERS]",
         "tables=['none.yaml']": "none.yaml: No such file or directory",
-        "mode='realstic'": "mode of the mark dynamodb is settled or realistic, not 'realstic'",
+        "mode='realstic'": "mode of the dynamodb marker must be settled or realistic, not 'realstic'",
         "table=[]": "takes the keywords tables, parameters, mode, throttling, partition_limit and regions, not table",
         "[]": "takes the keywords tables, parameters, mode",
     }

@@ -55,5 +55,7 @@ async def test_shared_tables_cannot_pass_a_test_for_lost_writes(autojump_clock):
 
 
 def test_regions_is_true_or_false():
-    with pytest.raises(ValueError, match=r"regions of mock_dynamodb is True or False, not \['eu-west-1'\]"):
+    with pytest.raises(
+        ValueError, match=r"regions of mock_dynamodb must be True or False, not \['eu-west-1'\]"
+    ):
         mock_dynamodb(regions=[EU])

@@ -358,13 +358,13 @@ def test_a_running_server_answers_the_tests_and_is_left_as_it_was(tmp_path):
         assert all(node["alive"] for node in server.describe()["nodes"])
         assert server.clock.advance(0) == 0
     printed = pytest_run(tmp_path, f"-odynamodb_endpoint={server.url}", "-x")
-    assert f"dynamodb_endpoint: no cluster answers at {server.url}" in printed
+    assert f"dynamodb_endpoint: no cluster responds at {server.url}" in printed
 
 
 @pytest.mark.parametrize(
     ("arguments", "line"),
     [
-        (["-odynamodb_account=12"], "is a string of twelve digits, not '12'"),
+        (["-odynamodb_account=12"], "must be a string of twelve digits, not '12'"),
         (["-odynamodb_endpoint=localhost:8000"], "takes a URL such as http://localhost:8000"),
     ],
     ids=["account", "endpoint"],

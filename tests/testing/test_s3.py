@@ -27,7 +27,7 @@ def test_a_cluster_has_the_buckets_of_a_directory(tmp_path):
 
 def test_without_buckets_the_failure_says_how_to_get_them():
     with cluster_in_thread(nodes=1) as cluster:
-        assert "mock_aws, or give the setting dynamodb_s3" in imported(cluster)["FailureMessage"]
+        assert "mock_aws, or set the dynamodb_s3 setting" in imported(cluster)["FailureMessage"]
 
 
 @pytest.mark.slow
@@ -41,7 +41,7 @@ async def test_a_request_that_moto_passes_on_reaches_no_network(monkeypatch):
     monkeypatch.setattr(socket.socket, "connect", refuse)
     with (
         mock_aws(config={"core": {"passthrough": {"services": ["s3"]}}}),
-        pytest.raises(StoreFailed, match="no S3"),
+        pytest.raises(StoreFailed, match="S3 is not configured"),
     ):
         await MotoStore().put(Bucket("bucket"), "key", b"")
 

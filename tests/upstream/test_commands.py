@@ -151,7 +151,7 @@ def test_the_examples_have_no_difference_to_a_second_trinamo(guarded, tmp_path):
     url, engine = guarded
     shutil.copytree(EXAMPLES, tmp_path, dirs_exist_ok=True)
     output = pytest_run(tmp_path, f"--dynamodb-compare={url}", "-W", "default", **KEYS)
-    assert re.search(rf"compared \d\d\d answers with {url}: no difference", output), output
+    assert re.search(rf"compared \d\d\d responses with {url}: no difference", output), output
     assert "failed" not in output
     assert state_of(engine) == THEIRS
 

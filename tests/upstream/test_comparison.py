@@ -165,7 +165,7 @@ async def test_a_changed_item_is_found_and_its_file_repeats_it_offline(engine, t
             2,
             [{"path": "Item", "trinamo": "(missing)", "other": key()}],
         )
-        assert shown(cluster)["not_compared"]["an earlier write has succeeded at only one of both"] == 1
+        assert shown(cluster)["not_compared"]["an earlier write succeeded at only one endpoint"] == 1
         files = [cluster._cluster.engine.differences.file(number) for number in (1, 2, 3)]
     assert [each["operation"] for each in files[0]["requests"]] == [
         "CreateTable",
@@ -186,7 +186,9 @@ async def test_an_endpoint_that_does_not_answer_fails_no_request(engine, tmp_pat
         lost = engine.faults.drop_reply(operation="PutItem")
         await cluster.request("PutItem", {"TableName": "orders", "Item": key()})
         assert await cluster.request("GetItem", GET) == {"Item": key()}
-        assert shown(cluster)["not_compared"] == {"the other endpoint has not answered, or has throttled": 2}
+        assert shown(cluster)["not_compared"] == {
+            "the other endpoint did not respond, or throttled the request": 2
+        }
         assert (lost.fired, paths(cluster)) == (1, [])
 
 
@@ -228,7 +230,7 @@ async def test_what_the_prefix_changes_is_no_difference(engine, tmp_path):
             await call(cluster, "ListTables", {"ExclusiveStartTableName": start})
         await cluster.request("CreateTable", table("x" * 255))
         assert paths(cluster) == []
-        assert shown(cluster)["not_compared"] == {"the name of the table has no room for the prefix": 1}
+        assert shown(cluster)["not_compared"] == {"the table name is too long for the prefix": 1}
 
 
 @pytest.mark.parametrize("depth", [251, 300])
@@ -313,7 +315,7 @@ def test_real_differences_of_moto_are_named_and_repeated_by_the_command(moto_url
 @pytest.mark.parametrize("text", ["", "[]", '{"requests": [{"operation": "ImportTable", "parameters": {}}]}'])
 def test_replay_refuses_other_files(tmp_path, text):
     (tmp_path / "file").write_text(text)
-    assert "this is not the file of a difference" in cli_error_of("replay", str(tmp_path / "file"), status=2)
+    assert "this is not a difference file" in cli_error_of("replay", str(tmp_path / "file"), status=2)
 
 
 def test_replay_refuses_a_file_that_is_nested_too_deeply():
@@ -326,5 +328,5 @@ def test_replay_refuses_a_file_that_is_nested_too_deeply():
         "answers": {"other": {"TableNames": "here"}},
     }
     assert read_recorded(orjson.dumps(file)).requests == [("ListTables", {})]
-    with pytest.raises(ValueError, match="not the file of a difference"):
+    with pytest.raises(ValueError, match="not a difference file"):
         read_recorded(orjson.dumps(file).replace(b'"here"', b"[" * 300 + b"]" * 300))

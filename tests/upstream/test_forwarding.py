@@ -73,7 +73,7 @@ async def test_a_write_without_an_answer_is_sent_once(tmp_path):
     outcomes = iter(["close", "silence", (502, b"<html>Bad Gateway</html>"), (200, b"<html>")])
     with scripted(lambda *_: next(outcomes)) as (url, received):
         async with front(url, tmp_path, answer_s=0.5) as cluster:
-            for cause in "the connection ended", "did not answer":
+            for cause in "the connection closed", "did not respond":
                 error = await error_of(cluster, "PutItem", PUT)
                 assert error.status == 500
                 assert f"sent to {url}, and may have been performed" in error.message
@@ -172,7 +172,7 @@ async def test_what_needs_nodes_is_refused_in_one_sentence(engine, tmp_path):
             cluster.add_node,
         ):
             with pytest.raises(
-                NeedsNodes, match="needs Trinamo's own nodes, and with an upstream there are none"
+                NeedsNodes, match="needs Trinamo's own nodes, which do not run with an upstream"
             ):
                 await act()
         assert names(engine) == ["orders"]

@@ -228,7 +228,7 @@ async def test_a_port_for_http_is_recognised(nursery: trio.Nursery, monkeypatch:
     nursery.start_soon(trio.serve_listeners, answer, listeners)
     addresses = {N1: ("127.0.0.1", listeners[0].socket.getsockname()[1])}
     for tls in (None, certified(trustme.CA())):
-        with trio.fail_after(LIMIT_S), pytest.raises(LinkDown, match="port for HTTP"):
+        with trio.fail_after(LIMIT_S), pytest.raises(LinkDown, match="an HTTP port"):
             await TcpNetwork(N2, TcpPort(addresses, SECRET, tls)).connect(N1)
 
 
@@ -271,7 +271,7 @@ def test_a_certificate_that_other_nodes_would_refuse_is_an_error(tmp_path: Path)
     for name, blob in files.items():
         blob.write_to_path(tmp_path / name)
     read_tls(tmp_path / "cert", tmp_path / "key", tmp_path / "ours")
-    with pytest.raises(ValueError, match=r"cert: nodes that trust \S*theirs refuse this certificate: "):
+    with pytest.raises(ValueError, match=r"cert: nodes that trust \S*theirs reject this certificate: "):
         read_tls(tmp_path / "cert", tmp_path / "key", tmp_path / "theirs")
     with pytest.raises(ValueError, match="cert: the key of --tls-key belongs to another certificate"):
         read_tls(tmp_path / "cert", tmp_path / "other_key", tmp_path / "ours")

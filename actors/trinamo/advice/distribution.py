@@ -35,10 +35,11 @@ class HotKeys:
             total, count = counts.total(), counts[hash(key)]
             if total >= WINDOW and count > HOT_SHARE * total and len(counts) > OTHER_KEYS_MIN:
                 name = shown(f"{access.table.schema.key[0]}={key!r}")
-                evidence = (
-                    f"{name} got {count} of {total} requests, and {len(counts) - 1} other keys the rest"
+                evidence = f"{name} received {count} of {total} requests; the rest went to {len(counts) - 1} other keys"
+                cost = (
+                    f"if these are writes to one item, the table is throttled above {1000 * total / count:,.0f} "
+                    "requests per second"
                 )
-                cost = f"if they are writes of one item, the table is throttled from {1000 * total / count:,.0f} a second on"
                 self._report(Finding(Rule.HOT_KEY, address, name, exchange.sender, evidence, cost))
                 self._counts.pop(address)
             elif total >= 2 * WINDOW:
@@ -93,5 +94,5 @@ def unread_indexes(counts: Iterable[list[Any]], prices: Prices) -> Iterator[Find
     for (address, index), use in uses.items():
         if use.writes >= INDEX_WRITES_MIN and not use.reads:
             evidence = f"{use.writes:,} writes had the key of {index}, and no request read it"
-            cost = f"at least {price} for a million entries that are written, and their storage"
+            cost = f"at least {price} per million index writes, plus storage"
             yield Finding(Rule.UNREAD_INDEX, address, index, Sender(), evidence, cost)

@@ -33,7 +33,7 @@ class Rule(Enum):
         "Repeat the request with ExclusiveStartKey until the response has no LastEvaluatedKey, or use a paginator.",
     )
     WRONG_NEXT_PAGE = Wording(
-        "The request for the next page does not continue the first",
+        "The request for the next page does not match the previous request",
         "Send the same request again, and change only ExclusiveStartKey. Begin each new Query or Scan without it.",
     )
     DROPPED_UNPROCESSED = Wording(
@@ -80,7 +80,7 @@ class Rule(Enum):
         "Use a Query with this comparison as its key condition. A Scan is billed for reading the whole table.",
     )
     WASTEFUL_FILTER = Wording(
-        "A filter drops most of what is paid for",
+        "A filter discards most of the items that were read",
         "DynamoDB applies a filter after the read. Move the attribute into the sort key, or into the key of an index.",
     )
     GETS_FOR_BATCH = Wording(

@@ -76,7 +76,7 @@ class FollowUps:
             self._debts.pop(position(start))
             earlier = self._pages.get((call, as_json(start)))
             if earlier is not None and (member := changed_member(earlier, request)):
-                self._wrong_page(exchange, table, f"has another {member} than that page")
+                self._wrong_page(exchange, table, f"uses a different {member} than the request for that page")
         if not answer.get("LastEvaluatedKey") or not exchange.sender.judged:
             return
         if call is not None:  # different reads of different clients may end at the same item
@@ -87,8 +87,8 @@ class FollowUps:
             evidence = f"{exchange.operation} returned {answer['Count']:,} items and a LastEvaluatedKey"
         elif answer["Count"] == 0 and answer.get("ScannedCount"):
             evidence = (
-                f"{exchange.operation} returned no item and a LastEvaluatedKey, since Limit={request['Limit']}"
-                " counts items before the filter"
+                f"{exchange.operation} returned no items and a LastEvaluatedKey, because Limit={request['Limit']} "
+                "counts items before the filter"
             )
         else:
             return  # the program has asked for some items only
@@ -97,7 +97,7 @@ class FollowUps:
             table.address,
             exchange.operation,
             exchange.sender,
-            f"{evidence}; no request continued there",
+            f"{evidence}; the next page was never requested",
         )
         self._debts.set(position(answer["LastEvaluatedKey"]), _Debt(exchange.ended, finding))
 

@@ -144,7 +144,10 @@ class Growth:
         self._add(exchange, access, name, evidence, size)
 
     def _add(self, exchange: Exchange, access: ItemAccess, subject: str, evidence: str, size: float) -> None:
-        cost = f"it is full after about {ITEM_SIZE_MAX / max(size, 1):,.0f} such writes, and the last ones take 400 units each"
+        cost = (
+            f"the item reaches 400 KB after about {ITEM_SIZE_MAX / max(size, 1):,.0f} such writes, and the last "
+            "writes consume 400 units each"
+        )
         finding = Finding(Rule.GROWING_ITEM, access.table.address, subject, exchange.sender, evidence, cost)
         self._found.set((access.table.address, subject, exchange.sender.line), finding)
 

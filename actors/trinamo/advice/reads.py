@@ -95,9 +95,7 @@ class Reads:
         if paid <= needed:
             return None
         waste = money((paid - needed) * self._prices.standard.read_units_million, self._prices)
-        return (
-            f"about {paid:g} read units instead of {needed:g}: {waste} too much for a million such requests"
-        )
+        return f"about {paid:g} read units instead of {needed:g}: {waste} wasted per million such requests"
 
 
 def _continues(gets: _Gets, exchange: Exchange, item: ItemId) -> bool:

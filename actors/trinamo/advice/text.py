@@ -63,6 +63,8 @@ def lines_of(advice: Mapping[str, Any]) -> Iterator[str]:
     count = len(advice["findings"])
     found = text.counted(count, "finding") if count else "no findings"
     more = (
-        f", and {advice['dropped']:,} occurrences of others that were not kept" if advice["dropped"] else ""
+        f", and {advice['dropped']:,} occurrences of further findings that were not stored"
+        if advice["dropped"]
+        else ""
     )
     yield f"{found} in {advice['requests']:,} requests{more}"

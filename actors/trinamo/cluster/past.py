@@ -120,7 +120,7 @@ class Past:
             )
             answer = await self._router.call(each, request)
             if answer.horizon_us > self.moment_us:
-                raise PastIsGone(f"the history of {table.spec.name} no longer reaches back so far")
+                raise PastIsGone(f"the history of {table.spec.name} no longer reaches back that far")
             for row in answer.rows:
                 later = rows.get(row[0], row)
                 rows[row[0]] = (row[0], max(row[1], later[1]), *(row if row[2] else later)[2:])

@@ -27,6 +27,6 @@ async def wait_replicated(
 
     async def wait(call: tuple[PartitionRecord, WaitForIndex]) -> None:
         if router.answer_now(*call) is None and not (await router.call(*call)).in_time:
-            raise DeadlineExceeded(f"{receiver} lacks writes of {sender.address.arn}")
+            raise DeadlineExceeded(f"{receiver} is missing writes from {sender.address.arn}")
 
     await for_each(replication_waits(sender, receiver, unless_held=unless_held), wait)

@@ -51,7 +51,7 @@ def with_leaving_node(topology: Topology, node: NodeId) -> Topology:
         return topology
     if topology.find(node) is None:
         known = ", ".join(topology.node_ids)
-        raise NodeRefused(f"there is no node {node}; known are {known}")
+        raise NodeRefused(f"there is no node {node}; the nodes are {known}")
     usable = (NodeState.JOINING, NodeState.ACTIVE)
     left = [each for each in topology.nodes if each.node != node and each.state in usable]
     if len(left) < topology.replication_factor:

@@ -156,7 +156,7 @@ class TransactionCoordinator:
             try:
                 entry = await self.ledger.replace(previous, record)
             except OutcomeUnknown as error:
-                raise Unroutable("the transaction was not begun") from error
+                raise Unroutable("the transaction was not started") from error
             if entry is None:
                 previous = await self.ledger.read(key)
                 earlier = previous.record

@@ -31,7 +31,7 @@ async def record_undelivered(
                 count += len(lost)
     if count:
         _log.warning(
-            "replica removed before another Region had its writes: see GET /_trinamo/regions",
+            "replica removed before another Region received its writes: see GET /_trinamo/regions",
             table=table.address.arn,
             lost_writes=count,
         )

@@ -31,7 +31,7 @@ class Faults:
     def add(self, verb: Verb, fields: Mapping[str, Any]) -> Fault:
         """Add a fault. Raises `InvalidFault` when there are too many."""
         if len(self._faults) >= FAULTS_MAX:
-            raise InvalidFault(f"there are {FAULTS_MAX} faults already; remove some")
+            raise InvalidFault(f"there are already {FAULTS_MAX} faults; remove some")
         values = dict(fields)
         if "probability" in values:
             # The seed is listed with the fault, so a user can repeat it.

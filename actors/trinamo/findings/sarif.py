@@ -20,7 +20,7 @@ def sarif_of(report: Report, root: PurePath, *, problem: str = "") -> Tree:
     """`root` is the absolute path of the project. `problem` says why the run cannot be trusted, if it cannot."""
     new, known = report.new(), report.known()
     rules = {group.first.kind: _rule(group.first) for group in (*new, *known)}
-    suppressed = {"suppressions": [{"kind": "external", "justification": "The baseline has this finding."}]}
+    suppressed = {"suppressions": [{"kind": "external", "justification": "This finding is in the baseline."}]}
     invocation = {
         "executionSuccessful": not problem,
         "toolExecutionNotifications": [{"level": "error", "message": _message(problem)}] if problem else [],

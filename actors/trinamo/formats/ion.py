@@ -43,12 +43,12 @@ def read_structs(
         for value in values:
             source.size = 0
             if not isinstance(value, Mapping):
-                raise ValueError("an item is a struct")
+                raise ValueError("an item must be a struct")
             yield _item(value)
             number += 1
     except (IonException, ValueError, ArithmeticError) as error:
         source.raise_error(number)
-        cause = f"this is not Ion of DynamoDB: {str(error).strip()}"
+        cause = f"this is not valid DynamoDB Ion: {str(error).strip()}"
         raise InvalidFile(f"{name}, item {number}: {cause}") from None
     source.raise_error(number)
 

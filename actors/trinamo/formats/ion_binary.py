@@ -16,7 +16,7 @@ _BOOL, _SYMBOL, _STRING, _LIST, _SEXP, _STRUCT, _ANNOTATED, _RESERVED = 1, 7, 8,
 _NUMBERS: Final = range(2, 8)  # integers, floats, decimals, timestamps and the numbers of symbols
 _LONG, _NULL = 14, 15
 _VAR_UINT_MAX: Final = 9
-_DAMAGED: Final = "this is not Ion of DynamoDB: a value is damaged or cut off"
+_DAMAGED: Final = "this is not valid DynamoDB Ion: a value is damaged or cut off"
 
 
 def checked_binary(pieces: Iterator[bytes], size_max: int) -> Iterator[bytes]:

@@ -36,7 +36,7 @@ def checked_text(pieces: Iterator[str], size_max: int = LINE_SIZE_MAX) -> Iterat
     waiting += "\n"
     yield from scanner.scan(waiting, is_last=True)
     if scanner.depth or scanner.in_list or scanner.is_cut:
-        raise BadIon("this is not Ion of DynamoDB: the file ends within a value")
+        raise BadIon("this is not valid DynamoDB Ion: the file ends in the middle of a value")
     yield waiting[scanner.end :]
 
 

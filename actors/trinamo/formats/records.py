@@ -118,7 +118,7 @@ def _json_values(file: IO[bytes]) -> Iterator[Any]:
             yield () if value is None else value
         yield None
     if rest:
-        raise InvalidFile("The object ends within an item")
+        raise InvalidFile("The object ends in the middle of an item")
 
 
 def _utf8(file: IO[bytes]) -> Iterator[str]:
@@ -182,7 +182,7 @@ def _csv_rows(file: IO[bytes], delimiter: str) -> Iterator[list[str] | None]:
         yield _quoted_cells(text, cell) if quotes else text.split(delimiter) if text else None
         lines, quotes, size = [], 0, 0
     if lines:
-        raise InvalidFile("A quote is not closed, or stands within a cell without being doubled")
+        raise InvalidFile("A quote is not closed, or appears inside a cell without being doubled")
 
 
 def _quoted_cells(text: str, cell: re.Pattern[str]) -> list[str]:
@@ -192,4 +192,4 @@ def _quoted_cells(text: str, cell: re.Pattern[str]) -> list[str]:
         if not found[3]:
             return cells
         at = found.end()
-    raise InvalidFile("A quote stands within a cell without being doubled")
+    raise InvalidFile("A quote appears inside a cell without being doubled")

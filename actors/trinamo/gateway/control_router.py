@@ -93,7 +93,9 @@ class ControlRouter:
             return _error(404, f"there is no {request.path.decode('latin-1')}")
         if route is None:
             allowed = ", ".join(routes)
-            return attrs.evolve(_error(405, f"only {allowed} here"), headers=f"Allow: {allowed}\r\n".encode())
+            return attrs.evolve(
+                _error(405, f"this route supports only {allowed}"), headers=f"Allow: {allowed}\r\n".encode()
+            )
         try:
             signer = self._admit(route, request)
             parameters = _query(request, signer) if route.method == "GET" else _body(request)
@@ -142,7 +144,10 @@ class ControlRouter:
         if self._has_token(request):
             return None
         if policy.authenticate is None and not policy.web.allows_host(host_of(request)):
-            raise _Rejected(403, "this Host may belong to a web page: see --allowed-host")
+            raise _Rejected(
+                403,
+                "this Host header is not allowed, because it could belong to a web page: see --allowed-host",
+            )
         return self._signer(request)
 
     def _admit_change(self, request: HttpRequest) -> Signer | None:
@@ -154,10 +159,10 @@ class ControlRouter:
         if not is_proven and policy.exposed:
             raise _Rejected(403, "if other machines can reach the server, changes need --control-token")
         if request.headers.get(request.layout.origin) is not None and not is_own_page(request):
-            raise _Rejected(403, "changes are not taken from web pages (the request has an Origin)")
+            raise _Rejected(403, "changes are not accepted from web pages (the request has an Origin header)")
         host = host_of(request)
         if not is_proven and not is_loopback(host) and host not in policy.web.hosts:
-            raise _Rejected(403, "changes are taken for a loopback or configured Host only")
+            raise _Rejected(403, "changes are accepted only for a loopback or configured Host")
         if json_type(request.headers.get(request.layout.content_type, b"")) != JSON:
             raise _Rejected(415, "changes need Content-Type: application/json")
         return signer
@@ -201,7 +206,7 @@ def _check_scope(route: Route, parameters: Tree, signer: Signer | None) -> None:
         raise _Rejected(403, "this affects all accounts of --auth, so it needs the token of --control-token")
     if (named := parameters.get("account")) not in (None, signer.account):
         raise _Rejected(
-            403, f"a key of the account {signer.account} cannot act for the account {named!s:.64}"
+            403, f"an access key of account {signer.account} cannot act for account {named!s:.64}"
         )
 
 

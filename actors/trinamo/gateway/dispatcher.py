@@ -52,7 +52,7 @@ class Dispatcher:
         """Return the account and Region of a caller. Raises `WireError` for an invalid region."""
         caller = self._entrance.keyring.identify(key, region or self.region)
         if caller is None:
-            raise WireError("that is not the name of a region")
+            raise WireError("that is not a valid Region name")
         return caller
 
     async def perform(self, operation: str, body: bytes, caller: Caller) -> tuple[int, bytes]:

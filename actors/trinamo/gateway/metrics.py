@@ -50,11 +50,15 @@ class _Collector:
         server = self.server
         yield GaugeMetricFamily("trinamo_connections", "Open HTTP connections.", server["connections"])
         for name, text, count in (
-            ("requests", "HTTP requests that were answered.", server["requests"]),
-            ("refusals", "Answers that are errors, and malformed requests.", server["refusals"]),
+            ("requests", "HTTP requests that received a response.", server["requests"]),
+            ("refusals", "Error responses and malformed requests.", server["refusals"]),
             ("failures", "Requests that ended in an unexpected exception.", server["failures"]),
             ("reaped_connections", "Connections that were too slow or idle, or replaced.", server["reaped"]),
-            ("turned_away_connections", "Connections beyond the limit.", server["turned_away"]),
+            (
+                "turned_away_connections",
+                "Connections rejected because of the connection limit.",
+                server["turned_away"],
+            ),
         ):
             yield CounterMetricFamily(f"trinamo_{name}", text, count)
         yield self._collect_durations()
@@ -67,7 +71,7 @@ class _Collector:
 
         family = HistogramMetricFamily(
             "trinamo_request_duration_seconds",
-            "Durations of requests by operation and result, which is OK or the code of an error.",
+            "Request durations by operation and result (OK or an error code).",
             labels=["operation", "result"],
         )
         bounds = [*map(str, BOUNDS_S), "+Inf"]
@@ -101,7 +105,7 @@ class _Collector:
         yield GaugeMetricFamily("trinamo_tables", "Tables.", len(self.cluster["tables"]))
         yield GaugeMetricFamily(
             "trinamo_partitions",
-            "Partitions of tables and indexes, and that of the catalog.",
+            "Partitions of tables, indexes and the catalog.",
             len(partitions),
         )
         yield GaugeMetricFamily(

@@ -200,7 +200,7 @@ class CallServer(ConnectionServer[CallConnection]):
         if not isinstance(hello, Hello):
             raise WireError("the first message must be Hello")
         if hello.version != CALLS_VERSION:
-            raise WireError(f"this server supports version {CALLS_VERSION} of calls, not {hello.version}")
+            raise WireError(f"this server supports protocol version {CALLS_VERSION}, not {hello.version}")
         caller = self._dispatcher.caller(hello.key, hello.region)
         if self._credentials is not None:
             if early:
@@ -211,7 +211,7 @@ class CallServer(ConnectionServer[CallConnection]):
             if answer is None:
                 return None, []
             if not isinstance(answer, Proof) or not _is_proof(self._credentials, hello, nonce, answer.digest):
-                raise WireError("the access key, its secret or its session token is not known here")
+                raise WireError("the access key, its secret or its session token is invalid")
         reader.set_size_max(CALL_FRAME_SIZE_MAX)
         connection.phase, connection.since = IDLE, self.now
         await connection.stream.send_all(encode_messages([Welcome(CALLS_VERSION)]))

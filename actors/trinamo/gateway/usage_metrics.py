@@ -11,32 +11,39 @@ if TYPE_CHECKING:
 _LABELS: Final = ("account", "region", "table", "index")
 
 _BY_OPERATION: Final = {
-    charges.REQUESTS: ("table_requests", "Requests, each for the first table or index that it used."),
+    charges.REQUESTS: ("table_requests", "Requests, counted for the first table or index that each used."),
     charges.READ_UNITS: ("consumed_read_capacity_units", "Read units."),
     charges.WRITE_UNITS: ("consumed_write_capacity_units", "Write units."),
-    charges.REPLICATED_WRITE_UNITS: ("consumed_replicated_write_units", "Write units of replication."),
+    charges.REPLICATED_WRITE_UNITS: ("consumed_replicated_write_units", "Replicated write units."),
     charges.THROTTLED_REQUESTS: ("throttled_requests", "Requests that failed because of throttling."),
     charges.RETURNED_ITEMS: ("returned_items", "Items that a Query, Scan or SELECT returned."),
     charges.SCANNED_ITEMS: ("scanned_items", "Items that a Query, Scan or SELECT read."),
     charges.FAILED_CONDITIONS: ("conditional_check_failed_requests", "Writes whose condition was false."),
-    charges.CONFLICTS: ("transaction_conflicts", "Items that were refused because of a transaction."),
+    charges.CONFLICTS: ("transaction_conflicts", "Item requests rejected because of a transaction conflict."),
     charges.USER_ERRORS: ("user_errors", "Errors with status 400, except throttling and false conditions."),
-    charges.SYSTEM_ERRORS: ("system_errors", "Errors of the service, and dropped answers."),
-    charges.EXPIRED_ITEMS: ("time_to_live_deleted_items", "Items that were deleted since they had expired."),
+    charges.SYSTEM_ERRORS: ("system_errors", "Server errors and dropped responses."),
+    charges.EXPIRED_ITEMS: ("time_to_live_deleted_items", "Items deleted by TTL."),
     charges.RETURNED_RECORDS: ("returned_records", "Records that GetRecords returned."),
-    charges.RETURNED_BYTES: ("returned_bytes", "The JSON of those records."),
+    charges.RETURNED_BYTES: (
+        "returned_bytes",
+        "The size of the JSON of the records that GetRecords returned.",
+    ),
 }
 _BY_DETAIL: Final = {
     charges.READ_THROTTLES: ("read_throttle_events", "Reads of items that were throttled.", "reason"),
     charges.WRITE_THROTTLES: ("write_throttle_events", "Writes of items that were throttled.", "reason"),
     charges.REPLICATED_ITEMS: ("replicated_items", "Writes that reached another Region.", "receiving_region"),
-    charges.REPLICATION_SECONDS: ("replication_latency_seconds", "Their delays.", "receiving_region"),
+    charges.REPLICATION_SECONDS: (
+        "replication_latency_seconds",
+        "The replication latency of writes that reached another Region.",
+        "receiving_region",
+    ),
 }
 _SETTINGS: Final = {
-    ("provisioned", "read"): ("provisioned_read_capacity_units", "Provisioned read units a second."),
-    ("provisioned", "write"): ("provisioned_write_capacity_units", "Provisioned write units a second."),
-    ("on_demand_max", "read"): ("on_demand_max_read_request_units", "The limit of read units a second."),
-    ("on_demand_max", "write"): ("on_demand_max_write_request_units", "The limit of write units a second."),
+    ("provisioned", "read"): ("provisioned_read_capacity_units", "Provisioned read units per second."),
+    ("provisioned", "write"): ("provisioned_write_capacity_units", "Provisioned write units per second."),
+    ("on_demand_max", "read"): ("on_demand_max_read_request_units", "The maximum read units per second."),
+    ("on_demand_max", "write"): ("on_demand_max_write_request_units", "The maximum write units per second."),
 }
 
 

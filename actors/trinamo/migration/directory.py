@@ -31,7 +31,7 @@ def migrate(path: Path, report: Report) -> None:
                 _migrate_from(found, path, exchange, report)
     except (StorageError, OSError) as error:
         kind = StorageDamaged if isinstance(error, StorageDamaged) else StorageError
-        raise kind(f"data directory {path} was not migrated, and has lost nothing: {error}") from error
+        raise kind(f"data directory {path} was not migrated, and no data was lost: {error}") from error
 
 
 def _migrate_from(found: int, path: Path, exchange: Exchange, report: Report) -> None:

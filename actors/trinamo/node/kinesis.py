@@ -114,7 +114,7 @@ class KinesisSink:
         except ValueError:
             result = None
         if not isinstance(result, dict):
-            raise SinkFailed(f"{self._url} answered {response.status} without a JSON object")
+            raise SinkFailed(f"{self._url} returned {response.status} without a JSON object")
         if not 200 <= response.status < 300:
             code = str(result.get("__type", response.status)).rpartition("#")[2]
             raise SinkFailed(f"{code}: {result.get('message', result.get('Message', ''))}")

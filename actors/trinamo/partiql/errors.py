@@ -122,23 +122,23 @@ def parameter_count() -> ApiError:
 
 
 def mixed_set() -> ApiError:
-    return not_well_formed("A set holds members of one type, which is string, number or binary")
+    return not_well_formed("All elements of a set must have the same type: string, number or binary")
 
 
 def repeated_name(name: str) -> ApiError:
-    return not_well_formed(f"A map holds a name once: {name}")
+    return not_well_formed(f"A map cannot contain the same name twice: {name}")
 
 
 def item_not_a_map() -> ApiError:
-    return not_well_formed("The value of an INSERT is a map")
+    return not_well_formed("The value of an INSERT must be a map")
 
 
 def misplaced_set_function(function: str) -> ApiError:
-    return not_well_formed(f"{function} changes the attribute that is set, and takes a set")
+    return not_well_formed(f"{function} must be given the attribute that is assigned, and a set")
 
 
 def exists_outside_of_transaction() -> ApiError:
-    return not_well_formed("EXISTS is a statement of a transaction only")
+    return not_well_formed("EXISTS can only be used in a transaction")
 
 
 def exists_of_no_item() -> ApiError:

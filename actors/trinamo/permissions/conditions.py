@@ -140,12 +140,12 @@ def _matches(kind: Operator, value: str, wanted: set[Any]) -> bool:
 def read_conditions(tree: Any, *, variables: bool) -> Iterator[Condition]:
     """Yield the conditions in the Condition of a statement. Raises `BadPolicy`."""
     if not isinstance(tree, dict) or not all(isinstance(keys, dict) for keys in tree.values()):
-        raise BadPolicy('a Condition is an object such as {"StringEquals": {"key": "value"}}')
+        raise BadPolicy('a Condition must be an object such as {"StringEquals": {"key": "value"}}')
     for written, keys in tree.items():
         quantifier, _, rest = str(written).rpartition(":")
         name = rest.removesuffix(_IF_EXISTS)
         if name not in _OPERATORS or quantifier not in ("", FOR_ALL, FOR_ANY) or _NULL == name != written:
-            raise BadPolicy(f"the condition operator {written} is not known")
+            raise BadPolicy(f"the condition operator {written} is unknown")
         for key, given in keys.items():
             wanted = _read_values(name, str(key), given, variables=variables)
             condition = Condition(str(key), name, quantifier, name != rest, wanted)

@@ -229,7 +229,7 @@ class Case:
         return any(is_like(arn, each) for each in patterns) != statement.not_resource
 
 
-_OTHER_RESOURCES: Final = "is for other resources"
+_OTHER_RESOURCES: Final = "applies to other resources"
 
 
 def _unmet(condition: Condition, values: Values) -> str:
@@ -237,7 +237,7 @@ def _unmet(condition: Condition, values: Values) -> str:
     shown = found if len(found) <= _SHOWN_MAX else found[:_SHOWN_MAX] + "…"
     unset = [key for key in condition.keys[1:] if not values(key.lower())]
     hint = f", and ${{{unset[0]}}} has no value" if unset else ""
-    return f"does not apply, since {condition.key} is {shown or 'missing'}{hint}"
+    return f"does not apply, because {condition.key} is {shown or 'missing'}{hint}"
 
 
 def _warning(statement: Statement, values: Values) -> str:

@@ -83,13 +83,13 @@ def _tree_of(document: Any) -> dict[str, Any]:
         except orjson.JSONDecodeError as error:
             raise BadPolicy(f"the policy is not JSON: {error}") from None
     if not isinstance(document, dict) or "Statement" not in document:
-        raise BadPolicy('a policy is an object such as {"Version": "2012-10-17", "Statement": [...]}')
+        raise BadPolicy('a policy must be an object such as {"Version": "2012-10-17", "Statement": [...]}')
     _check_members(document, OF_DOCUMENT, "a policy")
     for name in ("Version", "Id"):
         if not isinstance(document.get(name, ""), str):
-            raise BadPolicy(f"the {name} of a policy must be a text")
+            raise BadPolicy(f"the {name} of a policy must be a string")
     if document.get("Version", VERSION) not in VERSIONS:
-        raise BadPolicy(f'the Version of a policy is "{VERSION}", not {document["Version"]!r}')
+        raise BadPolicy(f'the Version of a policy must be "{VERSION}", not {document["Version"]!r}')
     return document
 
 
@@ -101,18 +101,18 @@ def _label(tree: Any, position: int) -> str:
 def _check_members(tree: Mapping[str, Any], known: Sequence[str], what: str) -> None:
     for name in tree:
         if name not in known:
-            raise BadPolicy(f"{what} has no member {name}; it has {', '.join(known)}")
+            raise BadPolicy(f"{what} cannot have the field {name}; valid fields are {', '.join(known)}")
 
 
 def _read_statement(label: str, tree: Any, document: Mapping[str, Any], *, of_resource: bool) -> Statement:
     if not isinstance(tree, dict):
-        raise BadPolicy("a statement is an object")
+        raise BadPolicy("a statement must be an object")
     if of_resource:
         _check_members(tree, _OF_STATEMENT + _PRINCIPALS, "a statement")
     else:
         _check_members(tree, _OF_STATEMENT, "a statement of an identity-based policy")
     if not isinstance(tree.get("Sid", ""), str) and not of_resource:  # stored ones may have any
-        raise BadPolicy("its Sid must be a text")
+        raise BadPolicy("its Sid must be a string")
     variables = document.get("Version") == VERSION
     statement = _without_conditions(label, tree, variables=variables, of_resource=of_resource)
     if statement.denies or not of_resource:
@@ -134,10 +134,10 @@ def _check_forms(statement: Statement) -> None:
     """IAM refuses these. Here they would match nothing, which in a Deny nobody would notice."""
     for action in statement.actions:
         if not _ACTION.fullmatch(action):
-            raise BadPolicy(f"an action is written as dynamodb:GetItem, not {action!r}")
+            raise BadPolicy(f"an action must have the form dynamodb:GetItem, not {action!r}")
     for resource in statement.resources:
         if not _RESOURCE.fullmatch(resource.written):
-            raise BadPolicy(f'a Resource is "*" or an ARN, not {resource.written!r}')
+            raise BadPolicy(f'a Resource must be "*" or an ARN, not {resource.written!r}')
 
 
 def _without_conditions(label: str, tree: dict[str, Any], *, variables: bool, of_resource: bool) -> Statement:
@@ -168,7 +168,7 @@ def _either(tree: Mapping[str, Any], name: str) -> tuple[Any, bool]:
 def _texts(given: Any, name: str) -> list[str]:
     texts = listed(given)
     if not texts or not all(isinstance(each, str) for each in texts):
-        raise BadPolicy(f"its {name} must be a text, or a list of texts")
+        raise BadPolicy(f"its {name} must be a string or a list of strings")
     return texts
 
 

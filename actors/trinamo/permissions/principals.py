@@ -85,13 +85,13 @@ def read_principal(tree: Mapping[str, Any], account: str) -> Principal:
     """Return the principal that `MEMBERS` describe. `account` is for one that names none. Raises `BadPolicy`."""
     for member in tree:
         if member not in MEMBERS:
-            raise BadPolicy(f"there is no member {member!r}; there are {', '.join(MEMBERS)}")
+            raise BadPolicy(f"unknown field {member!r}; valid fields are {', '.join(MEMBERS)}")
     try:
         size = len(orjson.dumps(tree))
     except TypeError as error:
         raise BadPolicy(f"the policy or its context is not JSON: {error}") from None
     if size > SIZE_MAX:
-        raise BadPolicy(f"the policies of a key have at most {SIZE_MAX // 1024} KB")
+        raise BadPolicy(f"the policies of an access key cannot exceed {SIZE_MAX // 1024} KB")
     policy, boundary = (None if tree.get(name) is None else read_policy(tree[name]) for name in MEMBERS[:2])
     context = _read_context(tree.get("context", {}))
     for each in filter(None, (policy, boundary)):
@@ -104,25 +104,25 @@ def _identity(tree: Mapping[str, Any], default: str) -> tuple[str, str]:
     written = tree.get("principal", "test")
     named = _NAME.fullmatch(written) if isinstance(written, str) else None
     if named is None:
-        raise BadPolicy(f"a principal is the name or ARN of a role, or user/NAME, not {written!r}")
+        raise BadPolicy(f"a principal must be the name or ARN of a role, or user/NAME, not {written!r}")
     account = tree.get("account", named[2] or default)
     if not isinstance(account, str) or not _ACCOUNT.fullmatch(account):
-        raise BadPolicy(f"an account is a text of twelve digits, not {account!r}")
+        raise BadPolicy(f"an account must be a string of twelve digits, not {account!r}")
     if named[2] not in (None, account):
-        raise BadPolicy(f"{written} is not of the account {account}")
+        raise BadPolicy(f"{written} does not belong to account {account}")
     return account, f"arn:{named[1] or 'aws'}:iam::{account}:{named[3] or 'role'}/{named[4]}"
 
 
 def _read_context(tree: Any) -> dict[str, Sequence[str]]:
     if not isinstance(tree, dict):
-        raise BadPolicy('a context is an object such as {"aws:PrincipalTag/tenant": "a"}')
+        raise BadPolicy('a context must be an object such as {"aws:PrincipalTag/tenant": "a"}')
     context: dict[str, Sequence[str]] = {}
     for key, given in tree.items():
         origin, values = origin_of(key.lower()), [] if given is None else texts_of(given)
         if origin is None:
-            raise BadPolicy(f"the context has {key}, which is no condition key that is known here")
+            raise BadPolicy(f"the context contains {key}, which is not a supported condition key")
         if origin is Origin.REQUEST:
-            raise BadPolicy(f"the context cannot give {key}: its value comes from each request")
+            raise BadPolicy(f"the context cannot set {key}: its value comes from each request")
         if values is None:
             raise BadPolicy(f"{key} in the context needs a value, a list of values, or null")
         context[key.lower()] = values
@@ -134,6 +134,6 @@ def _check_known(policy: Policy, context: Mapping[str, Sequence[str]]) -> None:
         for key in statement.keys:
             if origin_of(key.lower()) is Origin.DEPLOYMENT and key.lower() not in context:
                 raise BadPolicy(
-                    f"{statement.label}: only AWS knows the value of {key}: give it in the context, or null if"
-                    " requests have none"
+                    f"{statement.label}: only AWS knows the value of {key}: set it in the context, or set it to null "
+                    "if requests do not have it"
                 )

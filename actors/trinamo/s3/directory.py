@@ -120,7 +120,7 @@ def _walk(bucket: Path, prefix: str) -> Iterator[Listed]:
                 if entry.is_symlink():
                     raise _denied(key, "is a symbolic link")
                 if key != _text(key):
-                    raise _denied(key, "is not a name in UTF-8")
+                    raise _denied(key, "is not a valid UTF-8 name")
                 if entry.is_dir():
                     folders.append(f"{key}/")
                 elif entry.is_file() and key.startswith(prefix):

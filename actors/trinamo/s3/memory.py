@@ -35,5 +35,5 @@ class MemoryStore:
     async def _objects(self, bucket: Bucket) -> dict[str, bytes]:
         await trio.lowlevel.checkpoint()
         if bucket.name not in self.buckets:
-            raise no_such_bucket(f"the store in memory has no bucket {bucket.name}")
+            raise no_such_bucket(f"the in-memory store has no bucket {bucket.name}")
         return self.buckets[bucket.name]

@@ -50,7 +50,7 @@ class ObjectStore(Protocol):
 class NoStore:
     """The store of a cluster without S3: it has no buckets."""
 
-    WHY: Final = "there is no S3: start with --s3 DIR or --s3 URL"
+    WHY: Final = "S3 is not configured: start with --s3 DIR or --s3 URL"
 
     async def put(self, bucket: Bucket, key: str, content: bytes) -> None:
         raise no_such_bucket(self.WHY)

@@ -139,7 +139,7 @@ class Processes:
                 if shown["nodes"][0]["alive"]:
                     return
             await clock.sleep_until(clock.monotonic() + ALIVE_CHECK_S)
-        raise BadControlRequest(f"{node} was added, but its process does not start")
+        raise BadControlRequest(f"{node} was added, but its process did not start")
 
     async def call_others(self, function: str, /, **parameters: Any) -> list[Any]:
         """Call a function in all other processes at once, and return the results of those that answer.
@@ -155,7 +155,7 @@ class Processes:
             except BadControlRequest as refusal:
                 refusals.append(refusal)
             except OperatingError as error:
-                _log.info("process does not answer", node=node, function=function, reason=str(error))
+                _log.info("process is not responding", node=node, function=function, reason=str(error))
 
         others = self.others
         async with trio.open_nursery() as nursery:

@@ -89,7 +89,7 @@ class ControlClient:
                 )
             )
         except EXCHANGE_ERRORS as error:
-            raise ConnectionError(f"no cluster answers at {url}: {error}") from error
+            raise ConnectionError(f"no cluster responds at {url}: {error}") from error
 
     def read(self, response: Response, path: str) -> Tree:
         """Return the JSON object of a response to a request for `path`."""
@@ -102,4 +102,4 @@ class ControlClient:
         return result
 
     def _foreign(self, response: Response, path: str) -> ControlRefused:
-        return ControlRefused(f"no cluster answers at {self._url}: {path} has status {response.status}")
+        return ControlRefused(f"no cluster responds at {self._url}: {path} has status {response.status}")

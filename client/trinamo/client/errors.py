@@ -53,7 +53,7 @@ class Unprocessed(ClientError):
     """
 
     def __init__(self, table: str, left: Sequence[dict[str, Any]]) -> None:
-        super().__init__(f"{len(left)} of a batch of table {table} were not processed")
+        super().__init__(f"{len(left)} in a batch for table {table} were not processed")
         self.table = table
         self.left = left
 

@@ -87,7 +87,7 @@ class Names:
     def projection(self, paths: Sequence[str]) -> str:
         """Return a projection in DynamoDB's syntax."""
         if isinstance(paths, str):
-            raise TypeError("attributes are a list of paths, not a string")
+            raise TypeError("attributes must be a list of paths, not a string")
         return ", ".join(Path.parse(path).render(self) for path in paths)
 
     def update(self, changes: Sequence["Change | str"]) -> str:
@@ -107,7 +107,7 @@ class Names:
         """Return the parameters of the request that define the placeholders."""
         names = {placeholder: name for name, placeholder in self._names.items()}
         if clash := names.keys() & self._given.keys():
-            raise ValueError(f"{min(clash)} is a placeholder of the client; choose another name")
+            raise ValueError(f"{min(clash)} is a placeholder reserved by the client; choose another name")
         found: dict[str, Any] = {}
         if names or self._given:
             found["ExpressionAttributeNames"] = names | self._given

@@ -31,7 +31,7 @@ class InProcessTransport:
     async def call(self, operation: str, parameters: Mapping[str, Any]) -> dict[str, Any]:
         answer = await self._cluster.call(operation, dump(parameters), key=self._key, region=self._region)
         if answer is None:
-            raise Lost("the answer was lost")
+            raise Lost("the response was lost")
         status, body = answer
         if status != 200:
             raise error_of(status, body)

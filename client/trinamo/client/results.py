@@ -184,9 +184,9 @@ def decode_token(token: str, segments: int) -> list[Position]:
     try:
         at = orjson.loads(base64.b64decode(token, altchars=b"-_", validate=True))
     except (binascii.Error, orjson.JSONDecodeError, ValueError):
-        raise ValueError("that is not the token of a page") from None
+        raise ValueError("that is not a page token") from None
     if type(at) is not list or not all(one is None or one is True or type(one) is dict for one in at):
-        raise ValueError("that is not the token of a page")
+        raise ValueError("that is not a page token")
     if len(at) != segments:
-        raise ValueError(f"the token is of a read with {len(at)} segments, not {segments}")
+        raise ValueError(f"the token belongs to a read with {len(at)} segments, not {segments}")
     return at

@@ -169,7 +169,7 @@ class Stream:
     def checkpoint(self) -> str:
         """The position to resume from, for `table.stream(start=...)`. Available once the stream has begun."""
         if self._arn is None:
-            raise ValueError("the stream has not begun yet")
+            raise ValueError("the stream has not started yet")
         shards = self._shards
         tree = {"stream": self._arn, "at": shards.at, "done": sorted(shards.done)}
         return base64.urlsafe_b64encode(orjson.dumps(tree)).decode()
@@ -333,4 +333,4 @@ def _resume(checkpoint: str) -> tuple[str, _Shards]:
         tree = orjson.loads(base64.b64decode(checkpoint, altchars=b"-_", validate=True))
         return str(tree["stream"]), _Shards(None, dict(tree["at"]), set(tree["done"]))
     except (binascii.Error, orjson.JSONDecodeError, KeyError, TypeError, ValueError):
-        raise ValueError("that is not the checkpoint of a stream") from None
+        raise ValueError("that is not a stream checkpoint") from None

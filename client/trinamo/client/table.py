@@ -392,11 +392,11 @@ class Table:
 
 def _check_bounds(limit: int | None, page_size: int | None, segments: int) -> None:
     if limit is not None and limit < 0:
-        raise ValueError(f"a limit is 0 or more, not {limit}")
+        raise ValueError(f"a limit must be 0 or more, not {limit}")
     if page_size is not None and page_size < 1:
-        raise ValueError(f"a page size is 1 or more, not {page_size}")
+        raise ValueError(f"a page size must be 1 or more, not {page_size}")
     if not 1 <= segments <= SEGMENTS_MAX:
-        raise ValueError(f"there are 1 to {SEGMENTS_MAX} segments, not {segments}")
+        raise ValueError(f"there must be 1 to {SEGMENTS_MAX} segments, not {segments}")
 
 
 def _is_active(description: dict[str, Any] | None) -> bool:

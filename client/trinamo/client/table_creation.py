@@ -55,7 +55,7 @@ def creation_request(
     ]
     if stream is not None:
         if stream not in _STREAM_VIEWS:
-            raise ValueError(f"stream is one of {', '.join(_STREAM_VIEWS)}, not {stream!r}")
+            raise ValueError(f"stream must be one of {', '.join(_STREAM_VIEWS)}, not {stream!r}")
         request["StreamSpecification"] = {"StreamEnabled": True, "StreamViewType": _STREAM_VIEWS[stream]}
     if "ProvisionedThroughput" not in parameters:
         request["BillingMode"] = "PAY_PER_REQUEST"
@@ -65,7 +65,7 @@ def creation_request(
 def _key_schema(key: Mapping[str, KeyType]) -> list[dict[str, str]]:
     kinds = ("HASH", "RANGE")
     if not 1 <= len(key) <= len(kinds):
-        raise ValueError(f"a key has one attribute or two, not {len(key)}")
+        raise ValueError(f"a key must have one or two attributes, not {len(key)}")
     return [{"AttributeName": name, "KeyType": kind} for name, kind in zip(key, kinds, strict=False)]
 
 
@@ -75,5 +75,5 @@ def _projection(projection: Projection) -> dict[str, Any]:
     if projection == "keys":
         return {"ProjectionType": "KEYS_ONLY"}
     if isinstance(projection, str):
-        raise ValueError(f"a projection is 'all', 'keys', or a list of attributes, not {projection!r}")
+        raise ValueError(f"a projection must be 'all', 'keys', or a list of attributes, not {projection!r}")
     return {"ProjectionType": "INCLUDE", "NonKeyAttributes": list(projection)}

@@ -77,9 +77,9 @@ class Transaction:
 
     def _add(self, kind: str, parameters: dict[str, Any]) -> None:
         if self._actions is None:
-            raise RuntimeError("a transaction takes writes only within its `async with` block")
+            raise RuntimeError("a transaction accepts writes only within its `async with` block")
         if len(self._actions) == TRANSACTION_ITEMS_MAX:  # the service's error is a dump of the whole request
-            raise ValueError(f"a transaction has at most {TRANSACTION_ITEMS_MAX} writes")
+            raise ValueError(f"a transaction can have at most {TRANSACTION_ITEMS_MAX} writes")
         self._actions.append({kind: parameters})
 
     async def _commit(self, actions: Sequence[dict[str, Any]]) -> None:

@@ -55,7 +55,7 @@ def from_attribute(value: Mapping[str, Any]) -> Any:
         case "BS":
             return {_bytes(each) for each in held}
         case _:
-            raise ValueError(f"{kind} is not a type of DynamoDB")
+            raise ValueError(f"{kind} is not a DynamoDB type")
 
 
 def from_item(item: Mapping[str, Mapping[str, Any]]) -> dict[str, Any]:
@@ -85,7 +85,7 @@ def _to(value: Any, floats: bool, path: tuple[str | int, ...]) -> AttributeValue
         case bytes() | bytearray() | memoryview():
             return {"B": base64.b64encode(value).decode()}
         case Mapping() | list() | tuple() if len(path) > DEPTH_MAX:
-            raise _error("it is nested too deep", path[:3])
+            raise _error("it is nested too deeply", path[:3])
         case Mapping():
             return {
                 "M": {_name(name, path): _to(each, floats, (*path, name)) for name, each in value.items()}
@@ -101,9 +101,9 @@ def _to_set(values: Iterable[Any], floats: bool, path: tuple[str | int, ...]) ->
     found = [_to(value, floats, path) for value in values]
     kinds = {next(iter(value)) for value in found}
     if not found:
-        raise _error("DynamoDB has no empty sets", path)
+        raise _error("DynamoDB does not allow empty sets", path)
     if len(kinds) > 1 or not kinds <= {"S", "N", "B"}:
-        raise _error("a set holds str, or numbers, or bytes", path)
+        raise _error("a set must contain only str, only numbers or only bytes", path)
     (kind,) = kinds
     return {
         f"{kind}S": sorted(value[kind] for value in found)
@@ -129,7 +129,7 @@ def _digits(value: int | Decimal | float, floats: bool, path: tuple[str | int, .
 
 def _name(name: Any, path: tuple[str | int, ...]) -> str:
     if not isinstance(name, str):
-        raise _error(f"attribute names are str, not {type(name).__name__}", path)
+        raise _error(f"attribute names must be str, not {type(name).__name__}", path)
     return name
 
 

@@ -251,7 +251,7 @@ class Link:
                 if reply is not None:
                     reply.fail(WireError("the request is too large for a frame"))
             case [2, int() as id_, _]:
-                self.push([_ERROR, id_, OutcomeUnknown.__name__, "the answer is too large for a frame"])
+                self.push([_ERROR, id_, OutcomeUnknown.__name__, "the response is too large for a frame"])
 
     async def _send_through_faults(self, frame: bytes) -> None:
         """Send a frame, unless an injected fault drops or delays it."""

@@ -48,7 +48,7 @@ class PendingRequests:
             if reply.deadline <= now or reply.done or id_ <= last_lost
         ]
         for id_ in expired:
-            self._replies.pop(id_).fail(OutcomeUnknown(f"no answer from {self._peer} in time"))
+            self._replies.pop(id_).fail(OutcomeUnknown(f"no response from {self._peer} in time"))
 
     def fail_all(self) -> None:
         """Fail all requests, because the link has ended."""

@@ -153,7 +153,7 @@ class ActorSystem:
             if reply.done:
                 continue
             if reply.deadline <= now:
-                reply.fail(OutcomeUnknown("no answer in time"))
+                reply.fail(OutcomeUnknown("no response in time"))
             else:
                 self._local.append(reply)
 

@@ -67,7 +67,7 @@ def _is_empty(engine: Engine) -> bool:
 
 def _advice(found: int | None) -> str:
     if found is None:
-        return "it is not the data of Trinamo; choose another directory"
+        return "it does not contain Trinamo data; choose another directory"
     if found > FORMAT:
         return "a newer version of Trinamo wrote it; upgrade Trinamo, or choose another directory"
     if found in MIGRATED:

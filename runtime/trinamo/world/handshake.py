@@ -47,7 +47,7 @@ async def prove_connecting(stream: ByteStream, secret: bytes, name: str) -> None
     if not hmac.compare_digest(answer[NONCE_SIZE:], _proof(secret, b"accept", nonces)):
         is_http = answer.startswith(b"HTTP/")
         raise WireError(
-            "it is a port for HTTP" if is_http else "the other end does not know the secret of this cluster"
+            "it is an HTTP port" if is_http else "the other end does not know the secret of this cluster"
         )
     await stream.send_all(_proof(secret, b"connect", nonces))
 

@@ -229,7 +229,7 @@ class TcpPort:
             if connected is not None:
                 connected.close()
             if isinstance(error, OSError | trio.TooSlowError | trio.BrokenResourceError | WireError):
-                raise LinkDown(f"{format_address(address)} does not answer: {_reason(error)}") from error
+                raise LinkDown(f"{format_address(address)} does not respond: {_reason(error)}") from error
             raise
 
     async def check_listening(self, address: Address) -> None:
@@ -239,7 +239,7 @@ class TcpPort:
             with trio.fail_after(CONNECT_TIMEOUT_S):
                 (await connect_to(host, port)).close()
         except (OSError, trio.TooSlowError) as error:
-            raise LinkDown(f"{format_address(address)} does not answer: {_reason(error)}") from error
+            raise LinkDown(f"{format_address(address)} does not respond: {_reason(error)}") from error
 
     async def _accept(self, accepted: TcpStream) -> None:
         """Give a connection to its network, if it is from a node."""
@@ -340,15 +340,15 @@ def _reason(error: BaseException) -> str:
     match cause:
         case None:
             return (
-                "it closed the connection: it refuses the certificate, only one of both uses TLS, "
-                "or it belongs to another cluster"
+                "it closed the connection: it rejects the certificate, only one side uses TLS, or it belongs to "
+                "another cluster"
             )
         case trio.TooSlowError():
-            return "it takes too long"
+            return "timed out"
         case ssl.SSLCertVerificationError():
-            return f"its certificate is refused: {cause.verify_message}"
+            return f"its certificate was rejected: {cause.verify_message}"
         case ssl.SSLError(reason="WRONG_VERSION_NUMBER"):
-            return "it does not use TLS, or is a port for HTTP"
+            return "it does not use TLS, or is an HTTP port"
         case OSError(errno=int() as code) if not isinstance(cause, ssl.SSLError | socket.gaierror):
             return os.strerror(code)  # trio's own text repeats the address
         case _:

@@ -30,7 +30,7 @@ def read_tls(certificate: Path, key: Path, ca: Path) -> Tls:
         _connect_to_itself(tls)
     except ssl.SSLError as error:
         reason = error.verify_message if isinstance(error, ssl.SSLCertVerificationError) else error.reason
-        raise ValueError(f"{certificate}: nodes that trust {ca} refuse this certificate: {reason}") from error
+        raise ValueError(f"{certificate}: nodes that trust {ca} reject this certificate: {reason}") from error
     return tls
 
 
@@ -121,8 +121,8 @@ def _read(path: Path, load: Callable[[], None]) -> None:
     except ssl.SSLError as error:
         if error.reason == "KEY_VALUES_MISMATCH":
             raise ValueError(f"{path}: the key of --tls-key belongs to another certificate") from error
-        raise ValueError(f"{path}: not a PEM file that fits: {error.reason or error}") from error
+        raise ValueError(f"{path}: not a suitable PEM file: {error.reason or error}") from error
 
 
 def _refuse_password() -> str:
-    raise ValueError("the key of --tls-key has a password, which nobody can enter")
+    raise ValueError("the key of --tls-key is protected by a password, which is not supported")

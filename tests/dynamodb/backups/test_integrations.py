@@ -22,7 +22,7 @@ TNF = "TableNotFoundException"
 ARN = "arn:aws:dynamodb:us-east-1:000000000000:table/"
 NO_BUCKET = {
     "FailureCode": "S3NoSuchBucket",
-    "FailureMessage": "The specified bucket does not exist (there is no S3: start with --s3 DIR or --s3 URL)",
+    "FailureMessage": "The specified bucket does not exist (S3 is not configured: start with --s3 DIR or --s3 URL)",
 }
 WAIT_S = 20.0
 

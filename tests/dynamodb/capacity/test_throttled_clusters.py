@@ -68,11 +68,11 @@ def test_initial_items_are_free_also_in_a_server_that_runs_already(tmp_path):
 @pytest.mark.parametrize(
     ("options", "text"),
     [
-        ({"throttling": "yes"}, "throttling of mock_dynamodb is True or False, not 'yes'"),
+        ({"throttling": "yes"}, "throttling of mock_dynamodb must be True or False, not 'yes'"),
         ({"partition_limit": 5}, "partition_limit of mock_dynamodb needs throttling=True"),
         (
             {"throttling": True, "partition_limit": 0},
-            "partition_limit of mock_dynamodb is from 1 to 1000, not 0",
+            "partition_limit of mock_dynamodb must be from 1 to 1000, not 0",
         ),
     ],
 )

@@ -169,4 +169,4 @@ def test_a_minimal_request_is_answered_truly(
     if operation in OPERATIONS:
         assert code == TRUE_ERRORS.get(operation, ""), text
     else:
-        assert (code, "is not in this version" in text) == ("UnknownOperationException", True)
+        assert (code, "is not supported in this version" in text) == ("UnknownOperationException", True)

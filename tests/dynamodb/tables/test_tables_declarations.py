@@ -451,7 +451,7 @@ SOURCE = "arn:aws:dynamodb:eu-west-1:000000000000:table/source"
 def test_settings_that_are_not_in_this_version_are_refused(
     client: Any, name: str, changes: dict[str, Any]
 ) -> None:
-    reported = f"{name} of CreateTable is not in this version of Trinamo"
+    reported = f"{name} of CreateTable is not supported in this version of Trinamo"
     assert code_and_text(refusal(client, "CreateTable", request(**changes))) == (
         "UnknownOperationException",
         reported,

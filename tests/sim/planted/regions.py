@@ -13,7 +13,7 @@ BUGS = (
         old="stamp > held",
         new="stamp != held",
         scenario=whole_cluster("regions"),
-        reason="the Regions hold|in the circle",
+        reason="the Regions hold|in the cycle",
     ),
     Bug(
         "a split copies items without their stamps",
@@ -29,6 +29,6 @@ BUGS = (
         old=" if voter != other]",
         new="]",
         scenario=whole_cluster("strong", chaos_s=3.0),
-        reason="was cut off, and has answered",
+        reason="was cut off, and responded to",
     ),
 )

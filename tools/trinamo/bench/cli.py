@@ -423,7 +423,7 @@ def forwarding(requests: int, as_json: bool) -> None:
 
 @bench.command(epilog=examples("trinamo bench hot --split-heat 100 --seconds 20"))
 @options.number("--items", 100, 100_000, 10_000, "The number of items.")
-@options.number("--split-heat", 1, 100_000, 500, "The writes a second above which a partition is split.")
+@options.number("--split-heat", 1, 100_000, 500, "The writes per second above which a partition is split.")
 @options.connections(64)
 @options.seconds(45.0)
 @options.rounds

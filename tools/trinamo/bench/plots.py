@@ -48,7 +48,7 @@ def of_curves(curves: Sequence[Curve]) -> list[Panel]:
 def of_costs(counted: str, rows: Iterable[tuple[int, Row]]) -> list[Panel]:
     """Return the rate and the CPU time of each operation against a number, such as that of partitions."""
     rates = Panel(counted, "requests/s", x_scale="log")
-    times = Panel(counted, "CPU µs of a request", x_scale="log")
+    times = Panel(counted, "CPU µs per request", x_scale="log")
     for count, row in rows:
         rates.add(row.operation, count, row.rate)
         if row.server_us is not None:
@@ -58,8 +58,8 @@ def of_costs(counted: str, rows: Iterable[tuple[int, Row]]) -> list[Panel]:
 
 def of_sizes(comparisons: Sequence[Comparison]) -> list[Panel]:
     """Return the rate and the CPU time of each operation against the number of items, relative to a small table."""
-    rates = Panel("items", f"requests/s ÷ those with {SMALL_ITEMS:,} items", x_scale="log")
-    times = Panel("items", f"CPU time ÷ that with {SMALL_ITEMS:,} items", x_scale="log")
+    rates = Panel("items", f"requests/s ÷ requests/s with {SMALL_ITEMS:,} items", x_scale="log")
+    times = Panel("items", f"CPU time ÷ CPU time with {SMALL_ITEMS:,} items", x_scale="log")
     for panel in rates, times:
         panel.lines = {each.operation: [(SMALL_ITEMS, 1.0)] for each in comparisons}
     for each in comparisons:

@@ -153,7 +153,7 @@ def profiles_as_json(profiles: Sequence[Profile]) -> str:
 
 def profile_table(profiles: Sequence[Profile], *, with_modules: bool) -> Table:
     """Return a table with a column for each profile of one operation."""
-    table = plain_table(f"{profiles[0].operation}: CPU µs of a request")
+    table = plain_table(f"{profiles[0].operation}: CPU µs per request")
     table.add_column("stage", no_wrap=True)
     for profile in profiles:
         table.add_column(profile.system, justify="right")
@@ -178,7 +178,7 @@ def feeds_as_json(feeds: Sequence[Feed], skipped: Sequence[str]) -> str:
 
 
 def show_feeds(feeds: Sequence[Feed], items: int, skipped: Sequence[str], console: Console) -> None:
-    table = plain_table("Global index and stream, over HTTP, items of about 500 bytes")
+    table = plain_table("GSI and stream, over HTTP, items of about 500 bytes")
     table.add_column("measured", no_wrap=True)
     for feed in feeds:
         table.add_column(feed.system, justify="right", no_wrap=True)
@@ -278,7 +278,7 @@ def show_workload(name: str, seconds: float, metrics: Metrics, console: Console)
         table.add_row(operation, f"{latencies.count:,}", f"{p50:.2f}", f"{p99:.2f}")
     console.print(table)
     console.print(
-        f"{metrics.operations:,} operations, {metrics.unknown:,} of unknown outcome, {metrics.refused:,} refused"
+        f"{metrics.operations:,} operations, {metrics.unknown:,} of unknown outcome, {metrics.refused:,} rejected"
     )
 
 
@@ -334,7 +334,7 @@ def instructions_as_json(rows: Sequence[Instructions]) -> str:
 
 
 def instructions_table(rows: Sequence[Instructions]) -> Table:
-    table = plain_table("Instructions for one request, without the kernel")
+    table = plain_table("Instructions per request, without the kernel")
     table.add_column("operation", no_wrap=True)
     table.add_column("source", no_wrap=True)
     for name in ("thousands", "÷ trinamo"):

@@ -111,7 +111,10 @@ class Summary:
         seconds = time.perf_counter() - self.begin
         metrics = self.metrics
         yield f"{self.seeds} seeds, {self.failed} failed: " + _counts(self.workloads)
-        yield f"operations: {metrics.operations:,}, {metrics.unknown:,} of unknown outcome, {metrics.refused:,} refused"
+        yield (
+            f"operations: {metrics.operations:,}, {metrics.unknown:,} of unknown outcome, {metrics.refused:,} "
+            "rejected"
+        )
         yield "faults: " + _counts(self.faults)
         yield "rare branches: " + _counts(self.buggified)
         yield "rare states: " + _counts(dict.fromkeys(RARE_STATES, 0) | self.reached)
@@ -121,7 +124,10 @@ class Summary:
         for name, latencies in metrics.latencies.items():
             yield f"{name}: {latencies}"
         rate, hours = self.seeds / seconds * 60, self.virtual_s / 3600
-        yield f"{hours:.2f} virtual hours in {seconds:.0f} s: {rate:.0f} seeds a minute, {hours * 3600 / seconds:.0f} times real time"
+        yield (
+            f"{hours:.2f} virtual hours in {seconds:.0f} s: {rate:.0f} seeds per minute, "
+            f"{hours * 3600 / seconds:.0f} times real time"
+        )
 
 
 def _counts(counts: dict[str, int]) -> str:

@@ -59,7 +59,7 @@ class _Numbers(click.ParamType):  # type: ignore[type-arg]  # generic only since
     )
 )
 @click.option("--seed", type=click.IntRange(min=0), help="Run this seed.")
-@click.option("--seeds", type=_Range(), help="Run the seeds from A to B, without B.")
+@click.option("--seeds", type=_Range(), help="Run the seeds from A up to, but not including, B.")
 @click.option(
     "--minutes",
     type=click.FloatRange(min=0, max=MINUTES_MAX),
@@ -77,10 +77,10 @@ class _Numbers(click.ParamType):  # type: ignore[type-arg]  # generic only since
     type=click.IntRange(min=0),
     default=OPERATIONS_MAX,
     show_default=True,
-    help="How many requests clients make at most.",
+    help="The maximum number of requests that clients make.",
 )
 @click.option("--without", type=_Numbers(), default="", help="Leave out the faults with these numbers.")
-@click.option("--mute", type=_Numbers(), default="", help="Have the clients with these numbers do nothing.")
+@click.option("--mute", type=_Numbers(), default="", help="Keep the clients with these numbers idle.")
 @click.option("--jobs", type=click.IntRange(1, JOBS_MAX), default=1, show_default=True, help="Processes.")
 @click.option(
     "--twice",
@@ -124,7 +124,7 @@ def sim(
     match seed, seeds:
         case None, range():
             if trace is not None or shrink:
-                raise click.UsageError("--trace and --shrink go with --seed")
+                raise click.UsageError("--trace and --shrink need --seed")
             failed = _many([attrs.evolve(settings, seed=number) for number in seeds], jobs, twice)
         case int(), None:
             failed = _one(settings, twice, trace, shrink=shrink)

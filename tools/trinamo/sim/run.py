@@ -346,7 +346,7 @@ class _Run:
             for workload in self._workloads:
                 workload.start(nursery, until)
         for workload in self._workloads:
-            await self._within(RECOVERY_S, "a repaired cluster does not answer", workload.responds)
+            await self._within(RECOVERY_S, "a repaired cluster does not respond", workload.responds)
         await self._within(RECOVERY_S, "replicas differ", self._equal)
         for name, workload in zip(self._names, self._workloads, strict=True):
             await self._within(

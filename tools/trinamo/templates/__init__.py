@@ -68,9 +68,9 @@ def guarded(name: str, read: Callable[[], None]) -> None:
     except OSError as error:
         raise ValueError(f"{error.filename or name}: {error.strerror}") from error
     except KeyError as error:
-        raise ValueError(f"{name}: a part of this has no member {error}") from error
+        raise ValueError(f"{name}: a part of this file is missing the field {error}") from error
     except (TypeError, AttributeError, IndexError) as error:
-        raise ValueError(f"{name}: a part of this has the wrong type: {error}") from error
+        raise ValueError(f"{name}: a part of this file has the wrong type: {error}") from error
 
 
 def _read_directory(whole: Reading, directory: Path) -> None:

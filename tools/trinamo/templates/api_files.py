@@ -129,7 +129,7 @@ def read_tables_and_items(reading: Reading, source: Source, tree: Request) -> No
     if not isinstance(tables, list):
         raise ValueError(f'{source.at("tables")}: "tables" is not a list of CreateTable requests')
     if not isinstance(items, dict):
-        raise ValueError(f'{source.at("items")}: "items" is not an object of lists by table')
+        raise ValueError(f'{source.at("items")}: "items" must map table names to lists of items')
     for number, table in enumerate(tables):
         read_table(reading, source.at("tables", number), table)
     for name, rows in items.items():

@@ -41,11 +41,12 @@ def read_source(path: Path) -> Source:
         raise ValueError(f"{path}: {error.strerror}") from error
     if len(content) > FILE_BYTES_MAX:
         raise Unbounded(
-            f"{path}: this has more than {FILE_BYTES_MAX >> 20} MiB; `trinamo import` takes any size"
+            f"{path}: this file is larger than {FILE_BYTES_MAX >> 20} MiB; `trinamo import` accepts any size"
         )
     if content.startswith((b"PK\x03\x04", b"\x1f\x8b")):
         raise UnknownFormat(
-            f"{path}: this is an archive: unpack it, or for a plan of Terraform give the output of `terraform show -json`"
+            f"{path}: this is an archive: unpack it, or for a Terraform plan give the output of `terraform show "
+            "-json`"
         )
     try:
         text = decode_text(content)
@@ -111,12 +112,12 @@ def _parse_program(source: Source) -> Any:
         advice = "run `cdk synth`, and give the directory cdk.out"
     elif "module.exports" in source.text or "export default" in source.text:
         advice = (
-            f"make JSON of it with node -e \"import('./{path.name}').then(async ({{default: c}}) =>"
-            " console.log(JSON.stringify(await (typeof c == 'function' ? c() : c))))\""
+            f"convert it to JSON with node -e \"import('./{path.name}').then(async ({{default: c}}) => "
+            "console.log(JSON.stringify(await (typeof c == 'function' ? c() : c))))\""
         )
     else:
         advice = "give its CreateTable requests as JSON, or the output of `aws dynamodb describe-table`"
-    raise UnknownFormat(f"{path}: this is a program, and it is not run here: {advice}")
+    raise UnknownFormat(f"{path}: this is a program, which Trinamo does not run: {advice}")
 
 
 def _exported(text: str) -> str:

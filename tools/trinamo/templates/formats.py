@@ -17,22 +17,22 @@ from trinamo.templates.terraform.states import is_state, read_state
 from trinamo.templates.terraform.syntax import blocks_of_json, parse_blocks
 
 _OF_SERVERLESS: Final = re.compile(r"\$\{(?:(?:self|opt|env|sls|param|aws):|file\()")
-_ITEMS: Final = "this has items, and no table: `trinamo import` reads it"
+_ITEMS: Final = "this file contains items, but no table: `trinamo import` reads it"
 _BY_SUFFIX: Final = {
     **dict.fromkeys((".csv", ".tsv", ".jsonl", ".ndjson", ".ion"), _ITEMS),
-    ".tfvars": "this has values of Terraform's variables: give its directory, where terraform.tfvars is read",
-    ".hcl": "this is not a module of Terraform: for Terragrunt, give the output of `terragrunt show -json`",
-    ".toml": "this has settings, and no table: give the template",
+    ".tfvars": "this file contains Terraform variable values: give its directory, where terraform.tfvars is read",
+    ".hcl": "this is not a Terraform module: for Terragrunt, give the output of `terragrunt show -json`",
+    ".toml": "this file contains settings, but no table: give the template",
 }
 _BY_MEMBER: Final = {
     "Items": _ITEMS,
     "Item": _ITEMS,
-    "TableNames": "this has only names: give the output of `aws dynamodb describe-table` for each",
-    "artifacts": "this is the manifest of CDK: give its directory",
-    "app": "this has the settings of CDK: run `cdk synth`, and give the directory cdk.out",
-    "services": "this is a file of Docker Compose or Serverless Compose: give the template of a service",
-    "apiVersion": "this is a manifest of Kubernetes, which is not read: give the output of `aws dynamodb describe-table`",
-    "runtime": "this is a project of Pulumi, which is not read: give the output of `aws dynamodb describe-table`",
+    "TableNames": "this file contains only table names: give the output of `aws dynamodb describe-table` for each table",
+    "artifacts": "this is a CDK manifest: give its directory",
+    "app": "this file contains CDK settings: run `cdk synth`, and give the directory cdk.out",
+    "services": "this is a Docker Compose or Serverless Compose file: give the template of a service",
+    "apiVersion": "this is a Kubernetes manifest, which is not supported: give the output of `aws dynamodb describe-table`",
+    "runtime": "this is a Pulumi project, which is not supported: give the output of `aws dynamodb describe-table`",
 }
 
 
@@ -100,8 +100,8 @@ def _read_template(reading: Reading, source: Source, tree: Request, region: str 
     if "Resources" not in tree and "AWSTemplateFormatVersion" not in tree and not is_empty_stack:
         reason = next(
             (reason for name, reason in _BY_MEMBER.items() if name in tree),
-            'this has neither a CreateTable request, nor "tables" or "items", nor the resources of'
-            " CloudFormation, SAM, Serverless or Terraform",
+            'this file contains no CreateTable request, no "tables" or "items", and no CloudFormation, SAM, '
+            "Serverless or Terraform resources",
         )
         raise UnknownFormat(f"{source}: {reason}")
     if _OF_SERVERLESS.search(source.text) and not tree.keys() & {"AWSTemplateFormatVersion", "Transform"}:

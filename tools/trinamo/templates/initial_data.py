@@ -85,15 +85,15 @@ def _read_shared(declared: list[Declared], given: Given) -> Initial:
     for table in found.tables:
         if (table.creation, table.updates) != (last[table.name].creation, last[table.name].updates):
             found.notes.append(
-                f"{table.source}: all Regions have the same tables here;"
-                f" table {table.name} of {table.region or DEFAULT_REGION} is left out"
+                f"{table.source}: all Regions share the same tables here; table {table.name} of "
+                f"{table.region or DEFAULT_REGION} is left out"
             )
     tables = []
     for table in last.values():
         if table.replicas.strong:  # it would refuse transactions, and show nothing in return
             found.notes.append(
-                f"{table.source}: all Regions have the same tables here;"
-                f" the strongly consistent replicas of table {table.name} are left out"
+                f"{table.source}: all Regions share the same tables here; the strongly consistent replicas of table "
+                f"{table.name} are left out"
             )
         is_global = table.replicas.others and not table.replicas.strong  # its first Region is described too
         tables.append(table if is_global else attrs.evolve(table, region=None, replicas=InitialReplicas()))
@@ -150,7 +150,7 @@ def _read(declared: list[Declared], given: Given, *, may_repeat: bool = False) -
     tables = _with_replicas(_with_scaling(tables, found, notes), found, notes)
     names = {table.name for table in tables}
     for part in (part for part in found.items if part.table not in names):
-        reason = f"{part.source}: items for table {part.table}, which is not among the tables"
+        reason = f"{part.source}: items for table {part.table}, which is not declared"
         if not part.optional:
             raise ValueError(reason)
         notes.append(f"{reason}; they are left out")
@@ -172,7 +172,7 @@ def _apply_additions(found: Declaration, notes: list[str]) -> None:
         places = [at for at in named if (found.tables[at].region or DEFAULT_REGION) == region]
         left_out = f"this {each.what} of table {each.table} is left out"
         if not places and not each.quiet:
-            notes.append(f"{each.source}: there is no such table among those of {region}; {left_out}")
+            notes.append(f"{each.source}: no such table is declared in {region}; {left_out}")
         for at in places:
             before = found.tables[at].request
             try:
@@ -196,10 +196,10 @@ def _tables(found: Declaration, may_repeat: bool, notes: list[str]) -> list[Init
     for source, request, named in found.tables:
         name, region = request["TableName"], None if named == DEFAULT_REGION else named
         if not isinstance(name, str):
-            raise ValueError(f"{source}: the name of this table is not a text")
+            raise ValueError(f"{source}: the name of this table is not a string")
         table = InitialTable(source, name, region, *split_request(request), account=accounts.get(id(source)))
         if unknown := list(unknown_settings(request, source)):
-            notes.append(omission(unknown, f"table {name}", "CreateTable has no such member"))
+            notes.append(omission(unknown, f"table {name}", "CreateTable has no such field"))
         first = tables.setdefault((name, region), table)
         # A nested template may be given by itself too, and the tables of several Regions may be read for one.
         if first is not table and not may_repeat and not source.is_second_reading_of(first.source):
@@ -209,7 +209,7 @@ def _tables(found: Declaration, may_repeat: bool, notes: list[str]) -> list[Init
 
 def _with_scaling(tables: list[InitialTable], found: Declaration, notes: list[str]) -> list[InitialTable]:
     notes += [
-        f"{each.source}: auto scaling of table {each.table}, which is not among the tables, is left out"
+        f"{each.source}: auto scaling of table {each.table}, which is not declared, is left out"
         for each in found.scaling
         if not any(is_for(each, table.name, table.region) for table in tables)
     ]
@@ -230,7 +230,7 @@ def _with_replicas(tables: list[InitialTable], found: Declaration, notes: list[s
         home = known[0] if len(known) == 1 else each.table_region or DEFAULT_REGION  # a parameter may move it
         replica = f"{each.source}: the replica of table {each.table} in {each.region} is left out"
         if home not in known:
-            notes.append(f"{replica}: that table is not among the tables")
+            notes.append(f"{replica}: that table is not declared")
         elif each.region in known and each.region != home and each.settings is not None:
             notes.append(f"{replica}: a table of that name is declared there")
         else:
@@ -252,6 +252,7 @@ def _distinct(table: InitialTable, parts: list[DeclaredItems], notes: list[str])
         return rows  # the API has the message
     if replaced := len(rows) - len(by_key):
         notes.append(
-            f"{parts[0].source}: of the items of table {table.name}, later ones with the same key replace {replaced:,}"
+            f"{parts[0].source}: table {table.name} has items with duplicate keys; later items replace {replaced:,} "
+            "earlier ones"
         )
     return list(by_key.values())

@@ -29,7 +29,7 @@ def replicas_of(
         action = _action(creation, name, own)
         if _key(creation) and not _key(own):
             notes.append(
-                f"{of_region[0].source}: the replica in {name} has no known key, so {_ANY_KEY} stands for it"
+                f"{of_region[0].source}: the replica in {name} has no known KMS key, so {_ANY_KEY} is used instead"
             )
         updates = [
             *_updates(creation["TableName"], own),

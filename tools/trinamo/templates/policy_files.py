@@ -38,7 +38,7 @@ def describe_principal(
                 orjson.dumps(described).replace(f":{DEFAULT_ACCOUNT}:".encode(), f":{account}:".encode())
             )
     elif role is not None:
-        raise ValueError(f"{_name(policy)} is no template, so it has no role {role}")
+        raise ValueError(f"{_name(policy)} is not a template, so it has no role {role}")
     else:
         described = {"policy": documents}
     if (boundary := more.pop("boundary", None)) is not None:
@@ -95,7 +95,7 @@ def _documents(given: Any, *, in_list: bool = False) -> list[Any] | None:
         tree = {"Resources": {}} if Path(given).is_dir() else _read(Path(given))
     if isinstance(tree, list | tuple) and not in_list:
         if _is_path(given) and not all(isinstance(each, dict) for each in tree):
-            raise ValueError(f"{given}: this is no policy")
+            raise ValueError(f"{given}: this is not a policy")
         return [document for each in tree for document in _documents(each, in_list=True) or ()]
     match tree:
         case {"PolicyDocument": document} | {"PolicyVersion": {"Document": document}}:  # of `aws iam get-…`
@@ -105,7 +105,7 @@ def _documents(given: Any, *, in_list: bool = False) -> list[Any] | None:
         case Mapping() if _is_template(tree) and not in_list:
             return None
     kinds = "a policy, which has a Statement" + (
-        "" if in_list else ", nor a template of CloudFormation, SAM, Serverless or Terraform"
+        "" if in_list else ", nor a CloudFormation, SAM, Serverless or Terraform template"
     )
     raise ValueError(f"{_name(given)}: this is not {kinds}")
 
@@ -162,4 +162,4 @@ def _chosen(template: str, wanted: str | None, choices: list[DeclaredRole]) -> D
     counts = Counter(each.logical_id for each in choices)
     shown = choices if wanted is None else meant or choices
     known = (_names(each)[counts[each.logical_id] > 1] for each in shown)
-    raise ValueError(f"{template} {problem}; there are {', '.join(known)}")
+    raise ValueError(f"{template} {problem}; the choices are {', '.join(known)}")

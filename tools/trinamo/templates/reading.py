@@ -175,7 +175,7 @@ class Reading:
             if isinstance(each, str) and each:
                 if caller_of("", each):
                     return each
-                self.note(f"{each!r} is not the name of a Region; it is left out")
+                self.note(f"{each!r} is not a valid Region name; it is left out")
         return None
 
     def require(self, name: str, source: Source, reason: str) -> str:
@@ -293,5 +293,5 @@ def text_of(value: Any, source: Source) -> str:
         return "true" if value else "false"
     if not isinstance(value, str | int | float):
         kind = "null" if value is None else "an object" if isinstance(value, Mapping) else "a list"
-        raise ValueError(f"{source}: this is {kind}, where a text is needed")
+        raise ValueError(f"{source}: this is {kind}, where a string is needed")
     return str(value)

@@ -37,7 +37,7 @@ def add_scaling(
     """Add a request whose numbers, booleans and times may be texts. Raises `ValueError`."""
     shape = Structure(operation, *MEMBERS[operation])
     if found := list(unknown_members(request, shape, source)):
-        reading.note(omission(found, "", f"{operation} has no such member"))
+        reading.note(omission(found, "", f"{operation} has no such field"))
     try:
         checked = read_request(shape, typed_scaling(request, source))
         table, _, _ = named_target(checked)

@@ -163,5 +163,5 @@ def _lost_writes_in(shown: Tree, table: str) -> list[Tree]:
     if not shown["tables"]:
         raise ValueError(f"there is no global table {table}")
     if not all(each["complete"] for each in shown["tables"]):
-        raise ValueError(f"a partition of {table} does not answer, so not all lost writes are known")
+        raise ValueError(f"a partition of {table} is not responding, so not all lost writes are known")
     return [write for each in shown["tables"] for write in each["last_lost_writes"]]

@@ -230,7 +230,7 @@ def mock_dynamodb(
     """
     if target is not None and not callable(target):
         raise TypeError(
-            "mock_dynamodb decorates a function or a class; tables are a keyword: tables=[ORDERS]"
+            "mock_dynamodb decorates a function or a class; pass tables as a keyword argument: tables=[ORDERS]"
         )
     options = Options(
         "mock_dynamodb",

@@ -26,9 +26,9 @@ class Exchange:
     def wait(self, timeout: float | None) -> Answer:
         """Return the answer. After a `TimeoutError` the server still performs the request, as it does over TCP."""
         if not self._pending.acquire(timeout=-1 if timeout is None else timeout):
-            raise TimeoutError(f"the cluster has not answered within {timeout} seconds")
+            raise TimeoutError(f"the cluster did not respond within {timeout} seconds")
         if self._response is None:
-            raise ConnectionResetError("the cluster closed the connection without an answer")
+            raise ConnectionResetError("the cluster closed the connection without a response")
         return _parse_response(self._response)
 
     def end(self, response: bytes | None) -> None:

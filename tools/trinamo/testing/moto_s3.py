@@ -11,7 +11,8 @@ from trinamo.s3.store import ObjectStore, no_such_bucket
 T = TypeVar("T")
 
 _WHY: Final = (
-    "there is no S3: use moto's mock_aws, or give the setting dynamodb_s3 or the argument s3, like --s3"
+    "S3 is not configured: use moto's mock_aws, or set the dynamodb_s3 setting or the s3 argument to a directory or "
+    "a URL"
 )
 
 

@@ -50,16 +50,18 @@ class Options(NamedTuple):
         if isinstance(self.tables, str | PathLike | Mapping):
             raise ValueError(f"tables of {self.origin} must be a list: tables=[ORDERS]")
         if self.mode not in (None, "settled", "realistic"):
-            raise ValueError(f"mode of {self.origin} is settled or realistic, not {self.mode!r}")
+            raise ValueError(f"mode of {self.origin} must be settled or realistic, not {self.mode!r}")
         if self.account is not None and not re.fullmatch(r"'[0-9]{12}'", repr(self.account)):
-            raise ValueError(f"account of {self.origin} is a string of twelve digits, not {self.account!r}")
+            raise ValueError(
+                f"account of {self.origin} must be a string of twelve digits, not {self.account!r}"
+            )
         for name, default in Kind._field_defaults.items():
             if isinstance(default, bool) and not isinstance(value := getattr(self, name), bool | None):
-                raise ValueError(f"{name} of {self.origin} is True or False, not {value!r}")
+                raise ValueError(f"{name} of {self.origin} must be True or False, not {value!r}")
         if (limit := self.partition_limit) is not None:
             if type(limit) is not int or not 1 <= limit <= PARTITION_WRITE_UNITS:
                 raise ValueError(
-                    f"partition_limit of {self.origin} is from 1 to {PARTITION_WRITE_UNITS}, not {limit!r}"
+                    f"partition_limit of {self.origin} must be from 1 to {PARTITION_WRITE_UNITS}, not {limit!r}"
                 )
             if not self.throttling:
                 raise ValueError(f"partition_limit of {self.origin} needs throttling=True")
@@ -81,8 +83,8 @@ class Options(NamedTuple):
         if args or (unknown := kwargs.keys() - MARK_KEYWORDS):
             known = f"{', '.join(MARK_KEYWORDS[:-1])} and {MARK_KEYWORDS[-1]}"
             wrong = "positional arguments" if args else ", ".join(sorted(unknown))
-            raise ValueError(f"the mark dynamodb takes the keywords {known}, not {wrong}")
-        return cls("the mark dynamodb", **kwargs).checked()
+            raise ValueError(f"the dynamodb marker takes the keywords {known}, not {wrong}")
+        return cls("the dynamodb marker", **kwargs).checked()
 
 
 MARK_KEYWORDS: Final = tuple(name for name in Options._fields if name not in ("origin", "account", "s3"))

@@ -59,7 +59,7 @@ def _is_refusal(error: BaseException) -> bool:
 
 def _explain(error: BaseException, shown: Tree) -> None:
     for refusal in shown["refusals"][-1:]:
-        error.add_note(f"Trinamo's last refusal: {refusal['why']}")
+        error.add_note(f"Trinamo's last denial: {refusal['why']}")
 
 
 class PermissionMethods:

@@ -55,26 +55,29 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         action="store_true",
         help="Send the DynamoDB requests of all tests to Trinamo. moto's mocks stay in place for the other services.",
     )
-    group.addoption("--dynamodb-seed", type=int, help="The seed of the clusters' random numbers.")
+    group.addoption("--dynamodb-seed", type=int, help="The seed for the random numbers of the clusters.")
     group.addoption(
         "--dynamodb-chaos",
         action="store_true",
-        help="Run each test that passes again, under what AWS may do: short pages, stale reads, lost answers and more.",
+        help="Rerun each passing test under conditions that occur on AWS: short pages, stale reads, lost "
+        "responses and more.",
     )
     group.addoption(
         "--dynamodb-chaos-only",
         metavar="BEHAVIOURS",
-        help="Do that with these behaviours, separated by commas. NAME:NUMBER repeats the one run that a report names.",
+        help="Run chaos with only these behaviors, separated by commas. NAME:NUMBER repeats a single run from a "
+        "report.",
     )
     group.addoption(
         "--dynamodb-upstream",
         metavar="URL|aws://REGION",
-        help="Run the tests on this engine, in tables with a prefix that they do not see.",
+        help="Run the tests against this DynamoDB-compatible endpoint. Their tables get a prefix that the tests "
+        "do not see.",
     )
     group.addoption(
         "--dynamodb-compare",
         metavar="URL|aws://REGION",
-        help="Send each request to this endpoint too, in temporary tables, and report the answers that differ.",
+        help="Send each request to this endpoint too, in temporary tables, and report the responses that differ.",
     )
     group.addoption(
         "--dynamodb-allow-writes",
@@ -84,7 +87,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     group.addoption(
         "--dynamodb-advice",
         action="store_true",
-        help="End with the mistakes and the waste in the requests of the code under test.",
+        help="Report mistakes and waste in the requests of the code under test.",
     )
     group.addoption(
         "--dynamodb-sarif",
@@ -102,7 +105,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     group.addoption(
         "--dynamodb-usage",
         action="store_true",
-        help="End with the tests that would cost most on AWS; with -v, with all.",
+        help="List the tests that would cost the most on AWS. With -v, list all tests.",
     )
     declare_settings(parser)
 

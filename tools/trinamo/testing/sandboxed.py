@@ -89,8 +89,9 @@ class SandboxedCluster(RunningCluster):
             or (route == "POST faults" and not _selects_requests(body))
         ):
             raise ControlRefused(
-                f"{body.get('verb', route)} would affect the whole server, and with pytest-xdist, advice or chaos a test"
-                " has only a sandbox of it: run pytest without `trinamo run`, and with -o dynamodb_endpoint="
+                f"{body.get('verb', route)} would affect the whole server, but with pytest-xdist, advice or chaos a "
+                "test is limited to its own sandbox: run pytest without `trinamo run`, and with -o "
+                "dynamodb_endpoint="
             )
         match route:
             case "POST faults":

@@ -288,7 +288,9 @@ class SharedCluster:
     def _start(self, kind: Kind) -> "BlockingCluster":
         account, throttling, regions = kind.account, kind.throttling, kind.regions
         if self._socket is None and throttling:
-            raise WrongOptions(f"a test cannot change the server at {self.url}: start that with --throttling")
+            raise WrongOptions(
+                f"a test cannot change the server at {self.url}: start the server with --throttling"
+            )
         if self._socket is None and kind._replace(regions=False) != self.defaults.kind(Kind()):
             raise WrongOptions(f"a test cannot change the mode or the account of the server at {self.url}")
         remote = self.remote()
@@ -300,7 +302,7 @@ class SharedCluster:
             from trinamo.server.control.live_cluster import NeedsNodes
 
             raise NeedsNodes(  # so the test is skipped
-                "regions=True needs Trinamo alone: an upstream or a compared endpoint has one Region"
+                "regions=True does not work with an upstream or a compared endpoint, which has only one Region"
             )
         self.stop()
         cluster: BlockingCluster
@@ -317,7 +319,9 @@ class SharedCluster:
             except (ConnectionError, ControlRefused) as error:
                 raise WrongOptions(f"dynamodb_endpoint: {error}") from None
             if regions and cluster.regions()["shared"]:
-                raise WrongOptions(f"regions=True needs a server without --shared, unlike that at {self.url}")
+                raise WrongOptions(
+                    f"regions=True needs a server without --shared, but the server at {self.url} uses it"
+                )
         else:
             from trinamo.base.collector import importing
 

@@ -106,7 +106,7 @@ class _Thread:
     def submit(self, exchange: Exchange) -> None:
         """Give a request to the HTTP server, without waiting."""
         if threading.current_thread() is self._thread:
-            raise RuntimeError("a blocking request in the cluster's own thread would never be answered")
+            raise RuntimeError("a blocking request in the cluster's own thread would never get a response")
         try:
             self._token.run_sync_soon(self._accept, exchange)
         except trio.RunFinishedError:
@@ -283,7 +283,7 @@ class ThreadCluster(ControlMethods):
         try:
             return super()._read_usage(recording)
         except BadControlRequest:  # later recordings have replaced it
-            raise RuntimeError(f"at most {RECORDINGS_MAX} blocks of usage() can be open at once") from None
+            raise RuntimeError(f"at most {RECORDINGS_MAX} usage() blocks can be open at once") from None
 
     def _control_request(self, method: str, name: str, body: dict[str, Any]) -> dict[str, Any]:
         return self._thread.wait(self._thread.cluster._control_request, method, name, body)

@@ -23,7 +23,7 @@ STATUS_WAIT_MAX_S: Final = 10.0  # how long an operation in settled mode waits f
 DESCRIBE_WAIT_MAX_S: Final = 2.0
 REFRESH_INTERVAL_S: Final = 0.25  # how often a wait reads the catalog, in case a notification was lost
 
-_NOT_IN_FORCE: Final = "stopped waiting for a change of a table to take effect"
+_NOT_IN_FORCE: Final = "stopped waiting for a table change to take effect"
 
 _log = Logger("trinamo.cluster")
 

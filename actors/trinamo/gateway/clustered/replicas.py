@@ -77,7 +77,7 @@ class Replicas:
             if table.table_id not in self._warned:
                 self._warned[table.table_id] = now
                 _log.warning(
-                    "requests may miss writes of other Regions: replication lags", table=table.address.arn
+                    "requests may miss writes from other Regions: replication lags", table=table.address.arn
                 )
 
     async def wait_for_links(self, table: TableRecord | None) -> None:

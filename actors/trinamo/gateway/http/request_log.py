@@ -229,7 +229,7 @@ def _parts_of(subject: Subject, request: bytes) -> Sequence[Access]:
 
 def _describe(outcome: ApiError | None) -> Failure:
     if outcome is None:
-        return Failure(0, "no answer", "the connection was closed without an answer")
+        return Failure(0, "no answer", "the connection was closed without a response")
     message = outcome.message
     return Failure(outcome.status, outcome.code, None if message is None else message[:_MESSAGE_SIZE_MAX])
 

@@ -306,7 +306,7 @@ class HttpServer(ConnectionServer[HttpConnection]):
         """Return the error for a request of a browser, and log each reason once."""
         if reason not in self._refused_pages and len(self._refused_pages) < REFUSED_PAGES_MAX:
             self._refused_pages.add(reason)
-            self._log.warning("web page refused", reason=reason)
+            self._log.warning("request from a web page rejected", reason=reason)
         return ApiError("AccessDeniedException", reason, status=403)
 
     def _render(self, request: HttpRequest, outcome: Answer, keep_alive: bool, headers: bytes) -> bytes:

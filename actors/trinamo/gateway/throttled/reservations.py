@@ -65,7 +65,7 @@ class Reservations:
                 if self._overdue != (table.table_id, record.version):  # one warning, not one for each request
                     self._overdue = table.table_id, record.version
                     _log.warning(
-                        "stopped waiting for new capacity; the old one applies",
+                        "stopped waiting for the new capacity; the old capacity applies",
                         table=record.address.arn,
                         limit_s=UPDATE_MAX_S,
                     )

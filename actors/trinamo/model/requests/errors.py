@@ -168,7 +168,7 @@ def unknown_operation() -> ApiError:
 
 def not_in_this_version(what: str) -> ApiError:
     """DynamoDB has `what`, but this version does not."""
-    return ApiError("UnknownOperationException", f"{what} is not in this version of Trinamo")
+    return ApiError("UnknownOperationException", f"{what} is not supported in this version of Trinamo")
 
 
 def resource_not_found() -> ApiError:
@@ -480,7 +480,9 @@ def expired_iterator() -> ApiError:
 
 def storage_full() -> ApiError:
     """The disk of this cluster is almost full. DynamoDB has no such error."""
-    text = "The disk is almost full, so writes are refused. They are accepted again when there is free space."
+    text = (
+        "The disk is almost full, so writes are rejected. They are accepted again when there is free space."
+    )
     return ApiError("ServiceUnavailable", text, status=503)
 
 

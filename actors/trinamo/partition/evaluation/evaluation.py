@@ -135,7 +135,7 @@ class Evaluation:
         if self.is_closed:
             raise WorkIsOver("this replica of the global table is deleted")
         if self.replication is not None and self.replication.journal:
-            raise ProposalDropped("the table takes writes only through its journal")
+            raise ProposalDropped("the table accepts writes only through its journal")
 
     def is_locked(self, key: bytes) -> bool:
         """Whether a prepared transaction has locked an item. Only the transaction may write it then."""

@@ -22,7 +22,7 @@ def write_journal(request: JournalWrite, evaluation: Evaluation) -> Message:
     """Evaluate the writes of one Region, each atomically by itself. Raises `ProposalDropped` if the journal is closed."""
     replication = evaluation.replication
     if replication is None or not replication.is_open_journal:
-        raise ProposalDropped("the journal takes no writes")
+        raise ProposalDropped("the journal accepts no writes")
     if evaluation.lagging_index is not None:
         return WriteResults((_refused(INDEX_LAGS, evaluation.lagging_index),) * len(request.writes))
     # The effects of earlier writes prevent that the request is postponed.

@@ -429,7 +429,7 @@ class Host:
             if self.store.almost_full() is not full:
                 full = not full
                 _log.warning(
-                    "disk almost full: writes are refused" if full else "disk has space", node=self.node
+                    "disk almost full: writes are rejected" if full else "disk has space", node=self.node
                 )
             self._transport.drop_early()
             awake = self._ticker.awake

@@ -361,7 +361,7 @@ class Replica(Actor):
         elif isinstance(message, ReadReplication):
             reply.resolve(read_replication(message, self.state, self.feed_progress, now))
         elif self.state.settings.may_lack_writes and message.needs_all_writes():
-            reply.fail(WrongEpoch("the strong reads of this table belong to another one"))
+            reply.fail(WrongEpoch("strongly consistent reads of this table are served by another table"))
         else:
             assert type(message) in _READS, "admitted requests are evaluated or read"
             try:

@@ -65,7 +65,7 @@ class Compared:
 
     async def remove_tables(self, account: str | None, region: str | None) -> None:
         if account is not None or region is not None:
-            raise BadControlRequest("with --compare all accounts and Regions have the same tables")
+            raise BadControlRequest("with --compare all accounts and Regions share the same tables")
         async with self.comparison.turn:
             await self.own_nodes.remove_tables(account, region)
             self.comparison.reads.clear()
@@ -82,7 +82,7 @@ class Compared:
         number = query["file"]
         file = self.differences.file(int(number)) if number.isdecimal() and len(number) < 9 else None
         if file is None:
-            raise BadControlRequest(f"there is no file of a difference {number[:20]!r}")
+            raise BadControlRequest(f"there is no file for difference {number[:20]!r}")
         return file
 
 
@@ -96,7 +96,7 @@ class _MirroredSnapshots(Snapshots):
 
     async def take(self, account: str | None = None, region: str | None = None) -> str:
         if account is not None or region is not None:
-            raise BadControlRequest("with --compare all accounts and Regions have the same tables")
+            raise BadControlRequest("with --compare all accounts and Regions share the same tables")
         mirror = self._compared.mirror
         async with self._compared.comparison.turn:
             id_ = await super().take()

@@ -48,7 +48,7 @@ _PASSING_REASONS: Final = frozenset(
     {"TransactionConflict", "ThrottlingError", "ProvisionedThroughputExceeded", "RequestLimitExceeded"}
 )
 _OF_STATUS: Final = frozenset({"ResourceInUseException", "ResourceNotFoundException"})
-_REFUSED: Final = "the local cluster was throttled, busy or given a fault"
+_REFUSED: Final = "the local cluster was throttled, busy or affected by a fault"
 
 _log = Logger("trinamo.upstream")
 
@@ -113,8 +113,8 @@ class Comparison:
             self._differences.not_compared[str(reason)] += 1
         except Exception as error:  # noqa: BLE001 - whatever the other answers, the client gets the local answer
             _log.error("comparison failed", operation=operation, exc_info=error)
-            self._differences.not_compared["the comparison has failed"] += 1
-            self._mirror.set_aside(frozenset({""}), "the comparison has failed")
+            self._differences.not_compared["the comparison failed"] += 1
+            self._mirror.set_aside(frozenset({""}), "the comparison failed")
         if answer is None:
             raise ReplyDropped
         return answer
@@ -136,7 +136,7 @@ class Comparison:
         except trio.Cancelled:
             with suppress(ApiError):
                 changed = frozenset(map(name_of, tables_in(operation, parameters).changed))
-                self._mirror.set_aside(changed, "a write was cancelled")
+                self._mirror.set_aside(changed, "a write was canceled")
             raise
 
     def _only_local(
@@ -146,9 +146,7 @@ class Comparison:
         changes = operation in _CHANGE_TABLES or row_of(operation).effect is Effect.CREATION
         if changes and not (isinstance(answer, ApiError) and answer.status < 500):
             table = accesses_of(operation, parameters)[0].name
-            self._mirror.set_aside(
-                frozenset({name_of(table)}), f"{operation} has changed the table only locally"
-            )
+            self._mirror.set_aside(frozenset({name_of(table)}), f"{operation} changed the table only locally")
         if answer is None:
             raise ReplyDropped
         return answer
@@ -157,7 +155,7 @@ class Comparison:
         try:
             named, changed = (frozenset(map(name_of, each)) for each in tables_in(operation, parameters)[:2])
         except ApiError:
-            reason = "the tables of a request are not certain"
+            reason = "the tables of a request could not be determined"
             if not isinstance(answer, ApiError) and effect_of(operation, parameters) is not Effect.NONE:
                 self._mirror.set_aside(_tables_at_risk(operation, parameters), reason)
             raise _Skipped(reason) from None
@@ -169,7 +167,7 @@ class Comparison:
             raise _Skipped(_REFUSED)
         self.reads.forget(request.changed)
         if not all(map(self._mirror.engine.has_room_for, request.tables)):
-            self._mirror.set_aside(request.tables, "the name of the table has no room for the prefix")
+            self._mirror.set_aside(request.tables, "the table name is too long for the prefix")
         if (reason := self._mirror.why_aside(request.tables)) is not None:
             await self._stay_aside(request, answer, reason)
             raise _Skipped(reason)
@@ -222,7 +220,7 @@ class Comparison:
         found = mismatches(ours, theirs)
         await self._report(request, Rule(), ours, theirs, found)
         if _failures(ours) != _failures(theirs):
-            self._mirror.set_aside(request.changed, "an earlier write has succeeded at only one of both")
+            self._mirror.set_aside(request.changed, "an earlier write succeeded at only one endpoint")
         if "Error" not in ours:
             self._mirror.record(_write(request, request.parameters))
         return bool(found)
@@ -238,7 +236,7 @@ class Comparison:
         if paged:
             request, ours, rule = self._comparable(request, ours, size)
         elif request.parameters.get("NextToken"):
-            raise _Skipped("a NextToken only works where it was made")
+            raise _Skipped("a NextToken works only at the endpoint that issued it")
         stale_s = STALE_ON_LOOPBACK_S if self._mirror.engine.remote.is_loopback else STALE_S
         patience = Patience(self._local.clock, 0.0 if request.parameters.get("ConsistentRead") else stale_s)
         while True:
@@ -296,9 +294,9 @@ class Comparison:
         except ApiError as error:
             if not isinstance(error, NoAnswer) and not is_safe_to_retry(error):
                 return error_tree(error)
-            reason = "the other endpoint has not answered, or has throttled"
+            reason = "the other endpoint did not respond, or throttled the request"
             if not self._differences.not_compared[reason]:
-                _log.warning("answer is not compared", reason=str(error))
+                _log.warning("response not compared", reason=str(error))
             self._mirror.set_aside(request.changed, reason)
             raise _Skipped(reason) from None
 
@@ -309,7 +307,7 @@ class Comparison:
             return
         with suppress(ApiError):
             if await self._mirror.has_expired_items(request.tables, self._local.wall()):
-                reason = "each engine deletes expired items when it likes"
+                reason = "each endpoint deletes expired items at its own time"
                 self._mirror.set_aside(request.tables, reason)
                 raise _Skipped(reason)
         compared = Compared(request.operation, request.parameters, request.tables, rule, ours, theirs)

@@ -136,7 +136,8 @@ def report(shown: Sequence[Tree], file: Tree | None, directory: Path) -> list[st
     count = sum(each["count"] for each in kinds.values()) + sum(part["not_listed"] for part in shown)
     compared = sum(part["compared"] for part in shown)
     lines = [
-        f"compared {compared:,} answers with {shown[0]['other']}: {f'{count:,} differ' if count else 'no difference'}"
+        f"compared {compared:,} responses with {shown[0]['other']}: "
+        + (f"{count:,} differ" if count else "no difference")
     ]
     lines += (f"not compared: {number:,}, {reason}" for reason, number in skipped.most_common())
     if not kinds:
@@ -159,10 +160,10 @@ def _title(difference: Tree) -> str:
 
 def _write(file: Tree | None, directory: Path) -> str:
     if file is None:
-        return "too many requests lead to it for a file"
+        return "no replay file was written, because too many requests lead up to this difference"
     path = directory / FILE_NAME
     try:
         path.write_bytes(orjson.dumps(file, option=orjson.OPT_INDENT_2 | orjson.OPT_APPEND_NEWLINE))
     except OSError as error:
-        return f"its file was not written: {error}"
+        return f"the replay file was not written: {error}"
     return f"to repeat it offline: trinamo replay {path}"

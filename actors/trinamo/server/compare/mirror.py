@@ -105,7 +105,7 @@ class Mirror:
         """Remove all tables. Those that stay are removed later, and no longer seen meanwhile."""
         self.history, self.aside, self.sort_keys, self._expiring = WriteLog(), {}, {}, {}
         for line in await self.engine.reset():
-            _log.warning("table of the comparison is left", reason=line)
+            _log.warning("comparison table was not deleted", reason=line)
 
     async def restore(self, history: WriteLog, aside: dict[str, str]) -> None:
         """Return to the state of a snapshot."""

@@ -41,7 +41,7 @@ def read_recorded(text: bytes) -> Recorded:
             )
     except (KeyError, TypeError, ValueError):
         pass
-    raise ValueError("this is not the file of a difference, as --compare writes it")
+    raise ValueError("this is not a difference file written by --compare")
 
 
 async def replay(recorded: Recorded) -> list[Mismatch]:
@@ -56,7 +56,7 @@ async def replay(recorded: Recorded) -> list[Mismatch]:
     try:
         return mismatches(ours, recorded.theirs, recorded.rule)
     except (AttributeError, TypeError):
-        raise ValueError("the answer in the file is not one of DynamoDB") from None
+        raise ValueError("the response in the file is not a DynamoDB response") from None
 
 
 async def _perform(cluster: Cluster, recorded: Recorded) -> Tree | str:

@@ -16,7 +16,7 @@ class NeedsNodes(BadControlRequest, InvalidFault):
 
 
 def needs_nodes(what: str = "this") -> NeedsNodes:
-    return NeedsNodes(f"{what} needs Trinamo's own nodes, and with an upstream there are none")
+    return NeedsNodes(f"{what} needs Trinamo's own nodes, which do not run with an upstream")
 
 
 class LiveCluster(Protocol):

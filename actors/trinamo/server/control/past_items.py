@@ -68,7 +68,7 @@ async def _show_past(cluster: LiveCluster, region: str, query: Query) -> Tree:
         if not source.window.has(at):
             earliest, latest, _ = source.window
             raise BadControlRequest(
-                f"the table can be read as it was from {earliest} to {latest}, not at {at}"
+                f"the table can be read at times from {earliest} to {latest}, not at {at}"
             )
         only_changed = query.get("changed") == "true"
         past, (rest, end) = source.past(source.moment(at), only_changed=only_changed), source.key_range(query)
@@ -122,7 +122,9 @@ class _Source:
         table = await node.database.tables.get(address)
         routes = node.view.routes.get(table.table_id)
         if window is None or routes is None or routes.record.history_since_us is None:
-            raise BadControlRequest(f"the table {address.name!r} has no point-in-time recovery")
+            raise BadControlRequest(
+                f"the table {address.name!r} does not have point-in-time recovery enabled"
+            )
         now = math.ceil(node.world.clock.wall() * 1000) / 1000
         bounds = await read_bounds(node.router, routes.record)
         return cls(node, table, routes.record, window._replace(latest=max(window.latest, now)), bounds)
@@ -152,7 +154,7 @@ class _Source:
             try:
                 return bytes.fromhex(query.get("after", "")), b""
             except ValueError:
-                raise BadControlRequest("after must be the next of an earlier answer") from None
+                raise BadControlRequest('after must be the value of "next" in an earlier response') from None
         read = read_attributes(_key(query))
         if read.error is not None:
             raise BadControlRequest(read.error.text)
@@ -205,7 +207,7 @@ def _key(query: Query) -> Tree:
     except orjson.JSONDecodeError:
         key = None
     if not isinstance(key, dict) or not all(isinstance(value, dict) for value in key.values()):
-        raise BadControlRequest('the key must be in DynamoDB\'s JSON, such as {"id": {"S": "text"}}')
+        raise BadControlRequest('the key must be in DynamoDB JSON, such as {"id": {"S": "text"}}')
     return key
 
 

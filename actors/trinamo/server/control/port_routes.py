@@ -77,7 +77,7 @@ def request_log_routes(log: RequestLog | None, processes: Processes | None = Non
             return await merged.show_one(number, request.account)
         return {} if log is None else log.show_one(number, request.account) or {}
 
-    no_log = not_found_if_empty("this cluster keeps no log of requests")
+    no_log = not_found_if_empty("this cluster keeps no request log")
     not_kept = not_found_if_empty("the bodies of this request were not kept")
     return [
         Route("GET", "requests", show, Scope.OWN_ACCOUNT, respond=no_log),

@@ -40,7 +40,7 @@ async def _show(cluster: LiveCluster, request: ControlRequest) -> Tree:
     query = request.parameters
     node, lost_max = live_node(cluster), str(query.get("lost", LOST_SHOWN))
     if not (lost_max.isascii() and lost_max.isdigit() and len(lost_max) < 9 and int(lost_max) <= LOST_KEPT):
-        raise BadControlRequest(f"lost is a whole number from 0 to {LOST_KEPT}, not {lost_max!r}")
+        raise BadControlRequest(f"lost must be an integer from 0 to {LOST_KEPT}, not {lost_max!r}")
     try:
         await node.catalog.refresh()
     except OperatingError as error:

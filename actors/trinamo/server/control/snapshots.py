@@ -55,7 +55,7 @@ async def requests_held(cluster: LiveCluster, id_: str) -> AsyncIterator[Callabl
 
     async def extend_elsewhere(seconds: float) -> None:
         if await elsewhere(cluster, "extend hold", id=id_, seconds=seconds) != [True] * len(holders):
-            raise BadControlRequest("the snapshot failed: a process has failed or started meanwhile")
+            raise BadControlRequest("the snapshot failed: a process failed or started in the meantime")
 
     async def renew() -> None:
         nonlocal renewed
@@ -114,7 +114,7 @@ class Snapshots:
 
     async def _take(self, account: str | None, region: str | None) -> str:
         if len(self._snapshots) >= SNAPSHOTS_MAX:
-            raise BadControlRequest(f"there are {SNAPSHOTS_MAX} snapshots already; a reset removes them")
+            raise BadControlRequest(f"there are already {SNAPSHOTS_MAX} snapshots; a reset removes them")
         node = live_node(self._cluster)
         self._taken += 1
         # Each process counts its own snapshots. No id must be that of another process, or of one that has ended.

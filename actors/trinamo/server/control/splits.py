@@ -72,11 +72,11 @@ async def split_table(
     owner = record if index is None else record.index(index)
     spec = next((each for each in record.spec.partitioned_indexes if each.name == index), None)
     if owner is None or (index is not None and spec is None):
-        raise BadControlRequest(f"the table {table!r} has no global index {index!r}")
+        raise BadControlRequest(f"the table {table!r} has no GSI {index!r}")
     for name, value in (key or {}).items():
         if not isinstance(value, dict):
             raise BadControlRequest(
-                f'the key must be in DynamoDB\'s JSON, such as {{"{name}": {{"S": "text"}}}}'
+                f'the key must be in DynamoDB JSON, such as {{"{name}": {{"S": "text"}}}}'
             )
     whole_collections = index is None and bool(record.spec.local_indexes)
     try:
@@ -121,7 +121,7 @@ async def _wait_until_in_force(
                     return list(owner.partitions[max(0, at - 1) : at + 1])
             if not any(split.partition.start == start for split in owner.splits):
                 raise BadControlRequest(
-                    "the split was cancelled: its new partition did not answer, or was slower than the writes"
+                    "the split was canceled: the new partition did not respond, or could not keep up with the writes"
                 )
         await view.wait_change_until(cluster.clock, cluster.clock.monotonic() + CHECK_S)
 
@@ -151,6 +151,8 @@ def _encode_index_key(index: IndexKey, key: dict[str, Any]) -> bytes:
     if len(values) < len(index.partition) or any(
         each.type not in values.get(each.name, {}) for each in attributes
     ):
-        raise BadControlRequest("the key must have the partition key of the index, and may have its sort key")
+        raise BadControlRequest(
+            "the key must include the partition key of the index, and may include its sort key"
+        )
     prefix = partition_prefix_of(index.partition, [values[each.name] for each in index.partition])
     return prefix + b"".join([encode_typed(values[each.name]) for each in attributes[len(index.partition) :]])

@@ -115,7 +115,7 @@ class ClusterUsage:
     def report_here(self, recording: str | None = None) -> dict[str, Any]:
         """Return the report of a cluster that has only this process."""
         if recording is not None and not self.meter.is_recording(recording):
-            raise RuntimeError(f"at most {RECORDINGS_MAX} blocks of usage() can be open at once")
+            raise RuntimeError(f"at most {RECORDINGS_MAX} usage() blocks can be open at once")
         return self.report(self.meter.snapshot(("counts", "minutes", "keys"), recording=recording))
 
     async def _record_here(self, parameters: dict[str, Any]) -> None:

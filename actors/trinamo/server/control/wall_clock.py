@@ -51,7 +51,7 @@ class WallClock:
         try:
             offset_us = await catalog.advance_clock(seconds)
         except OperatingError as error:
-            raise BadControlRequest(f"it is not certain that the clock was advanced: {error}") from error
+            raise BadControlRequest(f"the clock may or may not have been advanced: {error}") from error
         await everywhere(self._cluster, "follow catalog", version=catalog.view.version)
         if self._settled:
             clock = self._cluster.clock
@@ -108,5 +108,5 @@ def parse_duration(value: Any) -> float:
         parts = re.findall(r"([\d.]+)(ms|s|m|h|d)", value)
         seconds = sum(float(number) * _UNITS[unit] for number, unit in parts)
     if seconds is None or not 0 <= seconds <= ADVANCE_MAX_S:
-        raise BadControlRequest(f'{value!r} is not a time to advance by: use 90, "90s", "1h30m" or "3d"')
+        raise BadControlRequest(f'{value!r} is not a valid duration: use 90, "90s", "1h30m" or "3d"')
     return seconds

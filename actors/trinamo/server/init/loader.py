@@ -94,9 +94,17 @@ class InitialLoader:
                 if error.code != _UNKNOWN:
                     raise
                 if service_of(operation) != AUTO_SCALING:
-                    _leave_out(table, "the server lacks this operation", f"{operation} of table {table.name}")
+                    _leave_out(
+                        table,
+                        "the server does not support this operation",
+                        f"{operation} of table {table.name}",
+                    )
                     continue
-                _leave_out(table, "the server has no auto scaling", f"that of table {table.name}")
+                _leave_out(
+                    table,
+                    "the server does not support auto scaling",
+                    f"the auto scaling of table {table.name}",
+                )
                 break  # only auto scaling follows
         added = []
         for replicas, request in table.replicas.additions():
@@ -118,7 +126,7 @@ class InitialLoader:
         regions = [each.region for each in replicas]
         left_out = f"table {table.name} gets no replica in {', '.join(regions)}"
         if self.is_remote:
-            tell([f"{table.source}: requests reach another endpoint; {left_out}"])
+            tell([f"{table.source}: requests are forwarded to another endpoint; {left_out}"])
             return []
         table_id = (await self._wait_until_active(table)).get("TableId")
         try:
@@ -186,7 +194,7 @@ class InitialLoader:
         """Return the description of a table. A replica has more time for each item that it must get."""
         deadline = self.clock.monotonic() + TABLE_WAIT_S + len(table.items) * ITEM_COPY_S
         while (described := await self._describe(table.name)).get("TableStatus") != "ACTIVE":
-            await self._pause(deadline, table, "does not become ACTIVE")
+            await self._pause(deadline, table, "did not become ACTIVE")
         return described
 
     async def _describe(self, name: str) -> dict[str, Any]:
@@ -203,7 +211,7 @@ class InitialLoader:
             deadline = self.clock.monotonic() + TABLE_WAIT_S
             try:
                 while writes := await self._write(table.name, writes):
-                    await self._pause(deadline, table, "does not take its items")
+                    await self._pause(deadline, table, "did not accept its items")
             except ApiError as error:
                 if (place := _invalid_attribute(table, number * BATCH_WRITES_MAX)) is None:
                     raise

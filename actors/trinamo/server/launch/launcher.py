@@ -233,7 +233,7 @@ class Launcher:
             self._check_failure(node, failure, child.process.exitcode)
             start = backoff.next_start()
             _log.warning(
-                "node process ended, and is started again",
+                "node process exited; restarting it",
                 node=node,
                 pid=child.process.pid,
                 reason=_describe(failure, child.process.exitcode),
@@ -292,7 +292,7 @@ class Launcher:
     def _check_failure(self, node: NodeId, failure: Failure | None, code: int | None) -> None:
         """Raise `StartFailed` if a further start would be in vain."""
         if failure is not None and failure.data_damaged and self._service.config.data is None:
-            raise DataDamaged("most nodes have ended, and with them the data, which was in memory")
+            raise DataDamaged("most nodes have exited, and their in-memory data is lost")
         if not self._serving and (failure is not None or (code or 0) > 0):
             raise StartFailed(f"{node} {_describe(failure, code)}")
 
@@ -326,5 +326,5 @@ def _describe(failure: Failure | None, code: int | None) -> str:
     if failure is not None:
         return f"did not start: {failure.text}"
     if code is not None and code < 0:
-        return f"was ended by {signal.Signals(-code).name}"
-    return f"ended with exit code {code}"
+        return f"was terminated by {signal.Signals(-code).name}"
+    return f"exited with code {code}"

@@ -298,7 +298,7 @@ async def _stop_on_signal(
 
 async def _stop_when_removed(cluster: Cluster, servers: Sequence[HttpServer | CallServer]) -> None:
     await cluster.require_nodes().wait_removed()
-    _log.warning("this node was removed from its cluster, and ends")
+    _log.warning("this node was removed from its cluster, and is exiting")
     for server in servers:
         server.stop()
 
@@ -315,7 +315,10 @@ def _check_remote(config: Config, listener: TcpListener) -> None:
         raise StartFailed(f"{remote.target} is this server itself: choose another --port")
     if not remote.is_loopback and config.auth is None and (listener.exposed or "*" in config.cors):
         cause = "listening beyond loopback" if listener.exposed else "--cors '*'"
-        raise StartFailed(f"{cause} needs --auth, since the port lends your credentials for {remote.target}")
+        raise StartFailed(
+            f"{cause} needs --auth, because anyone who can reach the port could use your credentials for "
+            f"{remote.target}"
+        )
 
 
 @asynccontextmanager

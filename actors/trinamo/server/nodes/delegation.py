@@ -37,7 +37,7 @@ async def answer_in_first_process(
 async def perform_for_another(router: RequestRouter, parameters: dict[str, Any]) -> Any:
     """Perform a request that another process has received. Raises `Stopped` if no node here can."""
     if not router.can_perform:
-        raise Stopped("the node of this process has no contact to a quorum")
+        raise Stopped("the node of this process cannot reach a quorum")
     try:
         kind = JudgedRequest if "granted" in parameters else ApiRequest
         return _answer_tree(await router.answer(kind(**parameters)))

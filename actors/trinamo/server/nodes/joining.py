@@ -136,7 +136,8 @@ class Joiner:
             )
         if self.seed is not None and len(topology.nodes) == 1:
             raise JoinFailed(
-                f"{self.node} has begun a cluster of its own: start it without --join, or delete its data to join another"
+                f"{self.node} has started its own cluster: start it without --join, or delete its data to join "
+                "another"
             )
 
     def _begin_cluster(self, random: Random) -> Joined:
@@ -147,8 +148,8 @@ class Joiner:
         """Ask the member at `seed` until it answers."""
         if seed == self.address:
             raise JoinFailed(
-                f"--join {format_address(seed)} is the address of {self.node} itself: "
-                "give that of another node, or none to begin a new cluster"
+                f"--join {format_address(seed)} is the address of {self.node} itself: give the address of another "
+                "node, or omit --join to start a new cluster"
             )
         deadline = clock.monotonic() + self.connect_max_s
         while True:
@@ -178,7 +179,7 @@ class Joiner:
         finally:
             await channel.aclose()
         if not isinstance(answer, Joined | JoinRefused):
-            raise LinkDown(f"{format_address(seed)} does not answer: it takes too long")
+            raise LinkDown(f"{format_address(seed)} is not responding: timed out")
         return answer
 
 
@@ -202,7 +203,7 @@ async def _add(cluster: LiveCluster, port: TcpPort, request: JoinRequest) -> Joi
     except (NodeRefused, BadControlRequest) as error:
         return JoinRefused(str(error))
     except OperatingError as error:
-        reason = str(error) if has_quorum_contact(cluster) else "most nodes of the cluster do not answer"
+        reason = str(error) if has_quorum_contact(cluster) else "most nodes of the cluster are not responding"
         return JoinRefused(f"{node} was not added: {reason}")
     counters = catalog.view.counters
     assert counters is not None, "the catalog was read"

@@ -85,7 +85,7 @@ def report_of(slot: NodeSlot) -> NodeReport:
 def _problems(node: Node) -> list[str]:
     problems: list[str] = []
     if node.store.almost_full():
-        problems.append(f"the disk of {node.id} is almost full: writes are refused")
+        problems.append(f"the disk of {node.id} is almost full: writes are rejected")
     if node.host.rebuilds.cannot_be_rebuilt:
         problems.append(f"the data of {node.id} is damaged, and there are too few nodes to rebuild it")
     return problems

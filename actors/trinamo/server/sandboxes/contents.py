@@ -99,7 +99,8 @@ class Contents:
         """Add a checkpoint with the present tables."""
         if self.last >= CHECKPOINTS_MAX:
             raise BadControlRequest(
-                f"the sandbox has {CHECKPOINTS_MAX} checkpoints already; a reset to an earlier one removes the later ones"
+                f"the sandbox already has {CHECKPOINTS_MAX} checkpoints; a reset to an earlier checkpoint removes "
+                "the later checkpoints"
             )
         written = self._written_since(self.last)
         copy = await self._copy() if written else self._stack[-1]

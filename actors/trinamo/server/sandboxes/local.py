@@ -169,7 +169,7 @@ class LocalSandboxes:
 
     async def _observe(self, id_: str, seen: Tree) -> None:
         if not self._cluster.can_perform:
-            raise Stopped("the node of this process has no contact to a quorum")
+            raise Stopped("the node of this process cannot reach a quorum")
         if (sandbox := self.by_id.get(id_)) is not None and sandbox.watcher is not None:
             await sandbox.watcher.observe(seen)
 

@@ -33,7 +33,7 @@ _MEMBERS: Final[dict[str, tuple[Callable[[Any], bool], str]]] = {
     ),
     "advice": (lambda value: isinstance(value, bool), "true or false"),
     "region": (lambda value: isinstance(value, str) and caller_of("", value) is not None, "a Region"),
-    "checkpoint": (lambda value: type(value) is int and value >= 0, "a whole number from 0"),
+    "checkpoint": (lambda value: type(value) is int and value >= 0, "an integer of at least 0"),
 }
 
 

@@ -79,7 +79,8 @@ class Sandboxes:
             )
         if len(self._sandboxes) >= SANDBOXES_MAX:
             raise BadControlRequest(
-                f"there are {SANDBOXES_MAX} sandboxes already; remove each after its test, with DELETE /_trinamo/sandboxes/ID"
+                f"there are already {SANDBOXES_MAX} sandboxes; remove each after its test, with DELETE "
+                "/_trinamo/sandboxes/ID"
             )
         spec = SandboxSpec(
             id=self._next_account(),

@@ -70,7 +70,7 @@ def make_router(
 
     async def perform(call: Tree) -> Tree:
         if not cluster.can_perform:
-            raise Stopped("the node of this process has no contact to a quorum")
+            raise Stopped("the node of this process cannot reach a quorum")
         signer = Signer(*call["signer"]) if call.get("signer") else None
         return await routes.perform(call["method"], call["name"], call["body"], signer)
 
@@ -91,5 +91,5 @@ async def _delegate(
     except OperatingError as error:
         if error.outcome_known:
             return None
-        raise BadControlRequest(f"it is not certain that this was done: {error}") from error
+        raise BadControlRequest(f"this may or may not have been done: {error}") from error
     return result

@@ -77,6 +77,6 @@ class HealthCheck:
         if leader.hibernates:
             return None
         if not leader.has_lease:
-            return f"no majority answers the leader {node}"
+            return f"no majority responds to the leader {node}"
         commits = leader.commit >= self._waiting.setdefault(partition, leader.last_index)
         return None if commits else f"the leader {node} cannot commit"

@@ -39,7 +39,7 @@ def reset_routes(cluster: Cluster) -> list[Route]:
 
     async def restore(request: ControlRequest) -> Tree:
         if list(request.parameters) != ["id"] or not isinstance(id_ := request.parameters["id"], str):
-            raise BadControlRequest('restore takes {"id": "s1"}, the id that snapshot answered')
+            raise BadControlRequest('restore takes {"id": "s1"}, the id that snapshot returned')
         if not await may_use(request, id_):
             raise no_snapshot(id_)
         await cluster.snapshots.restore(id_)

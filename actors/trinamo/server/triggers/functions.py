@@ -143,7 +143,7 @@ def _reply(url: str, status: int, headers: Mapping[str, str], body: bytes) -> An
     if timeout := _TIMED_OUT.match(body):
         raise FunctionFailed(timeout[1].decode())
     if "x-amz-function-error" in headers:
-        raise FunctionFailed(f"{url} answered with the function error {headers['x-amz-function-error']}")
+        raise FunctionFailed(f"{url} returned the function error {headers['x-amz-function-error']}")
     return reply
 
 

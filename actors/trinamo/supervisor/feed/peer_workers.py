@@ -294,7 +294,7 @@ class PeerWorker(FeedWorker):
                     )
                 except OperatingError as error:
                     _log.warning(
-                        "some writes of a Region with an outage may not be passed on until it is back",
+                        "some writes from a Region with an outage may not be replicated until it recovers",
                         table=peer.address.arn,
                         reason=str(error),
                     )

@@ -27,7 +27,7 @@ async def give_up(context: ControlContext, led: LedPartition, split: SplitRecord
     context.failpoints.crash_point("split: cancelled, in the catalog")
     again = not cancelled or any(map(context.catalog.placement.avoids, split.partition.replicas))
     if await context.catalog.end_split(led.table.table_id, split.consumer, again=again):
-        event = "split placed anew" if again else "split cancelled"
+        event = "split restarted with a new placement" if again else "split canceled"
         _log.warning(
             event, table=led.table.spec.name, partition=split.source, replicas=split.partition.replicas
         )

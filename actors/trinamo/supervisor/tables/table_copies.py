@@ -59,7 +59,7 @@ async def copy_items(context: ControlContext, target: TableRecord) -> None:
             _log.warning("backup waits for space", table=target.spec.name, reason=str(gone))
             raise
         if await _end(context, target, None):
-            _log.warning("backup or restore given up", table=target.spec.name, reason=str(gone))
+            _log.warning("backup or restore abandoned", table=target.spec.name, reason=str(gone))
         return
     await end_filling(context.router, target)
     context.failpoints.crash_point("copy: filled, not in the catalog")

@@ -204,7 +204,7 @@ async def _copy_slice(
             continue  # the partition was split, and the router has waited until the view shows that
         spool.append(cbor2.dumps(answer.rows))
         return (route.end or None) if answer.done else answer.rows[-1][0] + b"\x00"
-    raise WrongEpoch(f"the table {table.spec.name} was removed meanwhile")
+    raise WrongEpoch(f"the table {table.spec.name} was removed in the meantime")
 
 
 async def restore_snapshot(
@@ -379,7 +379,7 @@ class _Restore:
 
     async def _remove_unfinished_tables(self) -> None:
         """Remove them even if the restore was cancelled. If that takes long, `CatalogCleanup` removes them later."""
-        reason = "the catalog did not answer in time"
+        reason = "the catalog did not respond in time"
         with self._clock.cancel_scope(self._clock.monotonic() + RENEW_S) as scope:
             scope.shield = True
             try:

@@ -57,7 +57,7 @@ async def at_aws(
     region = region or region_of_environment() or selected.settings.get("region")
     if not region:
         raise ValueError(
-            f"'aws://' is not a target, since neither AWS_REGION nor profile {selected.name} has a region"
+            f"'aws://' is not a target, because neither AWS_REGION nor profile {selected.name} has a region"
         )
     urls: Urls | str = plain_endpoints(region, selected, configured=configured)
     if isinstance(urls, str):

@@ -65,7 +65,7 @@ def plain_endpoints(region: str, profile: Profile, *, configured: bool) -> Urls 
         if _is_on(profile, setting):
             return f"{setting} is set"
     if not tables and not _PLAIN_REGION.fullmatch(region):
-        return f"{region} is not a region of the usual partitions"
+        return f"{region} is not a Region of a standard AWS partition"
     domain = f"{region}.amazonaws.com.cn" if region.startswith("cn-") else f"{region}.amazonaws.com"
     return (
         tables or f"https://dynamodb.{domain}",

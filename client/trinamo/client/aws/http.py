@@ -69,7 +69,7 @@ class HttpTransport:
         response = await self._client.exchange(origin, signed, body, seconds_max=seconds_max)
         checksum = response.headers.get("x-amz-crc32")
         if checksum is not None and checksum != str(zlib.crc32(response.body)):
-            raise Lost("the answer is corrupt: its checksum does not match")
+            raise Lost("the response is corrupt: its checksum does not match")
         if (
             response.status != 200 and credentials.token is not None
         ):  # DynamoDB quotes it if a signature is wrong

@@ -55,7 +55,7 @@ class _Ended:
     """The transport of a client whose block has ended."""
 
     async def call(self, operation: str, parameters: Mapping[str, Any]) -> dict[str, Any]:
-        raise RuntimeError("the block of this client's `connect` has ended")
+        raise RuntimeError("this client is closed: its `connect` block has ended")
 
 
 def end(client: Caller) -> None:

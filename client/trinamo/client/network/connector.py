@@ -48,7 +48,7 @@ class Connector:
             with self._scheduler.limit(seconds_max):
                 return await self._open(origin)
         except TimeoutError:
-            raise Unsent(f"{peer} does not answer: no connection in {seconds_max:.0f} s") from None
+            raise Unsent(f"{peer} does not respond: no connection within {seconds_max:.0f} s") from None
         except ssl.SSLCertVerificationError as error:  # a second try would fail as well
             raise Unreachable(f"{origin} has no valid certificate: {error}") from error
         except OSError as error:  # includes the other errors of TLS
@@ -113,5 +113,5 @@ async def _tunnel(stream: ByteStream, proxy: Proxy, origin: Origin) -> None:
     status = head.partition(b" ")[2][:3]
     if not (status.isdigit() and status.startswith(b"2")):
         kind = Unsent if status.startswith(b"5") else Unreachable
-        answer = f"status {int(status)}" if status.isdigit() else "its answer is not HTTP"
+        answer = f"status {int(status)}" if status.isdigit() else "its response is not HTTP"
         raise kind(f"the proxy {proxy.origin} does not connect to {origin}: {answer}")

@@ -107,7 +107,7 @@ class _Connection:
                 self._reason = "the connection is silent"
                 self.ended = True
                 self._scope.cancel()
-            raise Lost(f"no answer came in {ANSWER_S_MAX:.0f} s")
+            raise Lost(f"no response within {ANSWER_S_MAX:.0f} s")
         if isinstance(outcome, Exception):
             raise outcome
         return outcome
@@ -210,7 +210,7 @@ class FrameTransport:
             case Refusal():
                 raise error_of(answer.status, answer.body)
             case _:
-                raise Lost("the answer was lost")
+                raise Lost("the response was lost")
 
     async def _open(self) -> _Connection:
         async with self._connecting:
@@ -220,7 +220,7 @@ class FrameTransport:
                         self._connection = await self._connect()
                 except TimeoutError:
                     raise Unsent(
-                        f"{self._host}:{self._port} did not answer the greeting in {CONNECT_S_MAX:.0f} s"
+                        f"{self._host}:{self._port} did not respond to the handshake within {CONNECT_S_MAX:.0f} s"
                     ) from None
                 self._tasks.start_soon(self._connection.run)
             return self._connection
@@ -255,6 +255,8 @@ class FrameTransport:
                         digest = proof(identity.secret, hello, message.nonce)
                         await stream.send(encode_messages([Proof(digest)]))
                     case Farewell():  # a second try would be refused as well
-                        raise Unreachable(f"{self._host}:{self._port} refuses the greeting: {message.reason}")
+                        raise Unreachable(
+                            f"{self._host}:{self._port} rejected the handshake: {message.reason}"
+                        )
                     case _:
-                        raise WireError(f"a service does not answer a greeting with {type(message).__name__}")
+                        raise WireError(f"unexpected response to the handshake: {type(message).__name__}")

@@ -141,7 +141,7 @@ class HttpClient:
                     await stream.send(request)
                     response, reusable = await _receive(stream)
             except TimeoutError:
-                raise TimedOut(f"{origin} did not answer in {seconds_max:.0f} s") from None
+                raise TimedOut(f"{origin} did not respond within {seconds_max:.0f} s") from None
             except broken_errors() as error:
                 raise Lost(f"{origin}: {str(error) or type(error).__name__}") from error
             finally:
@@ -189,10 +189,10 @@ async def _read_response(reader: _ResponseReader, stream: ByteStream) -> tuple[R
         except anyio.EndOfStream:
             if reader.has_headers and not reader.headers.keys() & {"content-length", "transfer-encoding"}:
                 break  # RFC 9112 6.3: such a body ends with the connection
-            raise Lost("the connection ended before the answer did") from None
+            raise Lost("the connection closed before the response was complete") from None
         size += len(received)
         if size > RESPONSE_SIZE_MAX:
-            raise Lost(f"the answer is longer than {RESPONSE_SIZE_MAX} bytes")
+            raise Lost(f"the response is longer than {RESPONSE_SIZE_MAX} bytes")
         try:
             parser.feed_data(received)
         except httptools.HttpParserUpgrade:

@@ -47,7 +47,7 @@ def connection_failure(address: str, error: OSError, *, reached: bool) -> Unsent
     failures = cause.exceptions if isinstance(cause, ExceptionGroup) else (cause or error,)
     if not reached and any(isinstance(failure, ConnectionRefusedError) for failure in failures):
         return NotListening(f"no server is running at {address}: it refuses connections")
-    return Unsent(f"{address} does not answer: {error}")
+    return Unsent(f"{address} does not respond: {error}")
 
 
 def dump(parameters: Mapping[str, Any]) -> bytes:
@@ -66,9 +66,9 @@ def load(operation: str, body: bytes) -> dict[str, Any]:
             shown = " ".join(body[:200].decode("utf-8", "replace").split())[:100]
             shown = "".join(each if each.isprintable() else "?" for each in shown)
             raise NotDynamoDB(f"this is not DynamoDB: 200 {shown}") from None
-        raise Lost(f"the answer is not JSON: {error}") from None
+        raise Lost(f"the response is not JSON: {error}") from None
     if type(tree) is not dict:
-        raise Lost("the answer is not a JSON object")
+        raise Lost("the response is not a JSON object")
     return tree
 
 

@@ -67,7 +67,7 @@ def measure(items: int, plan: large.Plan, progress: Progress) -> Backups:
         with systems.trinamo(*flags) as system, calling(system) as call:
             readings.open_table(system)
             large.load(system, 0, items, plan.connections, progress)
-            progress("PutItem with and without recovery")
+            progress("PutItem with and without PITR")
             put = partial(measure_puts, system, call, items, plan)
             pairs = [(put(recovery=True), put(recovery=False)) for _ in range(plan.rounds)]
             copies = list(_Copies(system, call, items, progress).measure(plan.connections))
@@ -102,7 +102,7 @@ class _Copies:
 
     def measure(self, connections: int) -> Iterator[Copy]:
         yield self._measure("backup", self._back_up)
-        yield self._measure("restore of the backup", self._restore_backup)
+        yield self._measure("restore from the backup", self._restore_backup)
         self._call("DeleteTable", {"TableName": COPY})
         self._call("DeleteBackup", {"BackupArn": self._backup})
         set_recovery(self._call, enabled=True)

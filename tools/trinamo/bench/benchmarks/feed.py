@@ -162,7 +162,7 @@ def _measure(call: Caller, is_visible: Callable[[int], bool]) -> Lag:
         begin = time.perf_counter()
         while not is_visible(number):
             if time.perf_counter() - begin > LOST_SECONDS:
-                raise BenchmarkFailed(f"mark {number} is not visible within {LOST_SECONDS:g} s")
+                raise BenchmarkFailed(f"marker item {number} was not visible within {LOST_SECONDS:g} s")
         lags.append(time.perf_counter() - begin)
         call("DeleteItem", {"TableName": payload.INDEXED, "Key": {"order_id": {"S": f"mark-{number}"}}})
         time.sleep(MARK_PAUSE_SECONDS)

@@ -132,7 +132,7 @@ def show(found: HotTable, console: Console) -> None:
     ]
     after = [("1", found.unsplit), (f"{len(found.leaders)}", found.split)]
     console.print(speed_table("Zipf-distributed PutItem, three processes in memory", during), "")
-    console.print(speed_table("Afterwards, in turn with a table that is not split", after), "")
+    console.print(speed_table("Afterward, alternating with a table that is not split", after), "")
     console.print(
         f"Ratio of the rates: {found.ratio:.2f}. Leaders: {' '.join(each or '—' for each in found.leaders)}."
     )

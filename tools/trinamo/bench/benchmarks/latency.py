@@ -83,7 +83,7 @@ def _offer(rates: dict[System, int], plan: Plan, progress: Progress) -> list[Row
     taken: dict[tuple[str, int, str], list[Measurement]] = {}
     for round_number in range(plan.rounds):
         for system, rate in rates.items():
-            progress(f"round {round_number + 1}: {workload.name}, {rate:,} a second, {system.name}")
+            progress(f"round {round_number + 1}: {workload.name}, {rate:,} per second, {system.name}")
             measurement = rounds.take(system, workload, connections, plan.seconds, rate=rate)
             taken.setdefault((workload.name, connections, system.name), []).append(measurement)
     return rounds.rows(taken)

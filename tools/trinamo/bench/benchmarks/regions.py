@@ -110,7 +110,7 @@ def as_json(found: Replicated) -> str:
 
 
 def show(found: Replicated, console: Console) -> None:
-    table = plain_table(f"PutItem with one replica: {found.ratio:.2f} of the rate without")
+    table = plain_table(f"PutItem with one replica: {found.ratio:.2f} of the rate without a replica")
     table.add_column("table")
     for name in ("puts/s", "CPU µs/put", "arrived", "mean lag, ms"):
         table.add_column(name, justify="right")

@@ -28,7 +28,7 @@ STAGES: Final = {
     "event loop": "trio.*",
     "sockets": "world.stream world.listener world.tcp world.tls trio._socket",
     "HTTP": "gateway.http.* gateway.connections gateway.memory_budget",
-    "validation and answer": "gateway.*",
+    "validation and response": "gateway.*",
     "routing": "gateway.clustered.* cluster.* node.* server.*",
     "replica and mailbox": "partition.* actor.actor actor.mailbox actor.reply",
     "evaluation": "partition.evaluation.* partition.reads.*",
@@ -70,7 +70,7 @@ class Recording:
         file.write_text("")
         taken = rounds.measure_load(system, load)
         if taken.sample.errors or taken.server_us is None:
-            raise BenchmarkFailed(f"{system.name}: {taken.sample.first_error or 'no answers'}")
+            raise BenchmarkFailed(f"{system.name}: {taken.sample.first_error or 'no responses'}")
         self.samples += file.read_text().splitlines()
         self.requests += taken.sample.requests
         self.seconds += taken.sample.seconds

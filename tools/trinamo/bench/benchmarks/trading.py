@@ -121,7 +121,7 @@ def trade(system: System, trades: int, connections: int) -> Trading:
             sample = rounds.generate(load, system.name)
             acknowledged = time.perf_counter()
             if sample.errors:
-                raise BenchmarkFailed(f"{system.name} refused {sample.errors} trades: {sample.first_error}")
+                raise BenchmarkFailed(f"{system.name} rejected {sample.errors} trades: {sample.first_error}")
             if thread is not None:
                 thread.join(CATCH_UP_SECONDS_MAX)
             lag_s = time.perf_counter() - acknowledged

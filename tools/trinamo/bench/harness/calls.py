@@ -127,7 +127,7 @@ def put_all(call: Caller, puts: Iterable[Mapping[str, Any]]) -> None:
             if not requests:
                 break
         else:
-            raise BenchmarkFailed("a batch is not stored completely, however often it is repeated")
+            raise BenchmarkFailed("a batch was not stored completely, despite retries")
 
 
 def wait_until_active(call: Caller, table: str) -> None:

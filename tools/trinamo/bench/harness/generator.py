@@ -135,7 +135,7 @@ class Connections:
         while self.sent and time.perf_counter() < deadline:
             ready = self.poll.poll(SILENCE_SECONDS_MAX)
             if not ready:
-                raise Answerless(f"no answer within {SILENCE_SECONDS_MAX:.0f} s")
+                raise Answerless(f"no response within {SILENCE_SECONDS_MAX:.0f} s")
             for fd, _ in ready:
                 self.receive(fd)
                 self.send_to_all()
@@ -202,7 +202,7 @@ class Connections:
             return self.body_size(answer)
         if b"chunked" in head.lower():
             return len(answer) - head_size if answer.endswith(b"0\r\n\r\n") else -1
-        raise Answerless(f"an answer without Content-Length: {head!r}")
+        raise Answerless(f"a response without Content-Length: {head!r}")
 
     def count_error(self, answer: bytes) -> None:
         self.errors += 1
@@ -259,7 +259,7 @@ def measure(connections: Connections, load: Load) -> Sample:
         unanswered = connections.run_open_loop(due, start + count / load.rate + OVERDUE_SECONDS_MAX)
     seconds = time.perf_counter() - start
     if load.seconds is None and connections.sent:
-        raise Answerless(f"not all requests answered within {LAP_SECONDS_MAX:.0f} s")
+        raise Answerless(f"not all requests received a response within {LAP_SECONDS_MAX:.0f} s")
     latencies = sorted(connections.latencies + unanswered)
     return Sample(
         requests=len(connections.latencies),

@@ -64,7 +64,10 @@ def seconds(default: float) -> Callable[[Command], Command]:
 
 def peers(allowed: tuple[str, ...]) -> Callable[[Command], Command]:
     return click.option(
-        "--peers", callback=choices(allowed), default="", help=f"Others to measure: {','.join(allowed)}."
+        "--peers",
+        callback=choices(allowed),
+        default="",
+        help=f"Other servers to measure: {','.join(allowed)}.",
     )
 
 

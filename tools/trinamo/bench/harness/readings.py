@@ -174,7 +174,9 @@ def load(system: System, start: int, end: int, connections: int) -> None:
 
 def checked(taken: Measurement) -> Measurement:
     if taken.sample.errors:
-        raise BenchmarkFailed(f"{taken.sample.errors:,} wrong answers, the first: {taken.sample.first_error}")
+        raise BenchmarkFailed(
+            f"{taken.sample.errors:,} wrong responses, the first: {taken.sample.first_error}"
+        )
     return taken
 
 

@@ -160,7 +160,9 @@ def prepare(system: System, plan: Plan, progress: Progress) -> list[str]:
                 if "StreamSpecification" not in declaration:
                     create_table(call, declaration)
                 elif create_table_with_stream(call, declaration) is None:
-                    unsupported.append(f"{system.name} has no streams, so its {operation} is without one")
+                    unsupported.append(
+                        f"{system.name} has no streams, so its {operation} is measured without a stream"
+                    )
     for preload in preloads:
         progress(f"filling {system.name}: {preload.items:,} items")
         fill(system, preload)

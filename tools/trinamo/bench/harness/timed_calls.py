@@ -79,7 +79,7 @@ def time_calls(system: str, repetitions: int) -> dict[str, float]:
     boto3 = importlib.import_module("boto3")
     module, name = MOCKS[system]
     # moto imports its DynamoDB with the first request.
-    with _timed("import to first answer"):
+    with _timed("import to first response"):
         with _timed("import and start"):
             mock = getattr(importlib.import_module(module), name)()
             mock.start()

@@ -52,7 +52,7 @@ def generate(load: Load) -> Sample:
     return Sample(
         requests=found.pop("requests") - refused,
         errors=refused + lost,
-        first_error=f"{refused} answers with an error status, {lost} lost connections"
+        first_error=f"{refused} responses with an error status, {lost} lost connections"
         if refused + lost
         else "",
         **found,

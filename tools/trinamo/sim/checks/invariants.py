@@ -343,7 +343,7 @@ class InvariantChecker(trio.abc.Instrument):
             ]
             if held != known:
                 self._wrong(
-                    f"{member.node} has {held} of p{replica.partition} on disk, and believes to have {known}"
+                    f"{member.node} has {held} of p{replica.partition} on disk, and believes that it has {known}"
                 )
 
     def _check_truncation(self, member: Member, replica: Replica, seen: _Seen) -> None:

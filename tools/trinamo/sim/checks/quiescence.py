@@ -99,7 +99,7 @@ def unfinished(catalog: CatalogView, members: Iterable[Member]) -> Iterator[str]
         for split in table.all_splits:
             yield f"p{split.source} of {name} is being split into p{split.partition.partition} on {split.partition.replicas}"
         if table.status is not TableStatus.ACTIVE or table.time_to_live_is_changing:
-            yield f"{name} of {table.account} is {table.status.value}, with the time to live {table.expiry}"
+            yield f"{name} of {table.account} is {table.status.value}, with the TTL {table.expiry}"
         if table.holds or table.filling or table.history_is_pending:
             yield f"{name} of {table.account} has {table.holds}, {table.filling}, a history since {table.history_since_us}"
         for job in table.jobs:
@@ -145,7 +145,7 @@ def violations(frames: int, members: Iterable[Member]) -> Iterator[str]:
     """Yield the violations in an idle cluster that sends this number of frames per second."""
     nodes = list(members)
     if frames > _frames_max(len(nodes)):
-        yield f"without any requests, {len(nodes)} nodes send {frames} frames a second"
+        yield f"without any requests, {len(nodes)} nodes send {frames} frames per second"
     for member in nodes:
         for partition, replica in sorted(member.host.replicas.items()):
             for each in (*_waits(replica), *_miscounted(member.store, partition), *_history_errors(replica)):

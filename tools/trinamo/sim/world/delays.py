@@ -89,7 +89,7 @@ class MessageDelays:
                 reply = Reply(reply.deadline + delay.seconds)
             send = partial(send_request, target, name, message, reply)
             if delay.seconds >= left_s and not delay.given_up:
-                send, delay = partial(reply.fail, OutcomeUnknown("no answer in time")), Delay(left_s)
+                send, delay = partial(reply.fail, OutcomeUnknown("no response in time")), Delay(left_s)
             self._spawn(self._send_late, None, send, delay, self._released)
 
         system.tell, system.send_request = tell_late, request_late  # type: ignore[method-assign, assignment]  # of this node only

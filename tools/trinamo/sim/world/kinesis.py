@@ -45,7 +45,7 @@ class SimulatedKinesis:
                     stream.append(record)
         await self._delay()
         if outcome < FAILURE_RATE:
-            raise SinkFailed("the answer was lost")
+            raise SinkFailed("the response was lost")
         return refused
 
     async def _delay(self) -> None:

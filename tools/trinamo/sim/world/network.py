@@ -298,7 +298,7 @@ class Hub:
         remote = self._serving.get(peer)
         if (node, peer) in self._cuts or (peer, node) in self._cuts:
             await trio.sleep(CONNECT_TIMEOUT_S)
-            raise LinkDown(f"{peer} does not answer")
+            raise LinkDown(f"{peer} does not respond")
         if network.severed or remote is None or remote.take is None:
             raise LinkDown(f"{peer} does not serve")
         here, far = self._pair(node, peer)

@@ -79,7 +79,7 @@ def read_stack(template: Template) -> None:
 def _read_resource(logical_id: str, kind: str, resource: Node) -> None:
     template, reading = resource.template, resource.template.reading
     if resource.value is not None and not isinstance(resource.value, Mapping):
-        raise ValueError(f"{resource.source}: a resource is an object")
+        raise ValueError(f"{resource.source}: a resource must be an object")
     if kind in _FUNCTIONS:
         reading.found.environments.append(
             lambda: _environment(resource, "Properties") if _exists(resource) else ()
@@ -102,7 +102,7 @@ def _read_resource(logical_id: str, kind: str, resource: Node) -> None:
     elif _MAY_MAKE_TABLES.fullmatch(kind) or (kind == "None" and "KeySchema" in _words(resource.value)):
         with reading.part():
             if _exists(resource):
-                raise ValueError(f"{resource.source}: this type of resource is not evaluated here")
+                raise ValueError(f"{resource.source}: Trinamo does not evaluate this resource type")
     elif kind.startswith(("Custom::", "AWS::CloudFormation::CustomResource")) or kind == _PIPE:
         with reading.optional(logical_id):
             _check_use_of_tables(kind, resource)
@@ -227,6 +227,6 @@ def _read_mapping(mapping: Node, stream: str, function: str) -> None:
     settings = {name: properties[name].evaluate() for name in TRIGGER_SETTINGS}
     if properties["DestinationConfig"].value is not None:
         template.reading.note(
-            f"{properties['DestinationConfig'].source}: a trigger sends nothing to this destination"
+            f"{properties['DestinationConfig'].source}: triggers do not support this destination"
         )
     add_trigger(template.reading, properties.source, table, map(str, names), settings)

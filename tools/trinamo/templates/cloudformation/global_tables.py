@@ -62,7 +62,9 @@ def read_global_table(name: str, resource: Node) -> None:
     with reading.optional(f"MultiRegionConsistency of table {name}"):
         mode = properties["MultiRegionConsistency"].evaluate()
         if mode not in (None, "EVENTUAL", "STRONG"):
-            raise ValueError(f"{properties['MultiRegionConsistency'].source}: this is EVENTUAL or STRONG")
+            raise ValueError(
+                f"{properties['MultiRegionConsistency'].source}: this must be EVENTUAL or STRONG"
+            )
         witnesses = [each["Region"].text() for each in properties["GlobalTableWitnesses"].elements()]
         strong = mode == "STRONG"
     for region, replica in replicas.items():
@@ -93,7 +95,7 @@ def _read_replica(name: str, properties: Node, replica: Node) -> _Replica:
         if "StreamSpecification" in request and replica["ReplicaStreamSpecification"].value is not None:
             add_stream_settings(request, replica["ReplicaStreamSpecification"])
     request["SSESpecification"] = encryption  # a replica has only the key
-    with reading.optional("the key of the encryption"):
+    with reading.optional("the encryption key"):
         if encryption and (key := replica["SSESpecification"]["KMSMasterKeyId"].evaluate()):
             encryption |= {"SSEType": "KMS", "KMSMasterKeyId": key}
 

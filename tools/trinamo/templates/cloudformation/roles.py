@@ -194,7 +194,7 @@ def _of_policy_templates(policy: Node) -> Iterator[Tree]:
         elif "dynamo" in name.lower() or not name.endswith(("Policy", "Policy_v2")):
             known = ", ".join(aws_policies.POLICY_TEMPLATES)
             raise ValueError(
-                f"{member().source}: SAM has no policy template {name}; those for DynamoDB are {known}"
+                f"{member().source}: SAM has no policy template {name}; the DynamoDB policy templates are {known}"
             )
 
 

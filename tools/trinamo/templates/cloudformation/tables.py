@@ -124,7 +124,7 @@ def _encryption(written: Node) -> Request | None:
     if not typed(written["SSEEnabled"].evaluate(), "Enabled"):
         return None
     encryption = {"Enabled": True, "SSEType": written["SSEType"].evaluate()}
-    with written.template.reading.optional("the key of the encryption"):
+    with written.template.reading.optional("the encryption key"):
         if key := written["KMSMasterKeyId"].evaluate():
             encryption |= {"SSEType": encryption["SSEType"] or "KMS", "KMSMasterKeyId": key}
     return encryption

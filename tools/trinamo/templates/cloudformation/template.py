@@ -327,7 +327,7 @@ class Template:
         if not path.is_file():
             raise Unresolved(f"{location.source}: {text} is not read: there is no file {path}")
         if remote:
-            self.reading.note(f"{location.source}: {path} is taken for {text}")
+            self.reading.note(f"{location.source}: {path} is used in place of {text}")
         return self.reading.include(path)
 
     def nested(self, logical_id: str) -> "Template":
@@ -435,7 +435,7 @@ class Template:
         if attribute == "StreamArn" and kind in TABLES:
             return f"{table_arn(self.region, name)}/stream/latest"
         self.reading.note(
-            f"{source}: {logical_id}.{attribute} is only known on AWS, so its name stands for it; or "
+            f"{source}: {logical_id}.{attribute} is only known on AWS, so its name is used instead; or "
             + advice(f"{logical_id}.{attribute}")
         )
         return f"{name}.{attribute}"

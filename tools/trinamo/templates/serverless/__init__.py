@@ -201,5 +201,5 @@ def _stream_settings(stream: Node) -> Request:
             "Filters": [{"Pattern": orjson.dumps(each).decode()} for each in patterns]
         }
     if stream["destinations"].value is not None:
-        reading.note(f"{stream['destinations'].source}: a trigger sends nothing to this destination")
+        reading.note(f"{stream['destinations'].source}: triggers do not support this destination")
     return settings

@@ -212,7 +212,7 @@ class Variables:
             place, tree = self.reading.include(path, yaml_1_2=True)
         except UnknownFormat:
             raise Unresolved(
-                f"{source}: {name} is a program, and it is not run here: give the output of `serverless print`"
+                f"{source}: {name} is a program, which Trinamo does not run: give the output of `serverless print`"
             ) from None
         return self.resolve(tree, place)
 
@@ -233,10 +233,10 @@ class Variables:
         for kind, _, name in missing:
             if kind == "env" and self._environment.get(name, value) != value:
                 self.reading.note(
-                    f"{source}: the default is taken, not {name} of the environment: {advice(name)}"
+                    f"{source}: the default is used, not the environment variable {name}: {advice(name)}"
                 )
             elif kind not in ("env", "opt", "self", "param", "file"):
-                self.reading.note(f"{source}: the default is taken, since {kind}:{name} is not known here")
+                self.reading.note(f"{source}: the default is used, because {kind}:{name} is not known here")
 
     @cached_property
     def _environment(self) -> dict[str, str]:

@@ -27,7 +27,7 @@ def _rows(content: str) -> list[dict[str, str]]:
     except csv.Error as error:
         raise ValueError(error) from None
     if any(len(row) != len(names) for row in rows):
-        raise ValueError("a row has another number of fields than the header")
+        raise ValueError("a row has a different number of fields than the header")
     return [dict(zip(names, row, strict=True)) for row in rows]
 
 

@@ -266,12 +266,14 @@ class Module:
         elif kind in _RANDOM and name not in body:
             value = str(body.get("prefix") or "") + key[2].replace("_", "-")
             self.reading.note(
-                f"{source}: {address} is random, so {value!r} stands for it; or {advice(address)}"
+                f"{source}: {address} is random, so {value!r} is used instead; or {advice(address)}"
             )
         else:
             value = self._computed(kind, body, name) or body.get(name, _UNKNOWN)
         if value is _UNKNOWN:
-            reason = "is of a module that is not installed" if kind == "module" else "is only known on AWS"
+            reason = (
+                "belongs to a module that is not installed" if kind == "module" else "is only known on AWS"
+            )
             return self._require(address, source, f"{address} {reason}")
         return value
 

@@ -98,10 +98,10 @@ def table_request(reading: Reading, source: Source, table: Arguments, default_ta
         with reading.optional(f"{name} {of_table}"):
             request[name] = read(table)
     if request.get("SSESpecification"):
-        with reading.optional("the key of the encryption"):
+        with reading.optional("the encryption key"):
             key = _get(first_block(table, "server_side_encryption"), "kms_key_arn")
             request["SSESpecification"] |= {"SSEType": "KMS", "KMSMasterKeyId": key} if key else {}
-    with reading.optional(f"the limit of the throughput {of_table}"):
+    with reading.optional(f"the throughput limit {of_table}"):
         request |= limits_of(table, request["BillingMode"])
     holders = dict.fromkeys(default_tags, default_tags)  # of each tag, which is evaluated by itself
     with reading.optional(f"Tags {of_table}"):
@@ -321,7 +321,7 @@ def _add_mapping(
     if filters := blocks_of(first_block(mapping, "filter_criteria"), "filter"):
         settings["FilterCriteria"] = {"Filters": [{"Pattern": _get(each, "pattern")} for each in filters]}
     if blocks_of(mapping, "destination_config"):
-        reading.note(f"{source}: a trigger sends nothing to this destination")
+        reading.note(f"{source}: triggers do not support this destination")
     add_trigger(
         reading, source, table, [function_name(str(_get(mapping, "function_name"))), *names], settings
     )

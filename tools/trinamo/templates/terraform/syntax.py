@@ -85,7 +85,7 @@ def _parse(text: str, source: Source) -> Tree:
         )
         found = str(getattr(error, "token", None) or getattr(error, "char", "")).strip()[:20]
         raise ValueError(
-            f"{place}: this is not Terraform's syntax: unexpected {repr(found) if found else 'end'}"
+            f"{place}: this is not valid Terraform syntax: unexpected {repr(found) if found else 'end'}"
         ) from None
 
 

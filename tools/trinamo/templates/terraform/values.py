@@ -32,7 +32,7 @@ def text(value: Any) -> str:
     if isinstance(known(value), bool):
         return "true" if value else "false"
     if not isinstance(value, str | int | float):
-        raise TypeError("a text is needed")
+        raise TypeError("a string is needed")
     return value if isinstance(value, str) else str(number(value))
 
 

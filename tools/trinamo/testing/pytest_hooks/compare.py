@@ -52,7 +52,7 @@ class CompareRun:
             return
         terminalreporter.section("dynamodb comparison")
         if not self._results:
-            terminalreporter.write_line("no test has used the cluster")
+            terminalreporter.write_line("no test used the cluster")
             return
         file = next((file for shown, file in self._results if shown["differences"]), None)
         for line in report([shown for shown, _ in self._results], file, self._config.invocation_params.dir):

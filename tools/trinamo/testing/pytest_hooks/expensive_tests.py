@@ -86,7 +86,7 @@ class ExpensiveTests:
         write = terminalreporter.write_line
         terminalreporter.section("DynamoDB: the most expensive tests")
         if not self._tests:
-            write("No test has read or written an item of the cluster of the fixtures or of mock_dynamodb.")
+            write("No test read or wrote an item through Trinamo's fixtures or mock_dynamodb.")
             return
         ranked = sorted(self._tests.items(), key=lambda each: (-each[1]["cost"]["once"], each[0]))
         cost = ranked[0][1]["cost"]

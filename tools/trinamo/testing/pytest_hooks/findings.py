@@ -107,7 +107,7 @@ class FindingsHooks:
             if is_complete:
                 self._write(self._baseline, self._report.as_baseline().dump(), "the baseline")
             else:
-                self._problems.append("the baseline was not updated, because the run has failed")
+                self._problems.append("the baseline was not updated, because the run failed")
         if self._problems and session.exitstatus == pytest.ExitCode.OK:
             session.exitstatus = pytest.ExitCode.TESTS_FAILED
 

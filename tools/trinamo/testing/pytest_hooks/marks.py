@@ -8,13 +8,13 @@ from trinamo.testing.options import MARK_KEYWORDS, OPTIONS, Options
 from trinamo.testing.pytest_hooks.detection import names_mark
 
 MARK: Final = (
-    f"dynamodb({', '.join(MARK_KEYWORDS)}): tables to create before the test (CreateTable requests, or files of"
-    " CloudFormation, SAM, Serverless or Terraform), the parameters of such files, the mode of the cluster,"
-    " settled or realistic, whether it throttles, and whether it keeps Regions apart"
+    f"dynamodb({', '.join(MARK_KEYWORDS)}): configure the cluster for this test: the tables to create (CreateTable "
+    "requests, or CloudFormation, SAM, Serverless or Terraform files), template parameters, the mode (settled or "
+    "realistic), throttling, and separate tables per Region"
 )
 CHAOS_MARK: Final = (
-    "dynamodb_chaos(accept, exempt): with --dynamodb-chaos, the behaviours under which a test may fail, or that it"
-    " runs only once"
+    "dynamodb_chaos(accept, exempt): with --dynamodb-chaos, accept lists the behaviors under which the test may "
+    "fail, and exempt=True runs the test without chaos"
 )
 RUN_FIXTURE: Final = "_dynamodb_run"
 """All fixtures of the plugin depend on it."""

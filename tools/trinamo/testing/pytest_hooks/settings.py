@@ -10,15 +10,15 @@ import pytest
 from trinamo.testing.options import Options
 
 _LISTS: Final = {
-    "dynamodb_tables": "Files with the tables that all tests begin with. Then all tests use the cluster.",
-    "dynamodb_parameters": "The parameters of such files, each as NAME=VALUE.",
+    "dynamodb_tables": "Files that declare the tables that every test starts with. If this is set, all tests use the cluster.",
+    "dynamodb_parameters": "Template parameters for the files of dynamodb_tables, each as NAME=VALUE.",
     "dynamodb_other_endpoints": "URLs whose clients are not routed to the cluster.",
 }
 _STRINGS: Final = {
     "dynamodb_mode": "The mode of the cluster: settled or realistic.",
-    "dynamodb_account": "The account in ARNs.",
-    "dynamodb_s3": "The buckets of exports and imports: a directory, or the URL of an S3 server.",
-    "dynamodb_endpoint": "The URL of a running Trinamo, which tests use in place of a cluster of their own.",
+    "dynamodb_account": "The AWS account ID in ARNs.",
+    "dynamodb_s3": "The buckets for exports and imports: a directory, or the URL of an S3 server.",
+    "dynamodb_endpoint": "The URL of a running Trinamo, which the tests use instead of starting their own cluster.",
 }
 
 
@@ -54,7 +54,7 @@ def asks_for_switch(config: pytest.Config) -> bool:
     try:
         setting = config.getini("trinamo")
     except (TypeError, ValueError):
-        raise pytest.UsageError("the setting trinamo is true or false") from None
+        raise pytest.UsageError("the setting trinamo must be true or false") from None
     return bool(
         setting or config.getoption("trinamo", None) or getattr(config.known_args_namespace, "trinamo", None)
     )
@@ -93,9 +93,9 @@ def read_settings(config: pytest.Config) -> ProjectSettings:
     except (TypeError, ValueError) as error:
         raise pytest.UsageError(str(error)) from None
     if endpoint is not None and defaults.mode is not None:
-        raise pytest.UsageError("dynamodb_mode cannot change a running server: start that with --mode")
+        raise pytest.UsageError("dynamodb_mode cannot change a running server: start the server with --mode")
     if endpoint is not None and defaults.s3 is not None:
-        raise pytest.UsageError("dynamodb_s3 cannot change a running server: start that with --s3")
+        raise pytest.UsageError("dynamodb_s3 cannot change a running server: start the server with --s3")
     if wants_chaos(config.option) or wants_chaos(config.known_args_namespace):
         return ProjectSettings(any(values.values()), defaults, None, others, copied=endpoint)
     return ProjectSettings(any(values.values()), defaults, endpoint, others)
@@ -111,7 +111,7 @@ def read_remote(config: pytest.Config) -> GivenRemote | None:
         raise pytest.UsageError("--dynamodb-allow-writes needs --dynamodb-upstream")
     if upstream is not None and compare is not None:
         raise pytest.UsageError(
-            "--dynamodb-compare needs Trinamo's own nodes, and with an upstream there are none"
+            "--dynamodb-compare needs Trinamo's own nodes, which do not run with an upstream"
         )
     field, target = ("compare", compare) if upstream is None else ("upstream", upstream)
     if target is None:
@@ -130,7 +130,7 @@ def read_remote(config: pytest.Config) -> GivenRemote | None:
 def _parameter(line: str) -> tuple[str, str]:
     name, equals, value = line.partition("=")
     if not equals:
-        raise ValueError(f"dynamodb_parameters has the form NAME=VALUE, not {line!r}")
+        raise ValueError(f"dynamodb_parameters must have the form NAME=VALUE, not {line!r}")
     return name.strip(), value.strip()
 
 

@@ -20,8 +20,8 @@ class NoDynamoDB(EndpointConnectionError):  # type: ignore[misc]  # botocore has
     """The guard has refused a request."""
 
     fmt = (
-        "A request for DynamoDB was not sent, because it comes from outside a test that uses Trinamo. Give the test"
-        " a fixture such as dynamodb_url, the mark dynamodb or mock_dynamodb; or give the client an endpoint_url."
+        "A request for DynamoDB was not sent, because it comes from outside a test that uses Trinamo. Give the test "
+        "a fixture such as dynamodb_url, the dynamodb marker or mock_dynamodb; or give the client an endpoint_url."
     )
 
 

@@ -76,7 +76,7 @@ class Advising:
 
     async def _start_everywhere(self, request: ControlRequest) -> dict[str, Any]:
         if body := request.parameters:
-            raise BadControlRequest(f"advice takes no members, so not {', '.join(body)}")
+            raise BadControlRequest(f"advice takes no fields, but got {', '.join(body)}")
         return await self._switch_everywhere(on=True)
 
     async def _stop_everywhere(self, _: ControlRequest) -> dict[str, Any]:
@@ -106,7 +106,7 @@ class Advising:
 
     async def _observe(self, seen: dict[str, Any]) -> None:
         if not self._cluster.can_perform:
-            raise Stopped("the node of this process has no contact to a quorum")
+            raise Stopped("the node of this process cannot reach a quorum")
         if self._watcher is None:  # this process was started again meanwhile
             self.start()
         assert self._watcher is not None

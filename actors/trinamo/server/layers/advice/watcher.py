@@ -131,7 +131,7 @@ class Watcher:
                 Exchange(seen["operation"], request, answer, sender, began, ended, parts, tables, now, error)
             )
         except Exception:  # noqa: BLE001 - advice must never fail a request
-            _log.exception("request not judged", operation=seen["operation"])
+            _log.exception("request not checked by the adviser", operation=seen["operation"])
 
     def _warn_once(self, table: TableAddress, error: ApiError) -> None:
         was_deleted = error.code == "ResourceNotFoundException"

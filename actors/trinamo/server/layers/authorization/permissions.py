@@ -97,7 +97,9 @@ class Permissions:
         before = self._acting[scope][0] if scope in self._acting else None
         if not await self._change(acting={scope: self._described("acting", request)}):
             await self._change(acting={scope: before})
-            raise BadControlRequest("a process does not answer, and would not judge its requests: try again")
+            raise BadControlRequest(
+                "a process is not responding, and would not authorize its requests: try again"
+            )
         return {}
 
     async def stop_acting(self, signer: str | None) -> Tree:
@@ -111,7 +113,7 @@ class Permissions:
         shown = await self._show_everywhere()
         if not all(each["is_complete"] for each in shown):
             raise BadControlRequest(
-                "there were too many actions and resources to keep: clear them, and run less at once"
+                "there were too many actions and resources to record: clear them, and run fewer tests at once"
             )
         account = request.parameters.get("account")
         seen = [each for process in shown for each in process["seen"] if account in (None, each[0])]
@@ -158,12 +160,13 @@ class Permissions:
         principal = _principal(described, signer or self._namespace.account or DEFAULT_ACCOUNT)
         if signer not in (None, principal.account):
             raise BadControlRequest(
-                f"a key of the account {signer} cannot act for the account {principal.account}"
+                f"an access key of account {signer} cannot act for account {principal.account}"
             )
         for key, values in (principal.context or {}).items():
             if signer is not None and values and origin_of(key) is Origin.DEPLOYMENT:
                 raise BadControlRequest(
-                    f"other accounts may trust {key}, so only --control-token or the file of --auth can give it"
+                    f"other accounts may trust {key}, so it can only be assigned with --control-token or in the "
+                    "--auth file"
                 )
         return described | {"account": principal.account}
 

@@ -175,7 +175,7 @@ class Ttl(Workload):
         held = await self._held(node)
         reader = StreamReader(self.sender, TABLE)
         if held is None or not await reader.read_all(node):
-            return [f"{node} does not answer"]
+            return [f"{node} does not respond"]
         wrong = [
             f"{item} has expired, but still existed at {wall}"
             for item in self.items

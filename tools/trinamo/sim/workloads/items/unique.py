@@ -67,7 +67,7 @@ class ClaimedName:
             if owner not in sent:
                 found.append(f"its owner {owner} never claimed it")
             elif sent[owner].answered is not None and not sent[owner].won:
-                found.append(f"the claim of its owner {owner} was refused")
+                found.append(f"the claim of its owner {owner} was rejected")
         return found
 
     def _refusals(self) -> list[str]:
@@ -76,7 +76,7 @@ class ClaimedName:
             if claim.answered is None or claim.won:
                 continue
             if not any(other.sent < claim.answered for other in self._possible()):
-                found.append(f"the claim of {claim.owner} was refused before it can have had an owner")
+                found.append(f"the claim of {claim.owner} was rejected before it can have had an owner")
         return found
 
     def _sights(self) -> list[str]:

@@ -280,7 +280,7 @@ class Query(Workload):
         """Compare from one node all views, the stream and the count with the table."""
         held = await self._scan(RECOVERY, node, VIEWS[0], 100)
         if held is None:
-            return [f"{node} does not answer"]
+            return [f"{node} does not respond"]
         wrong: list[str] = []
         for view in VIEWS[1:]:
             wanted = {key: item for key, item in held.items() if view.hash_key in item}

@@ -62,4 +62,4 @@ def contradictions(sequences: Iterable[Sequence[str]]) -> Iterator[str]:
     try:
         order.prepare()
     except graphlib.CycleError as error:
-        yield f"has had its values in the circle {error.args[1]}"
+        yield f"had its values in the cycle {error.args[1]}"

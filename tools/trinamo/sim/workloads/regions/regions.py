@@ -314,7 +314,7 @@ class Regions(Workload):
                 and isinstance(outcome, Done)
                 and outcome.answer.get("Item", {}).get("v") != {"S": value}
             ):
-                wrong.append(f"{region} has acknowledged {value}, and then {reader} answers {outcome.answer}")
+                wrong.append(f"{region} has acknowledged {value}, and then {reader} returns {outcome.answer}")
         return wrong
 
     async def _scan(self, region: str, **parameters: Any) -> Items | None:
@@ -337,7 +337,7 @@ class Regions(Workload):
             if (indexed := await self._scan(region, IndexName=INDEX)) != final:
                 return [f"the table holds {final}, and its index in {region} {indexed}"]
             if not await reader.read_all(self.context.rng.choice(self.context.live())):
-                return [f"{region} does not tell its stream"]
+                return [f"{region} does not return its stream"]
             wrong += [
                 f"in {region}, {each}"
                 for each in _unlike(reader, final, self._first if region == REGION else {})

@@ -153,7 +153,7 @@ class Strong(Register):
         outcome = await self.senders[region].ask(client, node, *request_of(operation), patience_s)
         if isinstance(outcome, Done | ConditionFailed) and self._was_cut_off(region, cut):
             self.violations.append(
-                f"{region} was cut off, and has answered #{operation.number} with {outcome}"
+                f"{region} was cut off, and responded to #{operation.number} with {outcome}"
             )
         return outcome
 

@@ -65,7 +65,7 @@ class _Connection:
                 return await self.context.perform(self.context.rng.choice(nodes), operation, request)
             except ApiError as error:
                 raise error_of(error.status, error.body()) from None
-        raise Lost("no answer in time")
+        raise Lost("no response in time")
 
 
 class Copy(Workload):

@@ -90,7 +90,7 @@ class Stream(Workload):
         for node in self.context.live():
             reader = StreamReader(self.sender, TABLE)
             if not await reader.read_all(node):
-                return [f"{node} does not tell the stream"]
+                return [f"{node} does not return the stream"]
             wrong += [
                 f"from {node}: {fault}" for fault in [*reader.violations(), *await self._unlike(node, reader)]
             ]
@@ -101,7 +101,7 @@ class Stream(Workload):
         """Compare a stream with its table, and with what the consumer read of it."""
         answer = await reader.ask(node, "Scan", {"TableName": TABLE, "ConsistentRead": True})
         if answer is None:
-            return ["the table is not told"]
+            return ["the table could not be read"]
         held = {str({"k": item["k"]}): item for item in answer["Items"]}  # few keys: one page
         wrong = reader.differences(self.consumer)
         if held != reader.images():

@@ -106,4 +106,4 @@ class Trigger(Workload):
         if fate > FAILURE_RATE / 2:
             self.records += event["Records"]
         if fate < FAILURE_RATE:
-            raise FunctionFailed("it was its fate")
+            raise FunctionFailed("the workload failed this call on purpose")

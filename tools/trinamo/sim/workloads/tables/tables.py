@@ -273,7 +273,7 @@ class Tables(Workload):
             self.snapshots.clear()
         # TTL may be changed once an hour only.
         if outcome == Refused("ValidationException") and change.operation != "UpdateTimeToLive":
-            self.violations.append(f"{change.operation} {change.parameters} is refused as invalid")
+            self.violations.append(f"{change.operation} {change.parameters} is rejected as invalid")
         before = self.states
         possible = {Done: [change.states], Refused: [before]}.get(type(outcome), [before, change.states])
         await self._learn(change, possible, sent)
@@ -383,7 +383,7 @@ class Tables(Workload):
         for name, state in states.items():
             items, table = await self._scan("recovery", node, name), await self._describe(node, name)
             if items is None or table is None:
-                return [f"{node} does not answer for {name}"]
+                return [f"{node} does not respond for {name}"]
             wrong += _unsettled(table)
             if table["ItemCount"] != len(items):
                 wrong.append(f"{node} counts {table['ItemCount']} items in {name}, which holds {len(items)}")

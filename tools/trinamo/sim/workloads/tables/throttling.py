@@ -67,8 +67,8 @@ def excess(admitted: Sequence[Admission], rate: float, burst_s: float, created: 
             allowed = rate * CLOCK_ERROR * (last.answered - first.sent + saved_s) + DEBT_MAX * (1 + changes)
             if units > allowed:
                 return (
-                    f"{units:g} units were admitted from {first.sent:.3f} to {last.answered:.3f}, where"
-                    f" {rate:g} a second and {1 + changes} bursts allow {allowed:.1f}"
+                    f"{units:g} units were admitted from {first.sent:.3f} to {last.answered:.3f}, where {rate:g} per "
+                    f"second and {1 + changes} bursts allow {allowed:.1f}"
                 )
     return None
 
@@ -194,8 +194,8 @@ class Throttling(Workload):
         used = self.context.units_used()
         if not self._reported <= used <= self._reported + self._unreported_max:
             found.append(
-                f"the usage is {used:g} units, but ConsumedCapacity was {self._reported:g}, and lost answers had at"
-                f" most {self._unreported_max:g}"
+                f"the usage is {used:g} units, but ConsumedCapacity was {self._reported:g}, and lost responses "
+                f"consumed at most {self._unreported_max:g}"
             )
         return found
 
@@ -219,7 +219,9 @@ class Throttling(Workload):
         for key, written in self._written.items():
             if written is not None and written != (key in present):
                 yield (
-                    f"{key} was acknowledged, but is missing" if written else f"{key} was refused, but exists"
+                    f"{key} was acknowledged, but is missing"
+                    if written
+                    else f"{key} was rejected, but exists"
                 )
 
     def _miscounted(self, items: Sequence[dict[str, Any]]) -> Iterator[str]:
