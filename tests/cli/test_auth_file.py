@@ -72,11 +72,11 @@ KEY = "aws_access_key_id = AKID\naws_secret_access_key = hidden\n"
         ("[a]\n" + KEY + "aws_account_id = 1234\n", "profile a: its aws_account_id must be twelve digits"),
         (
             "[a]\n" + KEY + "[b]\n" + KEY + "aws_account_id = 444455556666\n",
-            "profile b has the same access key as another profile, but another account",
+            "profile b has the same access key as another profile, but a different account",
         ),
         (
             "[a]\n" + KEY + "[b]\n" + KEY + "aws_session_token = hidden\n",
-            "profile b has the same access key as another profile, but another secret",
+            "profile b has the same access key as another profile, but a different secret",
         ),
     ],
 )

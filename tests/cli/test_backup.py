@@ -36,7 +36,7 @@ def test_a_backup_is_made_listed_restored_and_deleted(orders):
     assert ids("copy") == ["a"]
     second = one("backup", "create", "orders", "--name", "nightly", "--no-wait")
     id_ = second["BackupArn"].rpartition("/")[2]
-    assert f"2 backups have the name 'nightly': give an id, such as the last, {id_}" in error_of(
+    assert f"2 backups have the name 'nightly': specify an ID instead; the newest is {id_}" in error_of(
         "backup", "delete", "nightly", status=1
     )
     output_of("backup", "delete", id_)

@@ -151,7 +151,7 @@ def test_bad_input_gets_one_line(sides, tmp_path, more, status, text):
 
 
 def test_a_side_is_a_url_or_a_region(sides):
-    assert "the target: give a URL such as" in error_of("copy", sides.server.url, "localhost:8000", status=2)
+    assert "the target: specify a URL" in error_of("copy", sides.server.url, "localhost:8000", status=2)
 
 
 @pytest.mark.parametrize("count", [0, 1])
@@ -212,7 +212,7 @@ def interrupted(sides):
         wait_until(lambda: len(items(sides.target)) >= 3, "items arrive", 60)
         assert "is in use by another copy" in error_of(*sides.words, status=1)
         process.send_signal(signal.SIGINT)
-        assert b"the same command continues the copy" in process.communicate(timeout=60)[1]
+        assert b"run the same command to resume the copy" in process.communicate(timeout=60)[1]
     assert process.returncode == 130
 
 

@@ -241,12 +241,15 @@ def test_actions_are_read_from_a_json_array_in_dynamodb_json(shop: Server) -> No
 @pytest.mark.parametrize(
     ("action", "reason"),
     [
-        ("5", 'an action names its table as "put", "update", "delete" or "check"'),
-        ('{"put": "a", "delete": "b"}', 'an action names its table as "put", "update", "delete" or "check"'),
+        ("5", 'an action must name its table with "put", "update", "delete" or "check"'),
+        (
+            '{"put": "a", "delete": "b"}',
+            'an action must name its table with "put", "update", "delete" or "check"',
+        ),
         ('{"put": "a"}', '"put" needs "item"'),
-        ('{"delete": "a", "key": {}, "changes": ""}', '"delete" has no "changes"'),
+        ('{"delete": "a", "key": {}, "changes": ""}', '"delete" does not accept "changes"'),
         ('{"delete": 5, "key": {}}', '"delete" is not a string'),
-        ('{"delete": "a", "key": []}', "an item is a JSON object"),
+        ('{"delete": "a", "key": []}', "an item must be a JSON object"),
         ('{"check": "a", "key": {}, "if": "a = [1"}', "this is not JSON"),
     ],
 )
@@ -261,7 +264,7 @@ def test_a_file_must_hold_actions() -> None:
     message = error_of("item", "transact", "missing.jsonl", status=1)
     assert message == "trinamo: missing.jsonl: No such file or directory\n"
     message = error_of("item", "transact", "-", status=1, stdin="\n".join(SALE[:1] * 101).encode())
-    assert message == "trinamo: - has 101 actions; a transaction has at most 100\n"
+    assert message == "trinamo: - has 101 actions; a transaction can have at most 100\n"
     message = error_of("item", "transact", "-", status=1, stdin=f"{SALE[0]}\n{{".encode())
     assert message.startswith("trinamo: -:2: this is not JSON")
 
@@ -502,8 +505,8 @@ def serving_text(text: bytes) -> Iterator[str]:
     ("arguments", "status", "reason"),
     [
         (("table", "describe", "none"), 1, "ResourceNotFoundException: Requested resource not found"),
-        (("table", "create", "one"), 2, "give the name of the table, its partition key and"),
-        (("table", "create", "one", "a", "b", "c"), 2, "give the name of the table, its partition key and"),
+        (("table", "create", "one"), 2, "specify the table name, the partition key and"),
+        (("table", "create", "one", "a", "b", "c"), 2, "specify the table name, the partition key and"),
         (("table", "create", "one", "a:X"), 2, "'a:X' is not a key attribute: write NAME, NAME:S, NAME:N or NAME:B"),
         (("table", "create", "one", "a", "--index", "b"), 2, "'b' is not an index"),
         (("table", "create", "one", "a:N", "--index", "b=a:S"), 2, "a cannot be both N and S"),
@@ -512,33 +515,33 @@ def serving_text(text: bytes) -> Iterator[str]:
         (("table", "create", "--like", __file__), 2, "does not describe a table"),
         (("table", "delete", "orders", "--aws", "eu-west-1"), 2, "this deletes a table on AWS in eu-west-1: confirm with --yes"),
         (("table", "delete", "orders", "--endpoint", "https://dynamodb.eu-west-1.amazonaws.com"), 2, "this deletes a table on https://dynamodb.eu"),
-        (("table", "list", "--aws", "eu-west-1", "--region", "us-east-1"), 2, "--aws names the region"),
+        (("table", "list", "--aws", "eu-west-1", "--region", "us-east-1"), 2, "--aws already specifies the Region"),
         (("table", "melt"), 2, "No such command 'melt'"),
         (("item", "put", "orders", "nonsense"), 2, "'nonsense' is not an item"),
         (("item", "put", "orders", '{"id": "\\ud800"}'), 1, "the request is not valid Unicode"),
         (("item", "put", "orders", '{"id": 1}', "--dynamodb-json"), 2, "id is not DynamoDB JSON"),
         (("item", "put", "orders", '{"id": 1}'), 1, "ValidationException"),
-        (("item", "put", "orders", '{"id": "a"}', "--if", "id = 'a"), 2, "this cannot be read, at \"'a\""),
+        (("item", "put", "orders", '{"id": "a"}', "--if", "id = 'a"), 2, "invalid syntax, at \"'a\""),
         (("query", "orders", "id = "), 1, "Invalid KeyConditionExpression: Syntax error"),
         (("query", "orders", "--descending"), 2, "--descending needs a condition"),
         (("scan", "orders", "--limit", "0"), 2, "0 is not in the range x>=1"),
         (("export", "none", "x.csv"), 1, "Requested resource not found"),
         (("export", "orders", "x.bin"), 2, "the name of x.bin does not end with .csv"),
         (("export", "orders", "x.csv", "--plain"), 2, "--plain is for JSON"),
-        (("export", "orders", "x", "--plain"), 2, "an export in AWS's layout is in DynamoDB JSON"),
+        (("export", "orders", "x", "--plain"), 2, "--plain needs a file"),
         (("export", "orders", "x.json", "--delimiter", ";"), 2, "--types, --delimiter and --empty-strings"),
         (("export", "orders", "x.csv", "--delimiter", ";;"), 2, "one character"),
         (("export", "orders", "/nonexistent/x.json"), 1, "No such file or directory"),
         (("import", "none", __file__, "--format", "json"), 1, "Requested resource not found"),
         (("import", "orders", __file__), 1, "is Python, which is not read"),
         (("import", "orders", "/nonexistent"), 2, "'/nonexistent' does not exist"),
-        (("import", "orders", "/", "--format", "csv"), 2, "--format is for a single file"),
+        (("import", "orders", "/", "--format", "csv"), 2, "--format applies to a single file"),
         (("import", "orders", "-", "--types", "a=Z"), 2, "'a=Z' is not NAME=TYPE"),
         (("import", "orders", __file__, "--format", "json"), 1, "holds neither lines of JSON nor one JSON value"),
         (("table", "list", "--aws", "eu-west-1"), 1, "AWS needs credentials"),
-        (("table", "list", "--aws", "eu-west-1", "--endpoint", "http://x"), 2, "--aws and --endpoint exclude each other"),
+        (("table", "list", "--aws", "eu-west-1", "--endpoint", "http://x"), 2, "--aws and --endpoint cannot be used together"),
         (("table", "list", "--profile", "none"), 1, "profile none has no aws_access_key_id"),
-        (("table", "list", "--endpoint", "localhost:8000"), 2, "'localhost:8000' is not the URL of a service"),
+        (("table", "list", "--endpoint", "localhost:8000"), 2, "'localhost:8000' is not an endpoint URL"),
         (("table", "list", "--endpoint", "http://[::1"), 2, "is not a URL"),
         (("table", "list", "--endpoint", "http://127.0.0.1:9"), 1, "no service answers at http://127.0.0.1:9"),
     ],

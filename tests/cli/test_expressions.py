@@ -77,9 +77,9 @@ def test_a_request_without_placeholders_does_not_define_any() -> None:
 @pytest.mark.parametrize(
     ("text", "reason"),
     [
-        ('pk = "a', "this cannot be read, at '\"a'"),
-        ("pk = ?", "this cannot be read, at '?'"),
-        ("pk == 1 ; drop", "this cannot be read, at ';"),
+        ('pk = "a', "invalid syntax, at '\"a'"),
+        ("pk = ?", "invalid syntax, at '?'"),
+        ("pk == 1 ; drop", "invalid syntax, at ';"),
         ("a[x] = 1", "an index must be a number in brackets, at '[x]"),
         ("a = - b", "a number is missing after -"),
         ("a = [1,", "this is not JSON"),
@@ -87,8 +87,8 @@ def test_a_request_without_placeholders_does_not_define_any() -> None:
         ("ADD a <<1, true>>", "a set must hold only strings or only numbers"),
         ('ADD a <<1, "b">>', "a set must hold only strings or only numbers"),
         ("ADD a <<>>", "this is not JSON"),
-        ("ADD a <<1", "the set ends with >>"),
-        ("ADD a <<1 2>>", "separated by commas"),
+        ("ADD a <<1", "end the set with >>"),
+        ("ADD a <<1 2>>", "of a set with commas"),
         ("a = [NaN]", "this is not JSON: NaN is not a number"),
     ],
 )

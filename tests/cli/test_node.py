@@ -13,7 +13,7 @@ EXIT_SECONDS_MAX = 20.0
 @pytest.mark.parametrize(
     ("flags", "error"),
     [
-        (["--tls-cert", "cert.pem"], "--tls-cert, --tls-key and --tls-ca are needed together"),
+        (["--tls-cert", "cert.pem"], "--tls-cert, --tls-key and --tls-ca must be used together"),
         (
             ["--tls-cert", "cert.pem", "--tls-key", "key.pem", "--tls-ca", "ca.pem"],
             "cert.pem: No such file or directory",

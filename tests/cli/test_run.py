@@ -259,12 +259,12 @@ print(client.describe_table(TableName="Orders")["Table"]["TableArn"].split(":")[
 @pytest.mark.parametrize(
     ("flags", "line"),
     [
-        ([], "give the command to run"),
-        ([""], "give the command to run"),
+        ([], "specify the command to run"),
+        ([""], "specify the command to run"),
         (["--processes", "true"], "--processes does not work with `trinamo run`"),
-        (["--chaos", "--chaos-rate", "0", "true"], "--chaos-rate belongs to `trinamo dev`"),
+        (["--chaos", "--chaos-rate", "0", "true"], "--chaos-rate works only with `trinamo dev`"),
         (["--update-baseline", "true"], "--update-baseline needs --baseline FILE"),
-        (["--baseline", "b", "--update-baseline", "true"], "--baseline is for findings"),
+        (["--baseline", "b", "--update-baseline", "true"], "--baseline filters findings"),
         (["--advice", "--baseline", "b", "true"], "--baseline b: the file does not exist"),
         (
             ["--advice", "--baseline", "template.yaml", "true"],

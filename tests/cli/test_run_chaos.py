@@ -147,7 +147,7 @@ def test_a_reset_removes_the_items_of_the_second_caller(project):
 
 def test_a_command_that_hangs_under_chaos_is_ended(project):
     result = project.chaos("hanging", flags=["--chaos-only=short_pages", "--chaos-timeout=5"])
-    assert "did not examine 1 request, because the test did not end in time" in result.stderr
+    assert "did not examine 1 request, because the test timed out" in result.stderr
 
 
 def test_the_executions_are_bounded_and_the_rest_is_counted(project):

@@ -109,7 +109,7 @@ def test_triggers_follow_their_table_into_its_regions_and_need_the_url_of_their_
         tmp_path, {"s.json": {**service, "resources": {"Resources": {"Books": resource("books")}}}}
     ).main
     assert read_init([path], [], [], [], shared=False)[1] == []
-    assert "count gets the changes of books only with --function count=URL" in capsys.readouterr().err
+    assert "count receives changes from books only with --function count=URL" in capsys.readouterr().err
     _, specs = read_init(
         [path], [], ["count=http://127.0.0.1:1/"], read_trigger("books=http://127.0.0.1:2/"), shared=False
     )
@@ -119,7 +119,9 @@ def test_triggers_follow_their_table_into_its_regions_and_need_the_url_of_their_
         ("1", "eu-north-1", 3),
         ("1", None, 3),
     ]
-    with pytest.raises(ValueError, match=r"--function cuont: no function .* those with one are count$"):
+    with pytest.raises(
+        ValueError, match=r"--function cuont: no function .* with a stream event source are count$"
+    ):
         read_init([path], [], ["cuont=http://127.0.0.1:1/"], [], shared=False)
 
 

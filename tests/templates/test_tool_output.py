@@ -65,7 +65,7 @@ def test_a_function_of_cdk_has_the_names_that_its_author_wrote(name, tmp_path, c
     Project(tmp_path, ASSEMBLY)
     _, specs = read_init([tmp_path / "cdk.out"], [], [f"{name}=http://127.0.0.1:1/"], [], shared=False)
     assert {spec.table for spec in specs} == {"books"}
-    assert f"triggers get no changes of table books in the account {ACCOUNT}" in capsys.readouterr().err
+    assert f"triggers receive no changes from table books in account {ACCOUNT}" in capsys.readouterr().err
 
 
 def test_amplify_has_values_beside_its_template_and_parameters_come_first(tmp_path):

@@ -117,4 +117,4 @@ def test_a_copy_that_is_not_verified_ends_when_the_user_says_so(scylla, engine, 
         copy.send_signal(signal.SIGINT)
         output, complaints = copy.communicate(timeout=120)
     assert (copy.returncode != 0, output) == (True, "")
-    assert "the same command continues the copy" in complaints
+    assert "run the same command to resume the copy" in complaints

@@ -91,7 +91,7 @@ def test_the_command_shows_usage_with_the_prices_of_a_file(tmp_path, capsys, mon
         assert "there is no table 'a&b'" in usage("--table", "a&b")
         monkeypatch.setattr("trinamo.cli.admin.usage.is_interactive", lambda as_json: not as_json)
         text = usage("--prices", str(prices), "--table", "plain")
-        assert all(each in text for each in ("PutItem", "$3.00", "Prices of 2027-01-31", "100%"))
+        assert all(each in text for each in ("PutItem", "$3.00", "Prices as of 2027-01-31", "100%"))
         assert "\x1b[31m" not in text
         assert "PutItem" in usage("--clear")
         assert "No item was read or written" in usage()

@@ -8,28 +8,28 @@ from trinamo.cli.common.output import is_interactive, json_option, print_json
 
 
 @click.command(epilog=examples("trinamo advise --start", "trinamo advise", "trinamo advise --stop"))
-@click.option("--start", is_flag=True, help="Begin to watch requests, and forget earlier findings.")
+@click.option("--start", is_flag=True, help="Start watching requests, and clear earlier findings.")
 @click.option("--stop", is_flag=True, help="Show the findings, and stop watching.")
 @json_option
 @cluster_options
 def advise(start: bool, stop: bool, as_json: bool, url: str, token: str | None) -> None:
-    """Show mistakes and waste in the requests that the cluster has seen: each with its evidence, its cost and the fix.
+    """Show mistakes and waste in the requests that the cluster has seen. Each finding includes its evidence, cost and fix.
 
     The cluster watches requests only after --start, or with `trinamo dev --advice`.
     """
     from trinamo.advice.text import lines_of
 
     if start and stop:
-        raise click.UsageError("--start and --stop exclude each other")
+        raise click.UsageError("--start and --stop cannot be used together")
     if start:
         control_request(url, token, "POST", "advice", {})
         if is_interactive(as_json):
-            click.echo("watching; run your program, and then `trinamo advise`")
+            click.echo("Watching requests. Run your program, and then run `trinamo advise`.")
         return
     advice = control_request(url, token, "GET", "advice")
     if not advice["watching"]:
         raise click.ClickException(
-            "the cluster is not watching: run `trinamo advise --start`, and then your program"
+            "the cluster is not watching requests: run `trinamo advise --start`, and then run your program"
         )
     if is_interactive(as_json):
         for line in lines_of(advice):

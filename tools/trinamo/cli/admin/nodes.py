@@ -53,6 +53,6 @@ def add(url: str, token: str | None) -> None:
 @click.argument("node")
 @cluster_options
 def remove(node: str, url: str, token: str | None) -> None:
-    """Remove NODE. Its replicas first move to the other nodes, while requests continue. With much data this takes time."""
+    """Remove NODE. Its replicas first move to the other nodes while requests continue, which takes longer for large tables."""
     control_request(url, token, "DELETE", f"nodes/{node}", seconds_max=None)
     click.echo(f"removed {node}")

@@ -13,16 +13,18 @@ from trinamo.cli.common.parameters import assignments, parameter_option
 
 
 @click.command(epilog=examples("trinamo policy", "trinamo policy --clear"))
-@click.option("--clear", is_flag=True, help="Forget what was seen, and print nothing.")
-@click.option("--account", help="Only the requests of this account. [default: all]")
+@click.option("--clear", is_flag=True, help="Forget the recorded requests, and print nothing.")
+@click.option("--account", help="Include only this account's requests. [default: all]")
 @cluster_options
 def policy(clear: bool, account: str | None, url: str, token: str | None) -> None:
-    """Print the smallest IAM policy that allows what clients have asked for.
+    """Print the least-privilege IAM policy that allows the requests so far.
 
-    That is since the cluster was started or reset, or since --clear. Requests that were refused count too.
+    The policy covers all requests since the cluster started, was reset or was cleared with --clear. It includes denied requests.
     """
     if clear and account is not None:
-        raise click.UsageError("--clear forgets the requests of all accounts, so it takes no --account")
+        raise click.UsageError(
+            "--clear forgets the requests of all accounts, so it cannot be used with --account"
+        )
     if clear:
         control_request(url, token, "DELETE", "policy")
         return
@@ -42,19 +44,19 @@ def policy(clear: bool, account: str | None, url: str, token: str | None) -> Non
     )
 )
 @click.argument("file", type=click.Path(path_type=Path))
-@click.option("--role", help="The logical id of a function or role, if FILE is a template.")
+@click.option("--role", help="The logical ID of a function or role, if FILE is a template.")
 @parameter_option
 @click.option(
     "--context",
     multiple=True,
     metavar="KEY=VALUE",
-    help="The value of a condition key or variable; KEY= for none. May be repeated.",
+    help="The value of a condition key or policy variable. Use KEY= for no value. May be repeated.",
 )
-@click.option("--principal", help="The name or ARN of the role, for policies of resources.")
+@click.option("--principal", help="The role name or ARN that resource-based policies match against.")
 @click.option(
-    "--account", help="The account of the key. [default: the default account, or yours with --auth]"
+    "--account", help="The account that owns the key. [default: the default account, or yours with --auth]"
 )
-@click.option("--json", "as_json", is_flag=True, help="Print JSON instead of lines for a shell.")
+@click.option("--json", "as_json", is_flag=True, help="Print JSON instead of shell commands.")
 @cluster_options
 def credentials(
     file: Path,
@@ -67,10 +69,10 @@ def credentials(
     url: str,
     token: str | None,
 ) -> None:
-    """Print a new access key whose requests are judged by a policy.
+    """Create an access key whose requests are authorized by an IAM policy.
 
-    FILE is a policy, or a template of CloudFormation, SAM, CDK or Serverless. The key ends when the cluster is reset or stopped.
-    To use it in this shell: eval "$(trinamo credentials FILE)".
+    FILE is a policy, or a CloudFormation, SAM, CDK or Serverless template. The key is valid until the cluster is reset or stopped.
+    To use the key in this shell: eval "$(trinamo credentials FILE)".
     """
     from trinamo.templates.policy_files import describe_principal
 

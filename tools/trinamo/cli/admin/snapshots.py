@@ -10,8 +10,8 @@ from trinamo.cli.common.examples import examples
 
 def _namespace_options(command: Command) -> Command:
     """Give a command the options that limit it to the tables of an account or a region."""
-    command = click.option("--region", help="Only the tables of this region. [default: all]")(command)
-    return click.option("--account", help="Only the tables of this account. [default: all]")(command)
+    command = click.option("--region", help="Only the tables in this Region. [default: all]")(command)
+    return click.option("--account", help="Only the tables in this account. [default: all]")(command)
 
 
 def _namespace(account: str | None, region: str | None) -> dict[str, Any]:
@@ -23,9 +23,9 @@ def _namespace(account: str | None, region: str | None) -> dict[str, Any]:
 @_namespace_options
 @cluster_options
 def reset(account: str | None, region: str | None, url: str, token: str | None) -> None:
-    """Remove all tables.
+    """Delete all tables.
 
-    Without --account and --region this also ends all faults, removes triggers and snapshots, and sets the clock to real
+    Without --account and --region, this also removes all faults, triggers and snapshots, and resets the clock to real
     time.
     """
     control_request(url, token, "POST", "reset", _namespace(account, region))
@@ -35,9 +35,9 @@ def reset(account: str | None, region: str | None, url: str, token: str | None) 
 @_namespace_options
 @cluster_options
 def snapshot(account: str | None, region: str | None, url: str, token: str | None) -> None:
-    """Keep a copy of all tables as they are at one moment, and print its id for `trinamo restore`.
+    """Take a snapshot of all tables, and print its ID for `trinamo restore`.
 
-    The cluster keeps it until it ends or is reset. Requests wait while it is taken.
+    The cluster keeps the snapshot until it stops or is reset. Requests wait while the snapshot is taken.
     """
     taken = control_request(url, token, "POST", "snapshot", _namespace(account, region), seconds_max=None)
     click.echo(taken["id"])
@@ -47,5 +47,5 @@ def snapshot(account: str | None, region: str | None, url: str, token: str | Non
 @click.argument("id_", metavar="ID")
 @cluster_options
 def restore(id_: str, url: str, token: str | None) -> None:
-    """Restore the tables of a snapshot. ID is what `trinamo snapshot` printed."""
+    """Restore the tables from the snapshot with this ID, which `trinamo snapshot` printed."""
     control_request(url, token, "POST", "restore", {"id": id_}, seconds_max=None)

@@ -16,12 +16,12 @@ WAIT_S: Final = 30.0
 )
 @click.argument("table")
 @click.option("--key", metavar="JSON", help="Split before this key, instead of in the middle.")
-@click.option("--index", metavar="NAME", help="Split a partition of this global index instead.")
+@click.option("--index", metavar="NAME", help="Split a partition of this GSI instead.")
 @cluster_options
 def split(table: str, key: str | None, index: str | None, url: str, token: str | None) -> None:
-    """Split the largest partition of a TABLE into two, while requests continue.
+    """Split the largest partition of TABLE in two while requests continue.
 
-    Its stream gets new shards, which name their parent, as after a split on AWS.
+    As on AWS, the table's stream continues in new shards that refer to their parent shard.
     """
     body: dict[str, object] = {"table": table}
     if key is not None:

@@ -11,10 +11,10 @@ from trinamo.cli.common.output import is_interactive, json_option, print_json, p
 @json_option
 @cluster_options
 def transactions(as_json: bool, url: str, token: str | None) -> None:
-    """List the transactions that have locked items, the oldest first.
+    """List the transactions that hold locks on items, oldest first.
 
-    Usually a transaction has locks for some milliseconds. After a crash it may take seconds, until the cluster finishes
-    the transaction as its ledger says: if the state is "committed", all its writes are performed, and otherwise none.
+    A transaction usually holds its locks for milliseconds. After a crash, the cluster may need seconds to finish the
+    transaction. If its state is "committed", all of its writes are applied. Otherwise none are applied.
     """
     found = control_request(url, token, "GET", "transactions")["transactions"]
     if not is_interactive(as_json):

@@ -27,17 +27,18 @@ _KEYS_SHOWN: Final = 5
         "trinamo usage --clear",
     )
 )
-@click.option("--table", help="Only this table, with its indexes.")
+@click.option("--table", help="Show only this table and its indexes.")
 @click.option(
     "--runs",
+    metavar="N",
     type=click.IntRange(1, 10**15),
     default=1_000_000,
     show_default=True,
-    help="How often a month the traffic so far would happen.",
+    help="Estimate the cost of repeating the traffic this many times per month.",
 )
 @prices_option
-@click.option("--show-prices", is_flag=True, help="Only print the prices, as --prices reads them.")
-@click.option("--clear", is_flag=True, help="Begin to count anew, after showing the usage so far.")
+@click.option("--show-prices", is_flag=True, help="Print only the prices, in the format that --prices reads.")
+@click.option("--clear", is_flag=True, help="Show the usage so far, and then reset the counters.")
 @json_option
 @cluster_options
 def usage(
@@ -50,9 +51,9 @@ def usage(
     url: str,
     token: str | None,
 ) -> None:
-    """Show what the requests since the start or the last reset have consumed, and what they would cost on AWS.
+    """Show the capacity units consumed since the cluster started or was reset, and their cost on AWS.
 
-    The cost is that of requests and capacity, without storage, backups, free amounts and tax.
+    The estimate covers requests and provisioned capacity. It excludes storage, backups, the free tier and tax.
     """
     import json
 
@@ -64,11 +65,11 @@ def usage(
         click.echo(json.dumps((given or PRICES).to_tree(), indent=2))
         return
     if clear and table is not None:
-        raise click.UsageError("--clear is for all tables: leave out --table")
+        raise click.UsageError("--clear resets all tables, so it cannot be used with --table")
     selection = "" if table is None else f"&table={quote(table, safe='')}"
     report = control_request(url, token, "GET", f"usage?runs={runs}{selection}")
     if table is not None and not report["tables"]:
-        raise click.ClickException(f"there is no table {table!r}, and no usage of one")
+        raise click.ClickException(f"there is no table {table!r} and no recorded usage for it")
     if given is not None:
         report["cost"] = estimate(report, given, runs)
     if is_interactive(as_json):
@@ -82,7 +83,7 @@ def usage(
 def print_report(report: dict[str, Any]) -> None:
     totals = report["totals"]
     if not totals["requests"]:
-        click.echo("No item was read or written since the start or the last reset.")
+        click.echo("No item was read or written since the cluster started or was reset.")
         return
     owners = {(each["account"], each["region"]) for each in report["tables"] if each["table"]}
 
@@ -136,5 +137,5 @@ def _print_cost(cost: dict[str, Any]) -> None:
         rows.append(row("a month of the current capacity", None, month["as_declared"]))
     print_table(["cost on AWS", "on demand", "provisioned"], rows)
     click.echo(
-        f"Prices of {cost['prices_date']}. A month has {cost['hours_per_month']} hours. Storage is not included."
+        f"Prices as of {cost['prices_date']}. A month has {cost['hours_per_month']} hours. Storage is not included."
     )

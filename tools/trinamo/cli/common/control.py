@@ -19,7 +19,7 @@ def cluster_options(command: Command) -> Command:
         "--token",
         envvar="TRINAMO_CONTROL_TOKEN",
         show_envvar=True,
-        help="The token that `trinamo dev --control-token` was given.",
+        help="The cluster's control token, as set with `trinamo dev --control-token`.",
     )(command)
     return endpoint_option("url")(command)
 

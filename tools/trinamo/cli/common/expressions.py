@@ -95,7 +95,7 @@ class _Parser:
         while self.at < end:
             match = _TOKEN.match(self.text, self.at)
             if match is None:
-                raise self.error("this cannot be read")
+                raise self.error("invalid syntax")
             start, self.at = self.at, match.end()
             self.take(match, start + len(match[0]) - len(match[0].lstrip()))
         return (
@@ -180,7 +180,7 @@ class _Parser:
             members.append(self.json(_BLANK.match(self.text, self.at).end()))  # type: ignore[union-attr]  # matches all
             match = _AFTER_MEMBER.match(self.text, self.at)
             if match is None:
-                raise self.error("the members of a set are separated by commas, and the set ends with >>")
+                raise self.error("separate the elements of a set with commas, and end the set with >>")
             self.at = match.end()
             if match[1] == ">>":
                 break

@@ -23,7 +23,7 @@ _COLUMN_GAP: Final = 2  # between two columns of a table
 
 def json_option(command: Command) -> Command:
     """Give a command the option `--json`."""
-    return click.option("--json", "as_json", is_flag=True, help="Print JSON, as in a pipe.")(command)
+    return click.option("--json", "as_json", is_flag=True, help="Print JSON, even on a terminal.")(command)
 
 
 def is_interactive(as_json: bool) -> bool:

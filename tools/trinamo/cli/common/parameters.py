@@ -11,7 +11,7 @@ parameter_option = click.option(
     "parameters",
     multiple=True,
     metavar="NAME=VALUE",
-    help="The value of a parameter or variable of the template. May be repeated.",
+    help="Set a template parameter or variable. May be repeated.",
 )
 
 

@@ -14,7 +14,7 @@ prices_option = click.option(
     metavar="FILE",
     envvar="TRINAMO_PRICES",
     show_envvar=True,
-    help="The prices for estimates of cost, as `trinamo usage --show-prices` prints them. [default: us-east-1]",
+    help="A price list for cost estimates, in the format of `trinamo usage --show-prices`. [default: us-east-1]",
 )
 
 

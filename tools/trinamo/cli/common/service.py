@@ -119,7 +119,7 @@ class Service:
         except DynamoError as error:
             text = error.message
             if not text and error.code.startswith("HTTP status"):
-                text = f"{self.url} is not DynamoDB, or does not reach it"
+                text = f"{self.url} is not DynamoDB, or cannot reach DynamoDB"
             raise ServiceError(error.code, text, error.members.get("CancellationReasons") or ()) from None
         except OutcomeUnknown as error:
             raise click.ClickException(f"the outcome is unknown: {error.__cause__}") from None
@@ -143,5 +143,5 @@ def service_url(url: str) -> str:
     except ValueError as error:
         raise click.UsageError(f"{url!r} is not a URL: {error}") from None
     if parts.scheme not in ("http", "https") or not parts.hostname or parts.path not in ("", "/"):
-        raise click.UsageError(f"{url!r} is not the URL of a service, such as http://127.0.0.1:8000")
+        raise click.UsageError(f"{url!r} is not an endpoint URL, such as http://127.0.0.1:8000")
     return f"{parts.scheme}://{parts.netloc.rpartition('@')[2]}"

@@ -24,7 +24,7 @@ def endpoint_option(parameter: str) -> Callable[[Command], Command]:
         default="http://127.0.0.1:8000",
         show_default=True,
         show_envvar=True,
-        help="The URL of the cluster. Of the variables, the first that is set counts.",
+        help="The URL of the cluster. If several variables are set, the first one is used.",
     )
 
 
@@ -71,9 +71,9 @@ def target_options(command: Command) -> Command:
     ) -> Any:
         source = click.get_current_context().get_parameter_source("endpoint")
         if aws is not None and source == ParameterSource.COMMANDLINE:
-            raise click.UsageError("--aws and --endpoint exclude each other")
+            raise click.UsageError("--aws and --endpoint cannot be used together")
         if aws is not None and region is not None:
-            raise click.UsageError("--aws names the region: --region is for clusters")
+            raise click.UsageError("--aws already specifies the Region, so it cannot be used with --region")
         return command(*arguments, target=Target(endpoint, aws, profile, region), **options)
 
     with_target.__doc__ = command.__doc__
@@ -81,11 +81,13 @@ def target_options(command: Command) -> Command:
     with_target.__click_params__ = getattr(command, "__click_params__", [])  # type: ignore[attr-defined]  # click's
     for option in (
         click.option("--profile", help="A profile from ~/.aws/credentials or ~/.aws/config.", metavar="NAME"),
-        click.option("--aws", metavar="REGION", help="Use AWS in this region, with your credentials."),
+        click.option(
+            "--aws", metavar="REGION", help="Use DynamoDB on AWS in this Region, with your credentials."
+        ),
         click.option(
             "--region",
             metavar="REGION",
-            help="The region of the tables in the cluster. [default: AWS_REGION, AWS_DEFAULT_REGION, us-east-1]",
+            help="The Region of the tables in the cluster. [default: AWS_REGION, AWS_DEFAULT_REGION, us-east-1]",
         ),
         endpoint_option("endpoint"),
     ):

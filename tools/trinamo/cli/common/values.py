@@ -76,7 +76,7 @@ def read_item(text: str | bytes, *, dynamodb_json: bool) -> Item:
 def item_of(plain: Any, *, dynamodb_json: bool) -> Item:
     """Return the item of what `load_plain` returned. Raises `ValueError` with the reason."""
     if not isinstance(plain, dict):
-        raise NotPlainJson("an item is a JSON object")
+        raise NotPlainJson("an item must be a JSON object")
     if not dynamodb_json:
         return to_item(plain)
     check_item(plain)
@@ -86,7 +86,7 @@ def item_of(plain: Any, *, dynamodb_json: bool) -> Item:
 def check_item(item: Any) -> None:
     """Raise `NotPlainJson` unless this looks like an item in DynamoDB JSON. The service checks the details."""
     if not isinstance(item, dict):
-        raise NotPlainJson("an item is a JSON object")
+        raise NotPlainJson("an item must be a JSON object")
     for name, value in item.items():
         if not (isinstance(value, dict) and len(value) == 1 and value.keys() <= TYPES):
             raise NotPlainJson(f'{name} is not DynamoDB JSON, such as {{"S": "a"}}')

@@ -24,7 +24,7 @@ NEW_TABLE_SECONDS_MAX: Final = 120.0  # for so long AWS may refuse backups of a 
 INVISIBLE_SECONDS_MAX: Final = 10.0  # DescribeTable is eventually consistent
 _RETRY_SECONDS: Final = 0.5
 
-_no_wait_option = click.option("--no-wait", is_flag=True, help="Return as soon as the copy has begun.")
+_no_wait_option = click.option("--no-wait", is_flag=True, help="Return as soon as the operation has started.")
 
 
 @click.group(
@@ -44,12 +44,12 @@ def backup() -> None:
     )
 )
 @click.argument("table", shell_complete=complete_table)
-@click.option("--name", help="The name of the backup. [default: that of the table, with the time]")
+@click.option("--name", help="The name of the backup. [default: the table name and the time]")
 @_no_wait_option
 @json_option
 @target_options
 def create(table: str, name: str | None, no_wait: bool, as_json: bool, target: Target) -> None:
-    """Back up a TABLE as it is now, while requests continue."""
+    """Create an on-demand backup of TABLE while requests continue."""
     service = target.open()
     name = name or f"{table.rpartition('/')[2][:230]}-{time.strftime('%Y%m%d-%H%M%S')}"
     details = _call_for_new_table(service, "CreateBackup", {"TableName": table, "BackupName": name})[
@@ -73,7 +73,7 @@ def create(table: str, name: str | None, no_wait: bool, as_json: bool, target: T
 @json_option
 @target_options
 def list_(table: str | None, as_json: bool, target: Target) -> None:
-    """List the backups of all tables, or of one TABLE, also those of deleted tables."""
+    """List the backups of all tables or of one TABLE, including deleted tables."""
     found = _list_backups(target.open(), table)
     if not is_interactive(as_json):
         for each in found:
@@ -105,8 +105,8 @@ def list_(table: str | None, as_json: bool, target: Target) -> None:
 @click.option(
     "--at",
     metavar="TIME",
-    help="Restore the table SOURCE as it was then: latest, 10m or 2h (ago), 2026-12-24T18:30:00 (local time, or with a"
-    " zone), or seconds since 1970.",
+    help="Restore the table SOURCE to this time: latest, a time ago such as 10m or 2h, a Unix timestamp, or a date such as"
+    " 2026-12-24T18:30:00 (local time, unless it has a time zone).",
 )
 @_no_wait_option
 @json_option
@@ -114,10 +114,10 @@ def list_(table: str | None, as_json: bool, target: Target) -> None:
 def restore(
     source: str, new_table: str, at: str | None, no_wait: bool, as_json: bool, target: Target
 ) -> None:
-    """Make a NEW_TABLE from the backup SOURCE: its name, id or ARN.
+    """Restore a backup to NEW_TABLE. SOURCE is the backup's name, ID or ARN.
 
-    With --at, SOURCE is a table with point-in-time recovery. The new table has the items and indexes of its source, but no
-    stream, time to live, tags or recovery.
+    With --at, SOURCE is a table with point-in-time recovery (PITR). The new table contains the source's items and indexes.
+    The stream, TTL, tags and PITR setting are not restored.
     """
     from trinamo.cli.common.service import ServiceError
 
@@ -146,22 +146,24 @@ def restore(
             if error.code != "ResourceNotFoundException":
                 raise
             if time.monotonic() - begun > INVISIBLE_SECONDS_MAX:
-                raise click.ClickException(f"the restore was given up, or {new_table} was deleted") from None
+                raise click.ClickException(f"the restore failed, or {new_table} was deleted") from None
         return bool(table["TableStatus"] != "CREATING")
 
     if not no_wait:
         wait_for_copy(target, f"restore {new_table}", table["TableArn"], is_active)
     _report(
-        as_json, table, f"table {new_table} {'will have' if no_wait else 'has'} the items of {_shown(moment)}"
+        as_json,
+        table,
+        f"table {new_table} {'will have' if no_wait else 'has'} the items as of {_shown(moment)}",
     )
 
 
 @backup.command(epilog=examples("trinamo backup delete nightly"))
 @click.argument("name", metavar="BACKUP")
-@click.option("--yes", is_flag=True, help="Do not ask before a backup on AWS is deleted.")
+@click.option("--yes", is_flag=True, help="Delete a backup on AWS without asking.")
 @target_options
 def delete(name: str, yes: bool, target: Target) -> None:
-    """Delete a BACKUP, given by its name, id or ARN."""
+    """Delete a BACKUP, given by its name, ID or ARN."""
     if target.is_aws and not yes:
         if not sys.stdin.isatty():
             raise click.UsageError(f"this deletes a backup on {target}: confirm with --yes")
@@ -179,15 +181,22 @@ def delete(name: str, yes: bool, target: Target) -> None:
 )
 @click.argument("table", shell_complete=complete_table)
 @click.option(
-    "--on/--off", "enabled", default=None, help="Turn it on, or turn it off and lose the table's past."
+    "--on/--off",
+    "enabled",
+    default=None,
+    help="Turn PITR on or off. Turning it off discards the table's history.",
 )
-@click.option("--days", type=click.IntRange(1, 35), help="Turn it on, and keep so many days. [default: 35]")
+@click.option(
+    "--days",
+    type=click.IntRange(1, 35),
+    help="Turn PITR on, with a recovery period of this many days. [default: 35]",
+)
 @json_option
 @target_options
 def recovery(table: str, enabled: bool | None, days: int | None, as_json: bool, target: Target) -> None:
-    """Show or change the point-in-time recovery of a TABLE."""
+    """Show or change point-in-time recovery (PITR) for TABLE."""
     if enabled is False and days is not None:
-        raise click.UsageError("--off and --days exclude each other")
+        raise click.UsageError("--off and --days cannot be used together")
     service = target.open()
     if enabled is None and days is None:
         answer = service.call("DescribeContinuousBackups", {"TableName": table})
@@ -198,7 +207,7 @@ def recovery(table: str, enabled: bool | None, days: int | None, as_json: bool, 
         request = {"TableName": table, "PointInTimeRecoverySpecification": setting}
         answer = _call_for_new_table(service, "UpdateContinuousBackups", request)
     found = answer["ContinuousBackupsDescription"]["PointInTimeRecoveryDescription"]
-    line = f"table {table} has no point-in-time recovery"
+    line = f"point-in-time recovery (PITR) is off for table {table}"
     if "EarliestRestorableDateTime" in found:
         earliest, latest = (_shown(found[f"{which}RestorableDateTime"]) for which in ("Earliest", "Latest"))
         line = f"table {table} can be restored to any time from {earliest} to {latest}"
@@ -242,7 +251,7 @@ def _find_arn(service: "Service", given: str) -> str:
         )
     if len(found) > 1:
         raise click.ClickException(
-            f"{len(found)} backups have the name {given!r}: give an id, such as the last, {_id(found[-1])}"
+            f"{len(found)} backups have the name {given!r}: specify an ID instead; the newest is {_id(found[-1])}"
         )
     return str(found[0]["BackupArn"])
 

@@ -63,7 +63,7 @@ class _Side(Client):
             if not self._has_warned:
                 self._has_warned = True
                 warn(
-                    f"the {self.side} throttles {operation}; the copy waits, and is faster with more capacity"
+                    f"the {self.side} throttles {operation}; the copy waits and retries. More capacity would speed it up"
                 )
             await self.environment.sleep(THROTTLED_PAUSE_S)
 
@@ -78,11 +78,13 @@ class Endpoint:
 
     async def open(self, side: str, stack: AsyncExitStack) -> _Side:
         if self.url.startswith("aws://") and self.url != "aws://" and self.region is not None:
-            raise click.UsageError(f"{self.url} names the Region: --{side}-region is for URLs")
+            raise click.UsageError(f"{self.url} already specifies the Region, so omit --{side}-region")
         environment = SystemEnvironment()
         try:
             if urlsplit(self.url).scheme not in ("http", "https", "aws") or "@" in self.url:
-                raise ValueError("give a URL such as http://127.0.0.1:8000, without a user, or aws://REGION")
+                raise ValueError(
+                    "specify a URL without a user name, such as http://127.0.0.1:8000, or aws://REGION"
+                )
             # AWS_ENDPOINT_URL often names the local cluster, which `aws://` must not mean.
             transport = await stack.enter_async_context(
                 over_http(self.url, environment, None, self.region, self.profile, configured=False)
@@ -129,7 +131,7 @@ class Copier:
             raise error
         text = ": ".join([*getattr(error, "__notes__", ()), str(error)])
         resumable = self._progress and isinstance(error, ClientError)
-        raise click.ClickException(f"{text} (the same command continues the copy)" if resumable else text)
+        raise click.ClickException(f"{text} (run the same command to resume the copy)" if resumable else text)
 
     async def _run(self) -> None:
         async with AsyncExitStack() as stack:
@@ -190,8 +192,8 @@ class Copier:
         if differing and not self.follow:
             names = ", ".join(copy.target.name for copy in differing)
             raise CopyFailed(
-                f"the target differs from the source in {names}. If either was written to meanwhile, stop"
-                " that; the same command with --repair then makes the target equal"
+                f"the target differs from the source in {names}. If either side received writes during the copy, stop"
+                " the writers. Then run the same command with --repair to fix the target"
             )
         async with trio.open_nursery() as nursery:
             for copy in differing:
@@ -233,10 +235,12 @@ class Copier:
             task_status.started()
             async for _ in signals:
                 if self._stopped or not self._following:
-                    click.echo("trinamo: interrupted; the same command continues the copy", err=True)
+                    click.echo("trinamo: interrupted; run the same command to resume the copy", err=True)
                     raise click.Abort
                 self._stopped = True
-                click.echo("trinamo: applying the last changes; Ctrl-C again ends this at once", err=True)
+                click.echo(
+                    "trinamo: applying the last changes; press Ctrl-C again to stop immediately", err=True
+                )
 
 
 async def _keep_saving(save: Callable[[], None]) -> None:

@@ -34,33 +34,39 @@ def _tables(context: click.Context, parameter: click.Parameter, values: tuple[st
     multiple=True,
     callback=_tables,
     metavar="NAME[=NEW]",
-    help="A table to copy, and its name in the target. May be repeated. [default: all tables]",
+    help="A table to copy, optionally with a new name in the target. May be repeated. [default: all tables]",
 )
-@click.option("--follow", is_flag=True, help="Then apply the source's streams until Ctrl-C.")
 @click.option(
-    "--rate", type=click.IntRange(1), metavar="N", help="At most N items a second. [default: no limit]"
+    "--follow",
+    is_flag=True,
+    help="After the copy, keep applying changes from the source's streams until Ctrl-C.",
+)
+@click.option(
+    "--rate", type=click.IntRange(1), metavar="N", help="Copy at most N items per second. [default: no limit]"
 )
 @click.option(
     "--segments",
     type=click.IntRange(1, 64),
     default=4,
     show_default=True,
-    help="The scans that run in parallel.",
+    help="The number of parallel scan segments.",
 )
-@click.option(
-    "--repair", is_flag=True, help="Overwrite or delete the items of the target that differ at the end."
-)
+@click.option("--repair", is_flag=True, help="Overwrite or delete target items that fail the verification.")
 @click.option(
     "--state",
     type=click.Path(path_type=Path, dir_okay=False),
-    help="The file from which an interrupted copy continues. [default: trinamo-copy-HASH.json]",
+    help="The progress file, from which an interrupted copy resumes. [default: trinamo-copy-HASH.json]",
 )
 @click.option(
-    "--source-region", metavar="REGION", help="The Region of the tables at a URL. [default: AWS_REGION]"
+    "--source-region",
+    metavar="REGION",
+    help="The Region of the source tables, if SOURCE is a URL. [default: AWS_REGION]",
 )
-@click.option("--target-region", metavar="REGION", help="The same for the target.")
-@click.option("--source-profile", metavar="NAME", help="A profile from ~/.aws/credentials or ~/.aws/config.")
-@click.option("--target-profile", metavar="NAME", help="The same for the target.")
+@click.option(
+    "--target-region", metavar="REGION", help="The Region of the target tables, if TARGET is a URL."
+)
+@click.option("--source-profile", metavar="NAME", help="The AWS profile for SOURCE.")
+@click.option("--target-profile", metavar="NAME", help="The AWS profile for TARGET.")
 @json_option
 def copy(
     source: str,
@@ -79,8 +85,8 @@ def copy(
 ) -> None:
     """Copy tables from SOURCE to TARGET, and verify them. Each is a URL or aws://REGION.
 
-    Definitions, indexes, time to live, tags and items are copied; settings that the target lacks are named. A table in the
-    target must be missing or empty. The source is only read. The same command continues an interrupted copy.
+    Copies table definitions, indexes, TTL, tags and items, and warns about settings that the target does not support. Each
+    target table must be missing or empty. The source is never changed. To resume an interrupted copy, run the same command.
     """
     from trinamo.cli.data.copier import Copier, Endpoint
 

@@ -34,7 +34,7 @@ def _delimiter(context: click.Context, parameter: click.Parameter, value: str | 
     if value == "\\t":  # as a shell passes it on
         return "\t"
     if value is not None and (len(value) != 1 or value in '"\r\n'):
-        raise click.BadParameter("a delimiter is one character, and neither a quote nor a line break")
+        raise click.BadParameter("the delimiter must be one character, other than a quote or a line break")
     return value
 
 
@@ -62,7 +62,7 @@ def _file_options(command: Command) -> Command:
         click.option(
             "--escape-formulas",
             is_flag=True,
-            help="CSV: cells such as =1+1 have an apostrophe before them, which keeps them text in a spreadsheet.",
+            help="CSV: export adds an apostrophe before cells such as =1+1, so spreadsheets treat them as text. Import removes it.",
         ),
         click.option(
             "--empty-strings",
@@ -72,7 +72,7 @@ def _file_options(command: Command) -> Command:
         click.option(
             "--delimiter",
             callback=_delimiter,
-            help="CSV: the delimiter. [default: a comma; a tab in .tsv files; import also finds ; and |]",
+            help="CSV: the delimiter. [default: a comma; a tab in .tsv files; import also detects ; and |]",
         ),
         click.option("--plain", is_flag=True, help='JSON: items are plain JSON, {"id": "a", "n": 1}.'),
     ):
@@ -102,14 +102,14 @@ def _file_options(command: Command) -> Command:
     help="CSV: the types of columns that are not strings: N, B (base64), BOOL, NULL, or SS, NS, BS, L, M in DynamoDB JSON.",
 )
 @click.option(
-    "--from", "source", metavar="TABLE", help="The table to read, of several in PATH. [default: TABLE]"
+    "--from", "source", metavar="TABLE", help="The table to read if PATH contains several. [default: TABLE]"
 )
 @click.option(
     "--encoding",
     callback=_encoding,
     help="The encoding of the file. [default: UTF-8, UTF-16 or Windows-1252]",
 )
-@_format_option("csv", "json", "ion", default="according to its content")
+@_format_option("csv", "json", "ion", default="detected from the content")
 @_file_options
 @json_option
 @target_options
@@ -128,14 +128,16 @@ def import_(
     as_json: bool,
     target: Target,
 ) -> None:
-    """Write the items in PATH into a table.
+    """Import the items in PATH into a table.
 
-    PATH is a file of CSV, JSON or Ion, perhaps compressed with gzip or zstd, or a directory with an AWS export, a table that
-    dynamodump saved, or such files. "-" is stdin. JSON is items, lines of AWS's exports, pages of a scan, a request of
-    batch-write-item or a model of NoSQL Workbench. Its items are DynamoDB JSON, or plain JSON with --plain.
+    PATH is a CSV, JSON or Ion file, optionally compressed with gzip or zstd. It can also be a directory that contains such
+    files, an AWS export or a dynamodump backup. "-" reads stdin.
 
-    A column of a CSV file is a string attribute, except for the table's keys and the columns in --types. If two items
-    have the same key, the later one replaces the earlier one, with a warning.
+    A JSON file can contain items, lines from an AWS export, scan output, a batch-write-item request or a NoSQL Workbench
+    model. Items are DynamoDB JSON, or plain JSON with --plain.
+
+    Each CSV column becomes a string attribute, except for the table's keys and the columns in --types. If two items
+    have the same key, the later item is kept and a warning is printed.
     """
     from trinamo.cli.data.importer import Importer
     from trinamo.cli.formats.changes import ReadOptions
@@ -169,7 +171,7 @@ def _check_format(path: Path, format_: str | None) -> None:
     from trinamo.cli.formats.sources import is_directory
 
     if format_ is not None and is_directory(path):
-        raise click.UsageError("--format is for a single file, not for a directory")
+        raise click.UsageError("--format applies to a single file, not to a directory")
 
 
 def _bytes_of(path: Path) -> int | None:
@@ -189,8 +191,8 @@ def _bytes_of(path: Path) -> int | None:
 )
 @click.argument("table", shell_complete=complete_table)
 @click.argument("path", type=click.Path(path_type=Path, allow_dash=True))
-@click.option("--eventual", is_flag=True, help="Use eventually consistent reads, which cost half.")
-@_format_option("csv", "json", "ion", default="according to its name")
+@click.option("--eventual", is_flag=True, help="Use eventually consistent reads, which cost half as much.")
+@_format_option("csv", "json", "ion", default="based on the file extension")
 @_file_options
 @json_option
 @target_options
@@ -206,13 +208,14 @@ def export(
     as_json: bool,
     target: Target,
 ) -> None:
-    """Write all items of a table into PATH.
+    """Export all items of a table to PATH.
 
-    If PATH has no extension it is a directory. The export has the layout of AWS's exports to S3: `aws s3 sync` copies it to
-    a bucket, and AWS can import it from there. A PATH with .jsonl, .json, .ion or .csv, and optionally .gz or .zst, is a
-    file. "-" is stdout. With --format ion, a PATH without an extension is an export in Ion.
+    A PATH that ends with .jsonl, .json, .ion or .csv is a file. Add .gz or .zst to compress it. "-" writes to stdout.
 
-    DynamoDB JSON, the default, holds every item exactly. Plain JSON and CSV refuse items that they cannot hold exactly.
+    A PATH without an extension is a directory with the layout of a DynamoDB export to S3. Copy it to a bucket with
+    `aws s3 sync`, and AWS can import it. With --format ion, its data files are Ion.
+
+    DynamoDB JSON, the default, preserves every item exactly. An export to plain JSON or CSV fails if it would alter an item.
     """
     from trinamo.cli.data.query import items
     from trinamo.cli.data.table import describe_table, key_names
@@ -228,7 +231,7 @@ def export(
     with file_errors():
         check_options(kind, dialect, plain=plain)
     if plain and kind == "export":
-        raise click.UsageError("an export in AWS's layout is in DynamoDB JSON: --plain needs a file")
+        raise click.UsageError("--plain needs a file, because a directory export uses DynamoDB JSON")
     service = target.open()
     described = describe_table(service, table)
     done: dict[str, Any] = {"table": table, "items": 0}
@@ -279,9 +282,7 @@ def _export_format(path: Path, format_: str | None) -> str:
     if is_directory(path) or not path.suffix:
         return "export"
     if ending_of(path.name) not in ENDINGS:
-        raise click.UsageError(
-            f"the name of {path} does not end with {', '.join(ENDINGS)}: give its --format"
-        )
+        raise click.UsageError(f"the name of {path} does not end with {', '.join(ENDINGS)}: specify --format")
     return ENDINGS[ending_of(path.name)]
 
 

@@ -17,7 +17,7 @@ def _dynamodb_json(command: Command) -> Command:
     return click.option(
         "--dynamodb-json",
         is_flag=True,
-        help='Items are in DynamoDB JSON, {"n": {"N": "1"}}. Binary values and sets need it.',
+        help='Use DynamoDB JSON, such as {"n": {"N": "1"}}. Required for binary values and sets.',
     )(command)
 
 
@@ -26,7 +26,7 @@ def _condition(command: Command) -> Command:
         "--if",
         "condition",
         metavar="CONDITION",
-        help="Do it only if this condition holds for the current item.",
+        help="Write only if this condition is true for the current item.",
     )(command)
 
 
@@ -37,7 +37,7 @@ def _condition(command: Command) -> Command:
     )
 )
 def item() -> None:
-    """Read and write items.
+    """Get, put, update and delete items.
 
     Items and keys are plain JSON, or DynamoDB JSON with --dynamodb-json. In plain JSON, strings are S, numbers N, true
     and false BOOL, null NULL, arrays L and objects M. "-" reads the item from stdin.
@@ -52,12 +52,12 @@ def item() -> None:
 )
 @click.argument("table", shell_complete=complete_table)
 @click.argument("key")
-@click.option("--consistent", is_flag=True, help="A strongly consistent read.")
+@click.option("--consistent", is_flag=True, help="Use a strongly consistent read.")
 @_dynamodb_json
 @json_option
 @target_options
 def get(table: str, key: str, consistent: bool, dynamodb_json: bool, as_json: bool, target: Target) -> None:
-    """Show the item with this key. The exit status is 1 if there is none."""
+    """Show the item with this key. The exit status is 1 if the item does not exist."""
     key_item = _read(key, dynamodb_json)
     request = {"TableName": table, "Key": key_item, "ConsistentRead": consistent}
     found = target.open().call("GetItem", request).get("Item")
@@ -79,7 +79,7 @@ def get(table: str, key: str, consistent: bool, dynamodb_json: bool, as_json: bo
 @_dynamodb_json
 @target_options
 def put(table: str, item: str, condition: str | None, dynamodb_json: bool, target: Target) -> None:
-    """Store an item. It replaces the item with the same key."""
+    """Write an item, replacing any item with the same key."""
     expressions = RequestExpressions()
     request = {"TableName": table, "Item": _read(item, dynamodb_json), **_conditions(expressions, condition)}
     target.open().call("PutItem", {**request, **expressions.members()}, repeatable=condition is None)
@@ -107,10 +107,10 @@ def update(
     as_json: bool,
     target: Target,
 ) -> None:
-    """Change attributes of an item, and show the item afterwards.
+    """Update an item, and show the result.
 
-    CHANGES is a DynamoDB update expression (SET, REMOVE, ADD, DELETE) with values instead of placeholders. A set is
-    written <<1, 2>>.
+    CHANGES is a DynamoDB update expression (SET, REMOVE, ADD, DELETE) with literal values instead of placeholders. Write a
+    set as <<1, 2>>.
     """
     expressions = RequestExpressions()
     key_item = _read(key, dynamodb_json)
@@ -137,7 +137,7 @@ def update(
 @_dynamodb_json
 @target_options
 def delete(table: str, key: str, condition: str | None, dynamodb_json: bool, target: Target) -> None:
-    """Delete the item with this key, if there is one."""
+    """Delete the item with this key, if it exists."""
     expressions = RequestExpressions()
     request = {"TableName": table, "Key": _read(key, dynamodb_json), **_conditions(expressions, condition)}
     target.open().call("DeleteItem", {**request, **expressions.members()}, repeatable=condition is None)

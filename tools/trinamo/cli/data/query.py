@@ -46,11 +46,11 @@ def _reading_options(command: Command) -> Command:
     for option in (
         json_option,
         click.option("--dynamodb-json", is_flag=True, help="Print items in DynamoDB JSON, one per line."),
-        click.option("--consistent", is_flag=True, help="Strongly consistent reads."),
+        click.option("--consistent", is_flag=True, help="Use strongly consistent reads."),
         click.option(
             "--limit",
             type=click.IntRange(1),
-            help="The largest number of items to show. [default: 100 on a terminal, else all]",
+            help="The maximum number of items to show. [default: 100 on a terminal, otherwise all]",
         ),
         click.option("--select", metavar="NAME,…", help="Show only these attributes."),
         click.option("--index", metavar="NAME", help="Read this index instead of the table."),
@@ -73,18 +73,18 @@ def _reading_options(command: Command) -> Command:
 @_reading_options
 @target_options
 def query(table: str, condition: str | None, descending: bool, reading: _Reading, target: Target) -> None:
-    """Show the items that match a condition on the key.
+    """Show the items that match a key condition.
 
     CONDITION compares the partition key with =, and optionally the sort key with =, <, <=, >, >=, BETWEEN or
     begins_with. --filter takes any condition on any attribute. `trinamo scan` reads a whole table.
 
-    Conditions are DynamoDB's, with values instead of placeholders: strings in quotes, numbers, true, false, null, arrays.
-    Names may be reserved words. Names with special characters are written in `backticks`.
+    Conditions use DynamoDB's syntax, with literal values instead of placeholders: quoted strings, numbers, true, false, null
+    and arrays. Attribute names may be reserved words. Put names with special characters in `backticks`.
     """
     expressions = RequestExpressions()
     if condition is None:  # deprecated: `trinamo scan` does this
         if descending:
-            raise click.UsageError("--descending needs a condition: a whole table has no order")
+            raise click.UsageError("--descending needs a condition, because a scan has no order")
         _show(target.open(), "Scan", table, {}, expressions, reading)
         return
     request = {

@@ -38,7 +38,7 @@ _STREAM_VIEWS: Final = {
     ),
 )
 def table() -> None:
-    """Create, show and delete tables."""
+    """Create, list, describe and delete tables."""
 
 
 @table.command(
@@ -50,7 +50,7 @@ def table() -> None:
 def list_(as_json: bool, target: Target) -> None:
     """List the tables.
 
-    On a terminal this shows their keys and sizes too. Otherwise it prints one name per line, as JSON.
+    A terminal also shows each table's key and size. A pipe receives one name per line, as JSON.
     """
     service = target.open()
     names = service.table_names()
@@ -88,22 +88,22 @@ def describe(name: str, as_json: bool, target: Target) -> None:
     "indexes",
     multiple=True,
     metavar="NAME=KEY[,SORT_KEY]",
-    help="A global secondary index with all attributes. May be repeated.",
+    help="Add a global secondary index (GSI) that projects all attributes. May be repeated.",
 )
 @click.option(
     "--stream",
     type=click.Choice(list(_STREAM_VIEWS)),
-    help="Enable the stream, with this part of changed items in its records.",
+    help="Enable a stream with this view type.",
 )
-@click.option("--ttl", metavar="ATTRIBUTE", help="Delete items when the time in this attribute has come.")
+@click.option("--ttl", metavar="ATTRIBUTE", help="Enable TTL, with the expiration time in this attribute.")
 @click.option(
     "--like",
     type=click.Path(path_type=Path, exists=True),
-    help="Take key and indexes from the output of `table describe --json`, or from any file or directory that `dev --init` reads.",
+    help="Copy the key and indexes from the output of `table describe --json`, or from any file or directory that `dev --init` reads.",
 )
 @click.option(
     "--name",
-    help="With --like: the name of the new table, which also chooses among several. [default: the name in the file]",
+    help="With --like: the name of the new table. It also selects a table if the file has several. [default: the name in the file]",
 )
 @parameter_option
 @target_options
@@ -119,20 +119,18 @@ def create(
 ) -> None:
     """Create a table with on-demand capacity, and wait until it is active.
 
-    A key is written NAME or NAME:TYPE, where TYPE is S (the default), N or B: id, taken:N, digest:B. An index is written
-    by-place=place,taken:N.
+    Write a key as NAME or NAME:TYPE, where TYPE is S (the default), N or B. For example: id, taken:N, digest:B. Write an
+    index as by-place=place,taken:N.
     """
     if like is not None:
         if words or indexes:
             raise click.UsageError(
-                "--like takes the key and the indexes from the file: give only --name with it"
+                "--like takes the key and the indexes from the file; use --name to name the table"
             )
         request = _request_like(like, name, assignments("--parameter", parameters))
     else:
         if name is not None or len(words) not in (2, 3):
-            raise click.UsageError(
-                "give the name of the table, its partition key and, if it has one, its sort key"
-            )
+            raise click.UsageError("specify the table name, the partition key and, optionally, the sort key")
         request = table_request(words[0], words[1:], indexes)
     if stream is not None:
         request["StreamSpecification"] = {"StreamEnabled": True, "StreamViewType": _STREAM_VIEWS[stream]}

@@ -55,10 +55,10 @@ _EXPRESSIONS: Final = {"changes": ("UpdateExpression", UPDATE), "if": ("Conditio
 @click.option("--dynamodb-json", is_flag=True, help="Items and keys are in DynamoDB JSON.")
 @target_options
 def transact(file: str, dynamodb_json: bool, target: Target) -> None:
-    """Perform all actions in a file, or none of them.
+    """Run the actions in a file as one transaction.
 
-    FILE has one action per line, or a JSON array of actions. "-" reads stdin. An action names its table and has the
-    arguments of the other commands:
+    FILE has one action per line, or a JSON array of actions. "-" reads stdin. An action names its table and takes the
+    same arguments as the other item commands:
 
     \b
       {"put": "orders", "item": {"id": "a"}, "if": "attribute_not_exists(id)"}
@@ -66,7 +66,7 @@ def transact(file: str, dynamodb_json: bool, target: Target) -> None:
       {"delete": "carts", "key": {"user": "ann"}}
       {"check": "users", "key": {"user": "ann"}, "if": "active = true"}
 
-    The file that `aws dynamodb transact-write-items` takes is read too.
+    The file format of `aws dynamodb transact-write-items` also works.
     """
     from trinamo.cli.common.service import ServiceError
 
@@ -99,7 +99,9 @@ def read_actions(file: str, *, dynamodb_json: bool) -> list[dict[str, Any]]:
     if not actions:
         raise InvalidFile(f"{file} has no actions")
     if count > TRANSACTION_ITEMS_MAX:  # the service's error is a dump of the whole request
-        raise InvalidFile(f"{file} has {count} actions; a transaction has at most {TRANSACTION_ITEMS_MAX}")
+        raise InvalidFile(
+            f"{file} has {count} actions; a transaction can have at most {TRANSACTION_ITEMS_MAX}"
+        )
     return actions
 
 
@@ -130,7 +132,7 @@ def _action(value: Any, dynamodb_json: bool) -> dict[str, Any]:
         return value
     names = [name for name in _KINDS if name in value] if isinstance(value, dict) else []
     if len(names) != 1:
-        raise ValueError('an action names its table as "put", "update", "delete" or "check"')
+        raise ValueError('an action must name its table with "put", "update", "delete" or "check"')
     [name] = names
     kind = _KINDS[name]
     for member in kind.required:
@@ -139,7 +141,7 @@ def _action(value: Any, dynamodb_json: bool) -> dict[str, Any]:
     request, expressions = {"TableName": _text(value, name)}, RequestExpressions()
     for member in (each for each in value if each != name):
         if member not in kind.required + kind.optional:
-            raise ValueError(f'"{name}" has no "{member}"')
+            raise ValueError(f'"{name}" does not accept "{member}"')
         if member in _ITEMS:
             request[_ITEMS[member]] = item_of(value[member], dynamodb_json=dynamodb_json)
         else:

@@ -23,7 +23,7 @@ def with_templates(values: dict[str, Any], folder: Path) -> dict[str, Any]:
     names = init if isinstance(init, list) else [init]
     for name in names:
         if not isinstance(name, str) or not (folder / name).exists():
-            raise click.UsageError(f'{path}: "trinamo.init" names {name!r}, which is no file or directory')
+            raise click.UsageError(f'{path}: "trinamo.init" names {name!r}, which is not a file or directory')
     if not isinstance(parameters, dict):
         raise click.UsageError(f'{path}: "trinamo.parameters" must be an object with strings')
     flags = values["parameters"]

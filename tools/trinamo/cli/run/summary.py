@@ -65,7 +65,7 @@ class Summary:
         of_tests = f" of {counted(len(tests), 'test')}" if tests else ""
         self.notices.append(f"the adviser examined {counted(advice['requests'], 'request')}{of_tests}")
         if advice["dropped"]:
-            self.notices.append(f"{advice['dropped']:,} occurrences of further findings were not kept")
+            self.notices.append(f"{advice['dropped']:,} occurrences of additional findings were dropped")
 
     def conclude(self, status: int) -> int:
         """Print the summary and write the files. `status` is that of the command; returns that of the run."""

@@ -51,7 +51,7 @@ class Wishes:
         if self.update_baseline and self.baseline is None:
             raise click.UsageError("--update-baseline needs --baseline FILE")
         if self.baseline is not None and not (self.chaos or self.advice):
-            raise click.UsageError("--baseline is for findings, so it needs --advice or --chaos")
+            raise click.UsageError("--baseline filters findings, so it needs --advice or --chaos")
 
     @property
     def has_report(self) -> bool:

@@ -76,7 +76,7 @@ def read_credentials(path: Path) -> Credentials:
             if (first.key, first.session_token) != (secret.key, secret.session_token):
                 differs = "secret"
             raise ValueError(
-                f"{path}: profile {profile} has the same access key as another profile, but another {differs}"
+                f"{path}: profile {profile} has the same access key as another profile, but a different {differs}"
             )
     if not found:
         raise ValueError(f"{path}: no profile has {_ID} and {_KEY}")
@@ -93,7 +93,7 @@ def _check_spelling(path: Path, profile: str, settings: Mapping[str, str]) -> No
         elif meant.removesuffix("y") in name or difflib.get_close_matches(name, [meant], cutoff=0.8):
             raise ValueError(f"{where} has {name}; the setting is named {meant}")
         elif re.search(rf"^{meant}\s*[=:]", value, re.MULTILINE | re.IGNORECASE):
-            raise ValueError(f"{where}: its {meant} is indented, and so a part of {name}")
+            raise ValueError(f"{where}: its {meant} is indented, so it is read as part of {name}")
     if settings.get("role") and not settings.get("policy") and not profile.startswith(_ROW):
         raise ValueError(f"{where} has a role, but no policy that names its template")
 

@@ -36,10 +36,10 @@ def read_init(
         if not urls.keys() & trigger.names and all(spec.table != trigger.table for spec in triggers):
             name = trigger.names[0]
             initial.notes.append(
-                f"{trigger.source}: {name} gets the changes of {trigger.table} only with --function {name}=URL"
+                f"{trigger.source}: {name} receives changes from {trigger.table} only with --function {name}=URL"
             )
     initial.notes.extend(
-        f"{table.source}: triggers get no changes of table {table.name} in the account {table.account};"
+        f"{table.source}: triggers receive no changes from table {table.name} in account {table.account};"
         " with --shared, all accounts have the same tables"
         for table in initial.tables
         if table.account is not None and any(spec.table == table.name for spec in specs)
@@ -63,9 +63,9 @@ def _of_templates(initial: Initial, urls: dict[str, str]) -> Iterator[TriggerSpe
     known = dict.fromkeys(name for trigger, _ in initial.triggers for name in trigger.names)
     for name in urls.keys() - known.keys():
         tell(initial.notes)  # one of them may say why
-        others = f"; those with one are {', '.join(known)}" if known else ""
+        others = f"; the functions with a stream event source are {', '.join(known)}" if known else ""
         raise ValueError(
-            f"--function {name}: no function of this name has the stream of a table as its event source{others}"
+            f"--function {name}: no function with this name has a table's stream as its event source{others}"
         )
     taken: dict[str, int] = {}
     for trigger, region in initial.triggers:

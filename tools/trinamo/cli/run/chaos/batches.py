@@ -39,7 +39,7 @@ class _Hold:
         if turn.sent not in _attempts(trace)[:HOLDS]:
             return await turn.handle(request)
         held = {(part.name, part.position) for part in turn.sent.accesses if _is_held(part, trace)}
-        trace.note = trace.note or f"{len(held)} of {len(request.accesses)} parts came back as unprocessed"
+        trace.note = trace.note or f"{len(held)} of {len(request.accesses)} items came back as unprocessed"
         if not self.in_name_only:
             return await perform_in_part(request, lambda *part: part in held, turn.engine.perform_part)
         response = await turn.engine.perform_part(request.parameters)

@@ -93,7 +93,7 @@ class Case:
     def harm(self, trace: Trace) -> str:
         """Say how a trace is worse than the usual one, if it is."""
         if self.knows_calls and self.changed_paths(trace):
-            return "the call left other data"
+            return "the call left different data"
         return "the test failed" if trace.failed else ""
 
     def found(

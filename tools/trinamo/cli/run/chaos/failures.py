@@ -104,7 +104,7 @@ def _inquire_lost(case: Case) -> Inquiry:
     failed = yield _Outage(case.sent.address, takes_effect=True)
     if not _applies_twice(case, failed):
         return None
-    text = "the write took effect, but its error outlasted the SDK's retries; the code's own retry applied the change again"
+    text = "the write took effect, but its error persisted through the SDK's retries; the code's own retry applied the change again"
     compared = case.call_in(case.usual), case.call_in(failed)
     return case.found(Behaviour.LOST_ANSWER, text, confirmed=False, compared=compared)
 
@@ -162,7 +162,7 @@ def _inquire_errors(case: Case) -> Inquiry:
     if not _hides_failure(case, failed):
         return None
     compared = case.call_in(case.usual), case.call_in(failed)
-    text = "the call left other data, but the test still passed"
+    text = "the call left different data, but the test still passed"
     if Behaviour.THROTTLE in fits:  # an SDK with retries absorbs it
         throttled = yield _Once(sent.address, Behaviour.THROTTLE)
         if throttled.note and _hides_failure(case, throttled):

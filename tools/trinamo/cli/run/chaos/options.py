@@ -14,13 +14,13 @@ _OPTIONS: Final = (
         "--chaos-only",
         multiple=True,
         metavar="BEHAVIORS",
-        help="Try only these behaviors, as in race,short_pages. It implies --chaos.",
+        help="Try only these behaviors, such as race,short_pages. Implies --chaos.",
     ),
     click.option(
         "--chaos-test",
         multiple=True,
         metavar="NAME",
-        help="Disturb only this test. It can be repeated, and implies --chaos.",
+        help="Disturb only this test. May be repeated. Implies --chaos.",
     ),
     click.option(
         "--chaos-runs",
@@ -28,13 +28,13 @@ _OPTIONS: Final = (
         metavar="N",
         default=CHAOS_RUNS,
         show_default=True,
-        help="The most extra executions of --chaos.",
+        help="The maximum number of extra executions for --chaos.",
     ),
     click.option(
         "--chaos-timeout",
         type=click.FloatRange(min=0, min_open=True),
         metavar="SECONDS",
-        help="End an extra execution after this time. [default: three times the first one, plus 30]",
+        help="Stop an extra execution after this time. [default: three times the first execution, plus 30]",
     ),
 )
 _UNRESTORABLE: Final = ("data", "upstream", "compare")
@@ -62,6 +62,6 @@ def read_chaos_options(values: dict[str, Any]) -> dict[str, Any]:
     for name in names:
         if KINDS.isdisjoint(event_names(name)):
             raise click.UsageError(
-                f"--chaos-only: unknown behavior {name!r}; known are {', '.join(sorted(KINDS))}"
+                f"--chaos-only: unknown behavior {name!r}; the behaviors are {', '.join(sorted(KINDS))}"
             )
     return values | {"chaos": True, "chaos_only": [kind for name in names for kind in event_names(name)]}

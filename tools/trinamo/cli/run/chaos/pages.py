@@ -224,7 +224,7 @@ def _ignored(case: Case, line: Location | None, trace: Trace | None = None) -> s
         return f"the {case.sent.request.operation} was not continued" + (
             f", and {case.harm(trace)}" if trace else ""
         )
-    return f"the call did not read on, and the code at {line} does not pass the cursor on"
+    return f"the call did not read the next page, and the code at {line} does not pass the cursor on"
 
 
 def _wrong_request(case: Case, cut: Trace) -> str:
@@ -240,7 +240,7 @@ def _wrong_request(case: Case, cut: Trace) -> str:
             member = (
                 later.is_read and not later.is_refused and changed_member(hit.parameters, later.parameters)
             )
-            return f"the request for the next page had another {member}" if member else ""
+            return f"the request for the next page had a different {member}" if member else ""
         if later.parameters == hit.parameters and case.usual.find(later.address) is None:
             return "the next request asked for the same page again"
     return ""

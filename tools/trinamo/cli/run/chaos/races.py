@@ -71,7 +71,7 @@ def _inquire(case: Case) -> Inquiry:
     outdated = _outdated(case, raced, serial)
     if not outdated or not serial.failed or not all(each.is_read for each in _of_a(case, serial)):
         return found
-    text = "A's write still succeeded; A refuses if it reads the new state, so nothing but its read enforces the limit"
+    text = "A's write still succeeded; A rejects the call if it reads the new state, so nothing but its read enforces the limit"
     return _found(case, raced, serial, outdated[-1], _late_writes(case, raced)[0], text, is_crowd=True)
 
 
@@ -140,7 +140,7 @@ def _judge(case: Case, raced: Trace, serial: Trace) -> Finding | None:
             serial,
             read,
             write,
-            "the tables end in a state that neither order of the two calls gives",
+            "the tables end in a state that neither order of the two calls produces",
         )
     if unguarded and not deletes:
         # Work that is done twice with the same effect is harmless. Its test passes if A has nothing to do.
@@ -246,7 +246,7 @@ def _found(
 def _steps(call: Sequence[Sent], *, is_crowd: bool) -> Iterator[Step]:
     for is_b, requests in groupby(call, lambda each: each.is_replayed):
         if is_b and is_crowd:
-            yield Step("B", "Many calls like that of A run, until the limit is reached")
+            yield Step("B", "Many calls like A's run, until the limit is reached")
             continue
         for each in list(requests)[:STEPS_MAX]:
             text = f"{each.request.operation} {summary_of(each.accesses, each.answer)}"

@@ -84,7 +84,7 @@ class Search:
         self._summary.notices += texts.lines_of(schedule, examined, self._executions, self._skipped)
         if not examined and first.status == 0 and self._command.signal is None:
             why = (
-                "no test that sends requests has a name of --chaos-test"
+                "no test that sends requests matches --chaos-test"
                 if names and not wanted
                 else "chaos examined no test"
             )

@@ -19,8 +19,8 @@ SKIPS: Final = {
     "skipped": "reported the outcome skipped",
     "faults": "ran with injected faults",
     "size": "sent too many requests",
-    "different": "sent other requests in another execution",
-    "timeout": "did not end in time",
+    "different": "sent different requests in another execution",
+    "timeout": "timed out",
 }
 """Why a test or a request was not examined."""
 
