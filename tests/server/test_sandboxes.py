@@ -17,6 +17,7 @@ from permissions.requests import allow, policy
 from trinamo.client.control import ControlClient, ControlRefused
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.gateway.dispatcher import Dispatcher
+from trinamo.lsm.rocks import _Cursor
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.requests.signing import Credentials
 from trinamo.server.config import Config
@@ -429,6 +430,16 @@ async def test_bad_requests_get_one_line(autojump_clock):
             await out.control("POST", "faults", verb="isolate", node="n1", sandbox=box.id)
     with pytest.raises(BadControlRequest, match="do not work with --upstream"):
         await Client(open_cluster(Config(upstream=Remote(target="http://127.0.0.1:9")))).sandbox()
+
+
+async def test_reusing_partitions_makes_no_reverse_scan(autojump_clock, monkeypatch):
+    """Such a scan passes the tombstones of all earlier sandboxes, so each sandbox would be slower than the last."""
+    scans, scan_back = [], _Cursor.scan_back
+    monkeypatch.setattr(_Cursor, "scan_back", lambda *given: scans.append(given) or scan_back(*given))
+    async with outside() as out:
+        for _ in range(3):
+            await (await out.sandbox()).delete()
+    assert scans == []
 
 
 @pytest.mark.slow

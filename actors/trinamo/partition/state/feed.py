@@ -202,8 +202,8 @@ class ChangeFeed:
 
     def last_entry(self) -> int:
         """Return the last entry that has a record, 0 if there is none."""
-        # In an empty keyspace, the scan would pass the tombstones of all deleted tables.
-        if not self._applied_index():
+        # A reverse scan has no lower bound. From an empty feed, it would pass the tombstones of all deleted tables.
+        if not self._applied_index() or (not self.size and not any(self._reader.scan(Kind.FEED))):
             return 0
         for key, _ in self._reader.scan(Kind.FEED, reverse=True):
             return decode_record_key(key[self._prefix :])[0]
