@@ -309,7 +309,10 @@ def test_real_differences_of_moto_are_named_and_repeated_by_the_command(moto_url
     assert "to repeat it offline: trinamo replay trinamo-difference.json" in trio.run(run)
     result = run_in_process("replay", "trinamo-difference.json")
     assert result.status == 1
-    assert result.lines[0] == f"the answer to request 1, CreateTable, differs from the answer of {moto_url}"
+    assert (
+        result.lines[0]
+        == f"the response to request 1, CreateTable, differs from the response from {moto_url}"
+    )
 
 
 @pytest.mark.parametrize("text", ["", "[]", '{"requests": [{"operation": "ImportTable", "parameters": {}}]}'])

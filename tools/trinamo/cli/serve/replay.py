@@ -10,9 +10,10 @@ from trinamo.cli.common.examples import examples
 @click.command(epilog=examples("trinamo replay trinamo-difference.json"))
 @click.argument("file", type=click.Path(path_type=Path, exists=True, dir_okay=False))
 def replay(file: Path) -> int:
-    """Repeat a difference that --compare has found, without the other endpoint.
+    """Reproduce a difference that --compare found, without the other endpoint.
 
-    Its requests run on a new cluster in memory. The exit status is 1 if the last answer still differs from the one in FILE.
+    The recorded requests run on a new in-memory cluster. The exit status is 1 if the last response still differs from
+    the response in FILE.
     """
     import trio
 
@@ -26,8 +27,12 @@ def replay(file: Path) -> int:
     except (OSError, ValueError) as error:
         raise click.UsageError(f"{file}: {error}") from None
     operation, count = recorded.requests[-1][0], len(recorded.requests)
-    verdict = "differs from the answer" if found else "is the same as the answer"
-    click.echo(printable(f"the answer to request {count}, {operation}, {verdict} of {recorded.other}"))
+    verdict = "differs from" if found else "matches"
+    click.echo(
+        printable(
+            f"the response to request {count}, {operation}, {verdict} the response from {recorded.other}"
+        )
+    )
     for line in mismatch_lines([each.show() for each in found]):
         click.echo(line)
     return 1 if found else 0
