@@ -86,7 +86,7 @@ def test_plain_json_is_read(text: bytes) -> None:
         (b'{"id": {"S": "a"}}\n7\n', "f:2: an item is a JSON object"),
         (b'{"id": "a"}', "f:1: id is not DynamoDB JSON, such as {\"S\": \"a\"}; plain JSON needs --plain"),
         (b'[{"id": {"S": "a"}}, 1]', "f:1, item 2: an item is a JSON object"),
-        (b'{"Item": 1}', "f:1: an item is a JSON object"),
+        (b'{"Item": 1}', "f:1: an item must be a JSON object"),
     ],
 )  # fmt: skip
 def test_an_invalid_item_is_an_error_with_its_place(text: bytes, reason: str) -> None:
