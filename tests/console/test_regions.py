@@ -21,11 +21,12 @@ def test_regions_are_cut_and_healed_with_a_click_and_lost_writes_are_shown(brows
 
     browser.click(f"Cut off {EU}")
     browser.wait_for("partition_regions")
+    mixed = {"L": [{"N": "7"}, {"S": "7"}, {"M": {"n": {"NS": ["8"]}}}, {"NULL": True}]}
     for client, title in (us, "<b>first</b>"), (eu, "second"):
-        client.put_item(TableName="books", Item={"isbn": {"S": "1"}, "title": {"S": title}})
+        client.put_item(TableName="books", Item={"isbn": {"S": "1"}, "title": {"S": title}, "v": mixed})
     browser.wait_until(r"return /cut\s+[\d.]+ m?s/.test(document.querySelector('main').innerText)")
     browser.click(f"Reconnect {EU}")
-    for text in ("1 lost write", 'title: "<b>first</b>"', 'title: "second"'):
+    for text in ("1 lost write", 'title: "<b>first</b>"', 'title: "second"', 'v: [7, "7", {n: {8}}, null]'):
         browser.wait_for(text)
 
     browser.click(f"Take down {US}")  # the Region of the console itself

@@ -4,6 +4,7 @@ import { count, h, poll, render, table } from "./dom.js";
 import { control } from "./api.js";
 import { attempt, boundInput, field, form, open, select } from "./dialogs.js";
 import { faultTable } from "./faults.js";
+import { inline } from "./values.js";
 
 const REFRESH = 1000;
 const VERBS = ["replication_lag", "partition_regions", "region_outage"];
@@ -145,7 +146,7 @@ function lostWrite({ key, lost, won }) {
   const text = (item) =>
     Object.entries(item)
       .filter(([name]) => item === key || !(name in key))
-      .map(([name, value]) => `${name}: ${JSON.stringify(Object.values(value)[0])}`)
+      .map(([name, value]) => `${name}: ${inline(value)}`)
       .join(", ");
   const write = ({ region, time, item }) =>
     h(

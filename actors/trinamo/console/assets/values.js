@@ -41,6 +41,17 @@ export function preview(value, room = PREVIEW_MAX) {
   }
 }
 
+// One line with the whole value. Strings are quoted, so they differ from numbers.
+export function inline(value) {
+  const type = typeOf(value);
+  const content = value[type];
+  if (type === "S") return JSON.stringify(content);
+  if (type === "L") return `[${content.map(inline).join(", ")}]`;
+  if (type === "M") return `{${Object.entries(content).map(([name, each]) => `${name}: ${inline(each)}`).join(", ")}}`;
+  if (["SS", "NS", "BS"].includes(type)) return `{${content.map((each) => inline({ [type[0]]: each })).join(", ")}}`;
+  return type === "B" ? `base64 ${content}` : preview(value);
+}
+
 function several(entries, show, room) {
   let line = "";
   for (const [index, entry] of entries.entries()) {
