@@ -117,7 +117,7 @@ def test_settings_that_the_target_lacks_are_named(sides):
     assert ended.stderr.splitlines() == [
         "trinamo: warning: new-orders in the target lacks a setting of the source: StreamSpecification",
         "trinamo: warning: new-orders in the target lacks a setting of the source: the index by-owner",
-        "trinamo: warning: of orders, these are not copied: point-in-time recovery",
+        "trinamo: warning: these settings of orders are not copied: point-in-time recovery",
     ]
     assert items(sides.target, "new-orders") == items(sides.source)
 
@@ -138,7 +138,7 @@ def test_nothing_is_written_if_one_table_of_the_target_has_items(sides):
         (["--table", "nothing"], 1, "there is no table nothing at http://"),
         (["--table", "a=c", "--table", "b=c"], 2, "two tables would be copied into c"),
         (["--follow"], 1, "--follow needs a stream on orders"),
-        (["--state", "notes.txt"], 1, "notes.txt is not the state of a copy"),
+        (["--state", "notes.txt"], 1, "notes.txt is not the state file of a copy"),
         (["--state", "nowhere/state.json"], 1, "nowhere/state.json: No such file or directory"),
         (["--source-region", "ap-south-1"], 1, "there are no tables at http://"),
     ],

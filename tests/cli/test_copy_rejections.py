@@ -88,7 +88,7 @@ async def test_a_copy_continues_if_the_response_to_its_creation_is_lost(autojump
 async def test_a_copy_fails_if_its_creation_is_lost(autojump_clock):
     async with copying() as copier:
         copier.relay.hang_up("CreateTable")
-        with trio.fail_after(300), pytest.raises(CopyFailed, match="has not created copy"):
+        with trio.fail_after(300), pytest.raises(CopyFailed, match="did not create copy"):
             await copier.open()
 
 
@@ -139,18 +139,18 @@ async def test_a_target_with_another_key_is_rejected(autojump_clock):
     async with copying() as copier:
         numeric = [{"AttributeName": "id", "AttributeType": "N"}]
         await copier.relay.ask("CreateTable", table("copy", AttributeDefinitions=numeric))
-        with pytest.raises(CopyFailed, match="with another key"):
+        with pytest.raises(CopyFailed, match="with a different key schema"):
             await copier.open()
 
 
 async def test_a_copy_does_not_resume_from_a_replaced_source_or_without_a_stream_position(autojump_clock):
     async with copying(**STREAM) as copier:
         await copier.open()
-        with pytest.raises(CopyFailed, match="was begun without --follow"):
+        with pytest.raises(CopyFailed, match="was started without --follow"):
             await copier.open(follow=True)
         await copier.relay.ask("DeleteTable", {"TableName": "orders"})
         await copier.relay.ask("CreateTable", table("orders"))
-        with pytest.raises(CopyFailed, match="a copy of another table"):
+        with pytest.raises(CopyFailed, match="is not a copy of the current source table"):
             await copier.open()
 
 
@@ -182,9 +182,19 @@ async def test_tags_on_later_pages_are_copied(autojump_clock):
     ("operation", "code", "status", "warning"),
     [
         ("TagResource", "AccessDeniedException", 400, "lacks a setting of the source: tags"),
-        ("UpdateTimeToLive", "UnknownOperationException", 400, "lacks a setting of the source: time to live"),
-        ("ListTagsOfResource", "AccessDeniedException", 400, "may be lost, since ListTagsOfResource failed"),
-        ("DescribeContinuousBackups", "InternalFailure", 500, "may be lost, since DescribeContinuousBackups"),
+        ("UpdateTimeToLive", "UnknownOperationException", 400, "lacks a setting of the source: TTL"),
+        (
+            "ListTagsOfResource",
+            "AccessDeniedException",
+            400,
+            "may be lost, because ListTagsOfResource failed",
+        ),
+        (
+            "DescribeContinuousBackups",
+            "InternalFailure",
+            500,
+            "may be lost, because DescribeContinuousBackups",
+        ),
         ("DescribeContinuousBackups", "UnknownOperationException", 400, None),
     ],
 )

@@ -73,7 +73,7 @@ def test_the_form_of_a_fault_has_the_fields_of_its_kind(browser: Browser, server
     browser.click("Cluster")
     browser.click("Other fault…")
     browser.write("Operation", "PutItem")
-    browser.choose("Fault", "Let global indexes lag")
+    browser.choose("Fault", "Let GSIs lag")
     assert browser.script("return document.querySelector('dialog input').value") == ""
     browser.write("Milliseconds", "70")
     browser.click("Start")

@@ -38,7 +38,7 @@ def test_a_data_directory_survives_the_process_by_default(tmp_path: Path) -> Non
             {"data": Path("d"), "durability": Durability.MEMORY},
             "--durability with --data must be os or fsync",
         ),
-        ({"region": "eu west"}, "'eu west' is not the name of a region"),
+        ({"region": "eu west"}, "'eu west' is not a valid Region name"),
     ],
 )
 def test_an_invalid_setting_is_one_line(wrong: dict[str, Any], reason: str) -> None:

@@ -257,7 +257,7 @@ async def test_only_the_last_lost_writes_are_kept_and_large_items_are_left_out(a
 async def test_faults_of_regions_name_regions(autojump_clock):
     async with global_table() as table:
         for verb, fields, text in (
-            ("region_outage", {"region": "n1"}, "takes Regions of AWS, such as eu-west-1, not 'n1'"),
+            ("region_outage", {"region": "n1"}, "takes AWS Regions, such as eu-west-1, not 'n1'"),
             ("region_outage", {}, "needs region"),
             ("replication_lag", {"lag_ms": 5, "from_": US, "to": US}, "names us-east-1 twice"),
             ("partition_regions", {"groups": [[US]]}, "two or more lists of Regions"),

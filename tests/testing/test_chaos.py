@@ -130,8 +130,12 @@ def test_the_summary_says_which_tests_have_no_verdict(project):
 @pytest.mark.parametrize(
     ("arguments", "mark", "error"),
     [
-        (["--dynamodb-chaos-only=stale"], "exempt=True", "'stale' is no behaviour; these are short_pages, "),
-        (["--dynamodb-chaos"], "'throttle'", "test_a.py::test_a: the mark dynamodb_chaos takes accept="),
+        (
+            ["--dynamodb-chaos-only=stale"],
+            "exempt=True",
+            "'stale' is not a behavior; the behaviors are short_pages, ",
+        ),
+        (["--dynamodb-chaos"], "'throttle'", "test_a.py::test_a: the marker dynamodb_chaos takes accept="),
     ],
 )
 def test_a_wrong_option_or_mark_is_refused_in_one_line(tmp_path, arguments, mark, error):

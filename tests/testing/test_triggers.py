@@ -282,7 +282,7 @@ async def test_invalid_settings_are_an_error() -> None:
     async with trinamo.testing.cluster() as cluster:
         recorder = Recorder()
         await cluster.trigger("orders", recorder, name="totals")
-        with pytest.raises(BadMapping, match="there is a trigger totals already"):
+        with pytest.raises(BadMapping, match="a trigger named totals already exists"):
             await cluster.trigger("orders", recorder, name="totals")
         with pytest.raises(BadMapping, match="batch size must be between 1 and 10000"):
             await cluster.trigger("orders", recorder, batch_size=0)

@@ -90,8 +90,8 @@ def test_the_operators_of_eventbridge_are_known(name: str, operator: Any, expect
         ('{"a": [{"wildcard": "a\\\\b"}]}', "a backslash must be followed by"),
         ('{"a": [{"cidr": "ten"}]}', '"cidr" takes a range of addresses'),
         ('{"a": [{"numeric": [[], 1]}]}', '"numeric" compares by'),
-        ('{"a":' * 600 + "[1]" + "}" * 600, "nested at most 100 deep"),
-        ('{"' + "a." * 1500 + 'a": [1]}', "nested at most 100 deep"),
+        ('{"a":' * 600 + "[1]" + "}" * 600, "nested at most 100 levels deep"),
+        ('{"' + "a." * 1500 + 'a": [1]}', "nested at most 100 levels deep"),
     ],
     ids=range(6),
 )

@@ -71,13 +71,13 @@ def test_a_record_is_delivered_if_one_filter_matches() -> None:
         ({"FilterCriteria": []}, 'FilterCriteria must be {"Filters": [{"Pattern": "{...}"}]}'),
         (
             {"FilterCriteria": {"Filters": [{"Pattern": "{}"}]}},
-            "the pattern must be an object with members",
+            "the pattern must be an object with at least one field",
         ),
         (
             {"FilterCriteria": {"Filters": [{"Pattern": '{"a": [1]}'}] * 11}},
             "there can be at most 10 filters, not 11",
         ),
-        ({"Bisect": True}, "unknown member Bisect"),
+        ({"Bisect": True}, "unknown field Bisect"),
     ],
 )
 def test_an_invalid_setting_is_an_error_in_one_line(given: dict[str, Any], reason: str) -> None:

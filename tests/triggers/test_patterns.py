@@ -77,12 +77,12 @@ def test_patterns_match_records(pattern: dict[str, Any], matches: bool) -> None:
     ("text", "reason"),
     [
         ("{", "a pattern must be JSON: "),
-        ("[]", "the pattern must be an object with members"),
-        ("{}", "the pattern must be an object with members"),
-        ('{"a": "b"}', '"a" must be an object with members'),
+        ("[]", "the pattern must be an object with at least one field"),
+        ("{}", "the pattern must be an object with at least one field"),
+        ('{"a": "b"}', '"a" must be an object with at least one field'),
         ('{"a": []}', '"a" has an empty list of alternatives'),
         ('{"a": [["b"]]}', 'an alternative of "a" is a list'),
-        ('{"a": [{"like": "b"}]}', 'unknown operator "like"; known are prefix, '),
+        ('{"a": [{"like": "b"}]}', 'unknown operator "like"; the operators are prefix, '),
         ('{"a": [{"prefix": "b", "suffix": "c"}]}', 'an alternative of "a" must have one operator'),
         ('{"a": [{"prefix": 1}]}', '"prefix" takes a string'),
         ('{"a": [{"exists": 1}]}', '"exists" takes true or false'),
@@ -91,7 +91,7 @@ def test_patterns_match_records(pattern: dict[str, Any], matches: bool) -> None:
         ('{"a": [{"anything-but": []}]}', '"anything-but" takes strings and numbers'),
         ('{"a": [{"anything-but": {"exists": true}}]}', '"anything-but" takes values, or '),
         ('{"$or": [{"a": ["b"]}]}', '"$or" takes a list of at least two patterns'),
-        ('{"a": ["' + "b" * 4096 + '"]}', "a pattern has at most 4096 characters"),
+        ('{"a": ["' + "b" * 4096 + '"]}', "a pattern can have at most 4096 characters"),
     ],
 )
 def test_an_invalid_pattern_is_an_error_in_one_line(text: str, reason: str) -> None:

@@ -72,7 +72,7 @@ async def test_a_provisioned_table_with_a_disabled_stream_comes_from_alternator(
         assert index["ProvisionedThroughput"]["ReadCapacityUnits"] == 7
         assert await sides.tags() == tags(depot="north")
         assert sides.warnings == [
-            "the source describes no throughput for by-id; each such GSI gets that of parcels"
+            "the source describes no throughput for by-id; each such GSI gets the throughput of parcels"
         ]
 
 

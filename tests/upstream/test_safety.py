@@ -264,7 +264,10 @@ async def test_the_tables_of_a_run_that_has_ended_are_nobodys(engine, tmp_path, 
         await cluster.load(table("orders"))
         stay, later = await cluster._cluster.engine.finish()
         assert stay == f"these tables stay at {url}: orders"
-        assert ("no reset of a later run" in later, "--allow-writes" in later) == (True, is_remote)
+        assert ("resets in later runs will not remove them" in later, "--allow-writes" in later) == (
+            True,
+            is_remote,
+        )
     async with front(url, tmp_path) as cluster:
         await cluster.reset()
     assert names(engine) == ["orders"]

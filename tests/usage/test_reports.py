@@ -65,8 +65,8 @@ async def test_wrong_control_requests_name_their_fault(autojump_clock):
     async with running(nodes=1) as cluster:
         for method, body, text in (
             ("GET", {"tabel": "x"}, "not 'tabel'"),
-            ("GET", {"runs": "1e6"}, "runs is a whole number"),
-            ("GET", {"runs": "0"}, "runs is a whole number"),
+            ("GET", {"runs": "1e6"}, "runs must be an integer"),
+            ("GET", {"runs": "0"}, "runs must be an integer"),
             ("GET", {"recording": "x"}, "no recording 'x'"),
             ("POST", {"begin": 1}, "begin"),
             ("DELETE", {"table": "x"}, "not 'table'"),
@@ -110,11 +110,11 @@ def test_a_file_replaces_only_the_prices_that_it_has(tmp_path):
     ("text", "reason"),
     [
         ("", "must be an object"),
-        ("standard: {}", "need their date"),
-        ("date: 01/02/2027", "date has the form"),
+        ("standard: {}", "need a date"),
+        ("date: 01/02/2027", "date must have the form"),
         ("date: 2027-01-31\nstandard: {read_unit: 1}", "'read_unit' is not one of standard"),
-        ("date: 2027-01-31\nstream_reads_million: 0,2", "stream_reads_million is a number"),
-        ("date: 2027-01-31\nstream_reads_million: -1", "stream_reads_million is a number"),
+        ("date: 2027-01-31\nstream_reads_million: 0,2", "stream_reads_million must be a number"),
+        ("date: 2027-01-31\nstream_reads_million: -1", "stream_reads_million must be a number"),
         (
             "date: 2027-01-31\ncurrency: EUR",
             "read_units_million is missing, and the built-in price is not in EUR",

@@ -39,7 +39,10 @@ async def fill(clock: Clock, router: Router, table: TableRecord, rows: Iterable[
 
 
 async def _send_when_space(clock: Clock, router: Router, route: PartitionRecord, request: Fill) -> bool:
-    """Users cannot delete a table that is being filled. So it must not wait for ever, and take all space that they free."""
+    """Give up after `FULL_MAX_S`.
+
+    Users cannot delete a table that is being filled, so the copy would otherwise consume all the space that they free.
+    """
     deadline = clock.monotonic() + FULL_MAX_S
     while True:
         try:

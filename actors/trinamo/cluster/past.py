@@ -47,7 +47,7 @@ class Past:
         *,
         only_changed: bool = False,
     ) -> None:
-        """The table is a backup, or has a history. A moment before the begin of that stands for its begin.
+        """The table is a backup, or has a history. A time before the start of the history is clamped to its start.
 
         With `only_changed`, only keys that have changed since the moment are returned, and other items are not read.
         """

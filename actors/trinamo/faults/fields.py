@@ -60,13 +60,13 @@ def _operation(value: Any) -> str | None:
 
     names = {name.lower(): name for name in SERVICES}
     nearest = get_close_matches(str(value).lower(), names, n=1) or ["putitem"]
-    return f"one of DynamoDB's, such as {names[nearest[0]]}"
+    return f"a DynamoDB operation, such as {names[nearest[0]]}"
 
 
 def _integer(least: int) -> Callable[[Any], str | None]:
     def check(value: Any) -> str | None:
         valid = type(value) is int and least <= value <= COUNT_MAX
-        return None if valid else f"a whole number from {least}"
+        return None if valid else f"an integer of at least {least}"
 
     return check
 
@@ -130,7 +130,7 @@ def check_field(verb: str, name: str, value: Any, errors: Sequence[str] = ()) ->
     if expected is None and name == "reason" and value not in REASONS and value not in _FULL_REASONS:
         expected = f"one of {', '.join(REASONS)}"
     if expected is not None:
-        raise InvalidFault(f"{name} of {verb} is {expected}, not {value!r}")
+        raise InvalidFault(f"{name} of {verb} must be {expected}, not {value!r}")
 
 
 def check_regions(verb: str, fields: Mapping[str, Any]) -> None:
@@ -139,7 +139,7 @@ def check_regions(verb: str, fields: Mapping[str, Any]) -> None:
     named += [region for group in fields.get("groups", ()) for region in group]
     for region in named:
         if region not in REGIONS:
-            raise InvalidFault(f"{verb} takes Regions of AWS, such as eu-west-1, not {region!r}")
+            raise InvalidFault(f"{verb} takes AWS Regions, such as eu-west-1, not {region!r}")
         if named.count(region) > 1:
             raise InvalidFault(f"{verb} names {region} twice")
     if fields.get("table", "").startswith("arn:"):

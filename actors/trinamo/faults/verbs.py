@@ -68,7 +68,7 @@ _EVERY: Final = (
         (*_SELECTORS, *_FREQUENCY, "seconds", "error"),
         errors=SERVER_ERRORS,
         summary="Return HTTP 500 without executing the request.",
-        label="Answer with a 500, and do nothing",
+        label="Respond with a 500, and do nothing",
         examples=("fail-before --operation UpdateItem --count 1",),
     ),
     Verb(
@@ -77,7 +77,7 @@ _EVERY: Final = (
         (*_SELECTORS, *_FREQUENCY, "seconds", "error"),
         errors=SERVER_ERRORS,
         summary="Execute the request, but return HTTP 500.",
-        label="Execute, but answer with a 500",
+        label="Execute, but respond with a 500",
         examples=("lost-answer --operation PutItem --table orders --count 1",),
     ),
     Verb(
@@ -93,7 +93,7 @@ _EVERY: Final = (
         Kind.REQUEST,
         ("table", "operation", "key", "sandbox", *_FREQUENCY, "seconds"),
         summary="Reject writes as if a transaction were changing the item.",
-        label="Refuse writes: transaction conflict",
+        label="Reject writes: transaction conflict",
         examples=(
             """transaction-conflict --table orders --key '{"customer": {"S": "ada"}, "placed": {"N": "1"}}'""",
         ),
@@ -103,7 +103,7 @@ _EVERY: Final = (
         Kind.REQUEST,
         ("table", "operation", "key", "sandbox", *_FREQUENCY, "seconds", "items"),
         summary="Leave batch items unprocessed.",
-        label="Leave items of batches unprocessed",
+        label="Leave batch items unprocessed",
         examples=("unprocessed --table orders --items 2 --count 3",),
     ),
     Verb(
@@ -130,7 +130,7 @@ _EVERY: Final = (
         ("table", "index", "sandbox", "seconds", "lag_ms"),
         needs=("lag_ms",),
         summary="Make GSIs lag behind their table.",
-        label="Let global indexes lag",
+        label="Let GSIs lag",
         examples=("index-lag --table orders --lag-ms 500 --seconds 30",),
     ),
     Verb(
@@ -282,7 +282,7 @@ def read_verb(body: Mapping[str, Any]) -> tuple[Verb, dict[str, Any]]:
     if verb.one_of and sum(field in fields for field in verb.one_of) != 1:
         raise InvalidFault(f"{name} needs {' or '.join(verb.one_of)}")
     if "seed" in fields and "probability" not in fields:
-        raise InvalidFault(f"seed of {name} is for a probability")
+        raise InvalidFault(f"seed of {name} needs a probability")
     if verb.kind is Kind.REGION:
         check_regions(name, fields)
     return verb, fields
@@ -328,27 +328,27 @@ class VerbMethods(ABC, Generic[F]):
     def throttle(
         self, *, error: str | None = None, reason: str | None = None, **select: Unpack[RequestFilter]
     ) -> F:
-        """Throttle requests before anything is done. Of a batch, single items stay unprocessed.
+        """Throttle requests before they are executed. In a batch, individual items are returned as unprocessed.
 
         `error` is ProvisionedThroughputExceededException, ThrottlingException (the default for on-demand tables) or
-        RequestLimitExceeded. `reason` is one of DynamoDB's, with or without a prefix like `TableRead`.
+        RequestLimitExceeded. `reason` is a DynamoDB throttling reason, with or without a prefix like `TableRead`.
         """
         return self.add("throttle", error=error, reason=reason, **select)
 
     def fail_before(self, *, error: str | None = None, **select: Unpack[RequestFilter]) -> F:
-        """Answer with a 500, or with `error="ServiceUnavailable"` a 503, without performing the operation."""
+        """Respond with a 500 (a 503 with `error="ServiceUnavailable"`) without performing the operation."""
         return self.add("fail_before", error=error, **select)
 
     def fail_after(self, *, error: str | None = None, **select: Unpack[RequestFilter]) -> F:
-        """Perform the operation, but answer with a 500, or with `error="ServiceUnavailable"` a 503."""
+        """Perform the operation, but respond with a 500 (a 503 with `error="ServiceUnavailable"`)."""
         return self.add("fail_after", error=error, **select)
 
     def drop_reply(self, **select: Unpack[RequestFilter]) -> F:
-        """Perform the operation, but close the connection without an answer."""
+        """Perform the operation, but close the connection without a response."""
         return self.add("drop_reply", **select)
 
     def conflict(self, **select: Unpack[RequestFilter]) -> F:
-        """Refuse writes as if a transaction had locked the item."""
+        """Reject writes as if a transaction had locked the item."""
         return self.add("conflict", **select)
 
     def unprocessed(self, *, items: int | None = None, **select: Unpack[RequestFilter]) -> F:
@@ -374,7 +374,7 @@ class VerbMethods(ABC, Generic[F]):
         seconds: float | None = None,
         sandbox: str | None = None,
     ) -> F:
-        """Delay the maintenance of global indexes by `lag_ms`. Reads of them do not wait for it."""
+        """Delay updates to GSIs by `lag_ms`. GSI reads do not wait for the delayed updates."""
         return self.add(
             "index_lag", lag_ms=lag_ms, table=table, index=index, seconds=seconds, sandbox=sandbox
         )
@@ -404,12 +404,12 @@ class VerbMethods(ABC, Generic[F]):
     replica_lag = replication_lag
 
     def partition_regions(self, *groups: list[str] | str, seconds: float | None = None) -> F:
-        """Stop replication between groups of Regions. Each still answers requests."""
+        """Stop replication between groups of Regions. Each Region still serves requests."""
         listed = [[group] if isinstance(group, str) else list(group) for group in groups]
         return self.add("partition_regions", groups=listed, seconds=seconds)
 
     def region_outage(self, region: str, *, seconds: float | None = None) -> F:
-        """Answer all requests to a Region with a 503, and stop replication to it and from it."""
+        """Fail all requests to a Region with a 503, and stop replication to and from that Region."""
         return self.add("region_outage", region=region, seconds=seconds)
 
     # -- faults between nodes ---------------------------------------------------------------------------------
@@ -427,7 +427,7 @@ class VerbMethods(ABC, Generic[F]):
         return self.add("partition", groups=[list(group) for group in groups], seconds=seconds)
 
     def isolate(self, node: str, *, seconds: float | None = None) -> F:
-        """Partition one node from all others. Its gateway still answers."""
+        """Partition one node from all others. Its gateway still responds."""
         return self.add("isolate", node=node, seconds=seconds)
 
     def pause(self, node: str, *, seconds: float | None = None) -> F:

@@ -139,7 +139,10 @@ class Config:
     def __attrs_post_init__(self) -> None:
         _check_count("--nodes", self.nodes, NODES_MAX)
         if self.processes and self.nodes < REPLICATION_FACTOR:
-            raise ValueError(f"--processes needs --nodes {REPLICATION_FACTOR} or more, so that one may end")
+            raise ValueError(
+                f"--processes needs --nodes {REPLICATION_FACTOR} or more, so that the cluster survives the loss "
+                "of a node"
+            )
         _check_choice("--replicas", str(self.replicas), ("3", "5"))
         _check_count("--partitions", self.partitions, PARTITIONS_MAX)
         if not self.shard_hours > 0:
@@ -185,7 +188,7 @@ class Config:
         if self.data is not None and self.durability is Durability.MEMORY:
             raise ValueError("--durability with --data must be os or fsync")
         if not _REGION.fullmatch(self.region):
-            raise ValueError(f"{self.region!r} is not the name of a region")
+            raise ValueError(f"{self.region!r} is not a valid Region name")
 
     def node_config(self, *, alone: bool = False, **more: Any) -> "NodeConfig":
         """Return the settings of each node. A field with the same name in both classes is passed on as it is.

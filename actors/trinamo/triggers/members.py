@@ -54,7 +54,7 @@ def read_mapping(given: dict[str, Any]) -> EventSourceMapping:
     ignored: list[str] = []
     for name, value in given.items():
         if name not in _KNOWN:
-            raise BadMapping(f"unknown member {name}")
+            raise BadMapping(f"unknown field {name}")
         if value is None:
             continue
         if name in _SETTINGS:

@@ -36,7 +36,7 @@ def read_alternative(wanted: Any, name: str) -> Test:
         ((operator, operand),) = wanted.items()
         make = _OPERATORS.get(operator)
         if make is None:
-            raise BadPattern(f'unknown operator "{operator}"; known are {", ".join(_OPERATORS)}')
+            raise BadPattern(f'unknown operator "{operator}"; the operators are {", ".join(_OPERATORS)}')
         return make(operand)
     if isinstance(wanted, list):
         raise BadPattern(f'an alternative of "{name}" is a list')

@@ -36,7 +36,7 @@ class Pattern:
     def __init__(self, text: str) -> None:
         """Parse a pattern. Raises `BadPattern`."""
         if len(text) > PATTERN_SIZE_MAX:
-            raise BadPattern(f"a pattern has at most {PATTERN_SIZE_MAX} characters")
+            raise BadPattern(f"a pattern can have at most {PATTERN_SIZE_MAX} characters")
         try:
             tree = orjson.loads(text)
         except ValueError as error:
@@ -62,7 +62,7 @@ class Pattern:
 
 def _object(tree: Any, where: str, path: _Path, depth: int) -> _Test:
     if not isinstance(tree, dict) or not tree:
-        raise BadPattern(f"{where} must be an object with members")
+        raise BadPattern(f"{where} must be an object with at least one field")
     tests = [_member(name, value, path, depth) for name, value in tree.items()]
 
     def test(found: list[Any], lacks: _Lacks) -> bool:
@@ -75,7 +75,7 @@ def _member(name: str, value: Any, path: _Path, depth: int) -> _Test:
     steps = tuple(name.split("."))
     depth += len(steps)
     if depth > DEPTH_MAX:
-        raise BadPattern(f"a pattern is nested at most {DEPTH_MAX} deep")
+        raise BadPattern(f"a pattern can be nested at most {DEPTH_MAX} levels deep")
     if name == _OR:
         if not isinstance(value, list) or len(value) < 2:
             raise BadPattern('"$or" takes a list of at least two patterns')

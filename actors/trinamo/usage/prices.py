@@ -58,10 +58,10 @@ def prices_from(tree: Any) -> Prices:
     """Return the prices of a document. What it leaves out stays as in `PRICES`. Raises `ValueError` with one line."""
     given = _members(tree, "the prices", Prices)
     if "date" not in given:
-        raise ValueError('the prices need their date, such as "date": "2027-01-31"')
+        raise ValueError('the prices need a date, such as "date": "2027-01-31"')
     currency = given.get("currency", PRICES.currency)
     if not (isinstance(currency, str) and re.fullmatch(r"[A-Za-z]{3}", currency.strip())):
-        raise ValueError(f"currency is a code such as USD, not {currency!r:.60}")
+        raise ValueError(f"currency must be a code such as USD, not {currency!r:.60}")
     currency = currency.strip().upper()
 
     def merged(members: dict[str, Any], name: str, default: float, path: str) -> float:
@@ -98,7 +98,7 @@ def _price(value: Any, name: str) -> float:
     except (TypeError, ValueError, OverflowError):
         price = math.nan
     if not 0 <= price < 1e9:
-        raise ValueError(f"{name} is a number such as 0.125, not {value!r:.60}")
+        raise ValueError(f"{name} must be a number such as 0.125, not {value!r:.60}")
     return price
 
 
@@ -106,4 +106,4 @@ def _date(value: Any) -> str:
     try:
         return datetime.date.fromisoformat(str(value)).isoformat()
     except ValueError:
-        raise ValueError(f"date has the form 2027-01-31, not {value!r:.60}") from None
+        raise ValueError(f"date must have the form 2027-01-31, not {value!r:.60}") from None

@@ -13,15 +13,15 @@ T = TypeVar("T")
 class Client(Caller):
     """A client for DynamoDB, valid within the block of `connect`. Any number of tasks may use it.
 
-    For deadlines, use `anyio.fail_after`, `trio.fail_after` or `asyncio.timeout`. An operation that was cancelled may have
+    For deadlines, use `anyio.fail_after`, `trio.fail_after` or `asyncio.timeout`. An operation that was canceled may have
     been performed.
     """
 
     def table(self, name: str, *, floats: bool = False) -> Table:
         """Return a table by its name or ARN. No request is sent; the table need not exist yet.
 
-        With `floats`, items may contain floats, which are stored as their shortest decimals. Otherwise they are an
-        error. Reads never return floats.
+        With `floats`, items may contain floats, which are stored as their shortest decimals. Otherwise a float raises
+        an error. Reads never return floats.
         """
         return Table(self, name, floats=floats)
 
@@ -43,7 +43,7 @@ class Client(Caller):
 
         If a condition does not hold, nothing is written, and the end of the block raises `TransactionCanceled`. Conflicts with
         other transactions are retried. Blocks with the same `token` are performed once within ten minutes, even if
-        different processes execute them. By default, each block has a token of its own.
+        different processes execute them. By default, each block has its own token.
         """
         return Transaction(self, token)
 
@@ -58,8 +58,9 @@ class Client(Caller):
     async def transact_get(
         self, *items: tuple[Table | str, Mapping[str, Any]], into: type[Any] | None = None
     ) -> list[Any]:
-        """Return items as they were at one moment, in the order given, None for each that does not exist.
+        """Read several items atomically. Return them in the order given, with None for each item that does not exist.
 
-        Each is given by its table and key: `order, tea = await db.transact_get((orders, {"id": 7}), (stock, {"sku": "tea"}))`.
+        Each argument is a table and a key: `order, tea = await db.transact_get((orders, {"id": 7}), (stock, {"sku":
+        "tea"}))`.
         """
         return await read_together(self, items, into)

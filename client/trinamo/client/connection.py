@@ -43,10 +43,11 @@ async def connect(
     """Return a client for `target`, valid within the block. Works on Trio and asyncio.
 
     - `credentials`: by default, `aws://` and `https://` targets find them as AWS's tools do. Local clusters need none.
-    - `region`: the region of the tables, unless the target names it.
+    - `region`: the Region of the tables, unless the target names a Region.
     - `retries`: how often, and after which pauses, failed operations are retried.
     - `environment`: the source of time, randomness and connections, for simulations.
-    - `profile`: the profile of AWS to use, instead of `AWS_PROFILE` and the keys of the environment. For HTTP and AWS.
+    - `profile`: the AWS profile to use instead of `AWS_PROFILE` and the keys in the environment. Only for `http://`,
+      `https://` and `aws://` targets.
 
     Raises `ValueError` for an invalid target. No request is sent before the first operation.
     """

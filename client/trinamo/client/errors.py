@@ -1,7 +1,7 @@
 """The errors of the client, grouped by how a caller can react, and then by DynamoDB's error codes.
 
     ClientError
-        Unreachable             the service was not reached, or a read got no answer: nothing was changed
+        Unreachable             the service was not reached, or a read got no response: nothing was changed
         NoCredentials           no AWS credentials were found
         OutcomeUnknown          a write may or may not have been performed
         Unprocessed             items of a batch that the service refused again and again
@@ -28,7 +28,7 @@ class ClientError(Exception):
 
 
 class Unreachable(ClientError):
-    """The service could not be reached, or a read got no answer. Nothing was changed."""
+    """The service could not be reached, or a read got no response. Nothing was changed."""
 
 
 class NoCredentials(ClientError):
@@ -47,9 +47,9 @@ class OutcomeUnknown(ClientError):
 
 
 class Unprocessed(ClientError):
-    """The service did not process some items of a batch. All others are done.
+    """The service did not process some items of a batch. All other items were processed.
 
-    `left` has the unprocessed ones: keys, or requests of BatchWriteItem, in DynamoDB's JSON.
+    `left` contains the unprocessed keys or BatchWriteItem requests, in DynamoDB JSON.
     """
 
     def __init__(self, table: str, left: Sequence[dict[str, Any]]) -> None:
@@ -59,7 +59,7 @@ class Unprocessed(ClientError):
 
 
 class DynamoError(ClientError):
-    """An error of the service. `members` are the further members of its answer."""
+    """An error that the service returned. `members` contains the other fields of the error response."""
 
     retryable: ClassVar[bool] = False
     undone: ClassVar[bool] = True
@@ -91,7 +91,7 @@ class ResourceNotFound(DynamoError):
 
 
 class ResourceInUse(DynamoError):
-    """The table exists already, or is being changed."""
+    """The table already exists, or is being changed."""
 
 
 class LimitExceeded(DynamoError):
@@ -113,7 +113,7 @@ class DuplicateItem(DynamoError):
 
 
 class Throttled(DynamoError):
-    """Too many requests. This one was not performed."""
+    """The request was throttled, and was not performed."""
 
     retryable = True
 
@@ -133,7 +133,7 @@ class RequestLimitExceeded(Throttled):
 
 
 class TransactionConflict(DynamoError):
-    """Another transaction uses an item of the request, which was not performed."""
+    """The request was not performed, because another transaction is changing one of its items."""
 
     retryable = True
 
@@ -147,7 +147,7 @@ class TransactionInProgress(DynamoError):
 class TransactionCanceled(DynamoError):
     """A transaction was not performed, because at least one of its actions is impossible.
 
-    `reasons` has one element for each action, in order: None, or the error that prevented it. For a condition that did
+    `reasons` contains one element for each action, in order: None, or the error that prevented it. For a condition that did
     not hold, this is `ConditionalCheckFailed`, with the item.
     """
 

@@ -86,7 +86,7 @@ class Results(Generic[T]):
         return [item async for item in self]
 
     async def first(self) -> T | None:
-        """Return the first item, None if there is none."""
+        """Return the first item, or None if there are no items."""
         async for item in self:
             return item
         return None

@@ -53,8 +53,8 @@ class Policy:
 
     Each pause is random, between 0 and a bound that starts at `pause_s` and doubles up to `pause_s_max`, so that
     clients that failed together do not retry together. With `repeat_writes`, idempotent writes are repeated even if
-    they may have been performed. With `wait_for_service`, an address that refuses connections from the start is tried
-    again, too, for programs that start together with their service.
+    they may have been performed. With `wait_for_service`, the client also retries an address that has never accepted a
+    connection. That suits programs that start together with their service.
     """
 
     tries_max: int = attrs.field(default=10, validator=attrs.validators.ge(1))
@@ -64,11 +64,11 @@ class Policy:
     wait_for_service: bool = False
 
     def begin(self, operation: str, parameters: Mapping[str, Any]) -> "Attempts":
-        """Return the attempts at a new operation."""
+        """Return an object that tracks the attempts of a new operation."""
         return Attempts(self, operation, parameters)
 
     def pause(self, tries: int, rng: Rng) -> float | None:
-        """Return how long to wait after `tries` failed attempts, None to give up."""
+        """Return how long to wait after `tries` failed attempts, or None to give up."""
         if tries >= self.tries_max:
             return None
         bound: float = min(self.pause_s_max, self.pause_s * 2**tries)

@@ -50,7 +50,7 @@ _EXPIRER: Final = {"Type": "Service", "PrincipalId": "dynamodb.amazonaws.com"}
 class Change:
     """A change of one item. `old` and `new` are None if the stream's view type does not include them.
 
-    `at` is the time in seconds since 1970, accurate to a second. `expired` marks a deletion by time to live. `number`
+    `at` is the time in seconds since 1970, accurate to a second. `expired` is true for a deletion by TTL. `number`
     is the sequence number, which orders the changes of a shard.
     """
 
@@ -175,7 +175,10 @@ class Stream:
         return base64.urlsafe_b64encode(orjson.dumps(tree)).decode()
 
     async def begin(self) -> None:
-        """Find the position to read from. "latest" means the moment when this returns. An iteration does this by itself."""
+        """Find the position to read from.
+
+        "latest" means the moment when this returns. Iteration calls this automatically.
+        """
         if self._begun:
             return
         if self._arn is None:
@@ -232,9 +235,9 @@ class Stream:
         return self._take()
 
     async def next_changes(self) -> list[Change]:
-        """Return the changes of the next answer that has any, or none if every shard was asked in vain.
+        """Return the changes of the next nonempty response, or no changes if no shard has new records.
 
-        The checkpoint is then after all of them. Raises `StopAsyncIteration` where an iteration would end.
+        The checkpoint moves past the returned changes. Raises `StopAsyncIteration` where an iteration would end.
         """
         await self.begin()
         rounds = 0

@@ -69,7 +69,10 @@ class Table:
         attributes: Sequence[str] | None = None,
         into: type[Any] | None = None,
     ) -> Any:
-        """Return the item with a key, None if there is none. `attributes` are the paths to return; by default, all."""
+        """Return the item with this key, or None if it does not exist.
+
+        `attributes` are the paths to return; by default, all.
+        """
         request = self._requests.make(key=key, consistent=consistent, attributes=attributes)
         answer = await self.client.call("GetItem", request)
         return self._maker(into)(answer["Item"]) if "Item" in answer else None
@@ -156,8 +159,8 @@ class Table:
     ) -> Results[Any]:
         """Return the items with one partition key, in the order of their sort keys.
 
-        `limit` bounds the number of results, and `page_size` the number of items that one request reads. `start` is the
-        token of a page.
+        `limit` bounds the number of results, and `page_size` the number of items that one request reads. `start` is a
+        page token.
         """
         request = self._requests.make(
             consistent=consistent, attributes=attributes, key_condition=key, filter=filter, index=index
@@ -210,7 +213,7 @@ class Table:
         segments: int = 1,
         into: type[Any] | None = None,
     ) -> Results[Any]:
-        """Return all items. With several `segments`, they are read in parallel, and a page has items of all of them."""
+        """Return all items. Several `segments` are read in parallel, and a page then contains items from all segments."""
         if segments > 1 and limit is not None:
             raise ValueError("a limit needs a single segment: with several, the result would be random")
         request = self._requests.make(
@@ -246,7 +249,7 @@ class Table:
         attributes: Sequence[str] | None = None,
         into: type[Any] | None = None,
     ) -> list[Any]:
-        """Return the items with any number of keys, in no order. Keys without an item are skipped."""
+        """Return the items for any number of keys, in no particular order. Keys without an item are skipped."""
         parameters = self._requests.make(consistent=consistent, attributes=attributes)
         del parameters["TableName"]
         found = await get_all(self.client, self.name, [self._requests.item(key) for key in keys], parameters)
@@ -283,10 +286,10 @@ class Table:
         wait: bool = True,
         **parameters: Any,
     ) -> None:
-        """Create the table, by default with on-demand capacity. `key` has one or two attributes with their types:
+        """Create the table, by default with on-demand capacity. `key` maps one or two attributes to their types:
         `{"user": "S"}`.
 
-        `parameters` are further parameters of CreateTable. They override those that are derived from the other arguments.
+        `parameters` are additional CreateTable parameters. They override the values derived from the other arguments.
         """
         await self.client.call("CreateTable", creation_request(self.name, key, indexes, stream, parameters))
         if wait:

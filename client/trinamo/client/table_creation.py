@@ -19,9 +19,9 @@ _STREAM_VIEWS: Final = {
 
 @attrs.frozen
 class Index:
-    """A secondary index, for `Table.create`. `key` has one or two attributes with their types.
+    """A secondary index, for `Table.create`. `key` maps one or two attributes to their types.
 
-    The index is global unless `local`. A local index has the partition key of its table.
+    The index is a GSI, or an LSI if `local` is true. An LSI has the same partition key as its table.
     """
 
     name: str

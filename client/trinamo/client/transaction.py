@@ -28,7 +28,7 @@ _TOKEN_BYTES: Final = 16  # written with 32 digits; DynamoDB: a token has at mos
 class Transaction:
     """The writes of one `async with` block. They are performed together at its end.
 
-    Each of them is for another item. Tables are given as `Table` or by name.
+    Each write must be for a different item. Tables are given as `Table` or by name.
     """
 
     def __init__(self, client: Caller, token: str | None) -> None:

@@ -105,8 +105,8 @@ async def create_like(source: Table, target: Caller, name: str) -> Table:
             if (created := await find_table(target, name)) is not None:
                 return created
             await target.environment.sleep(POLL_S)
-        raise CopyFailed(f"the target has not created {name}")
-    raise CopyFailed(f"the target refuses the table {name}: {first}")
+        raise CopyFailed(f"the target did not create {name}")
+    raise CopyFailed(f"the target rejected the table {name}: {first}")
 
 
 def _completed(table: Table) -> dict[str, Any]:
@@ -196,18 +196,19 @@ async def copy_settings(
     lacking = lacking_settings(source, target)
     if is_new and (guessed := indexes_without_throughput(source)):
         warn(
-            f"the source describes no throughput for {', '.join(guessed)}; each such GSI gets that of {source.name}"
+            f"the source describes no throughput for {', '.join(guessed)}; each such GSI gets the throughput of "
+            f"{source.name}"
         )
     if expiry is not None and await expiry_attribute(target, lambda _: None) != expiry:
         setting = {"Enabled": True, "AttributeName": expiry}
         request = {"TableName": target.name, "TimeToLiveSpecification": setting}
         if (error := await _try(target, "UpdateTimeToLive", request)) is not None:
-            lacking.append(f"time to live ({error})")
+            lacking.append(f"TTL ({error})")
     lacking += await _copy_tags(source, target, warn, is_new=is_new)
     for setting_name in lacking:
         warn(f"{target.name} in the target lacks a setting of the source: {setting_name}")
     if others := await _other_settings(source, warn):
-        warn(f"of {source.name}, these are not copied: {', '.join(others)}")
+        warn(f"these settings of {source.name} are not copied: {', '.join(others)}")
 
 
 async def _try(target: Table, operation: str, request: dict[str, Any]) -> DynamoError | OutcomeUnknown | None:
@@ -289,5 +290,5 @@ async def _ask(table: Table, operation: str, request: dict[str, Any], warn: Warn
         return await with_retries(table.caller, _BRIEFLY).call(operation, request)
     except DynamoError as error:
         if error.code not in _ABSENT:
-            warn(f"a setting of {table.name} may be lost, since {operation} failed: {error}")
+            warn(f"a setting of {table.name} may be lost, because {operation} failed: {error}")
         return {}

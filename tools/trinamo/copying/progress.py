@@ -75,7 +75,9 @@ def read_progress(path: Path, between: str) -> Progress:
         if tree["version"] != _VERSION:
             raise ValueError(tree["version"])
         if tree["between"] != between:
-            raise CopyFailed(f"{path} is the state of another copy ({tree['between']}): give another --state")
+            raise CopyFailed(
+                f"{path} is the state file of another copy ({tree['between']}): give another --state"
+            )
         return {
             name: TableProgress(**table | {"segments": [Segment(**each) for each in table["segments"]]})
             for name, table in tree["tables"].items()
@@ -85,7 +87,7 @@ def read_progress(path: Path, between: str) -> Progress:
     except OSError as error:
         raise CopyFailed(f"{path}: {error.strerror}") from None
     except (AttributeError, KeyError, TypeError, ValueError):
-        raise CopyFailed(f"{path} is not the state of a copy: give another --state") from None
+        raise CopyFailed(f"{path} is not the state file of a copy: give another --state") from None
 
 
 def write_progress(path: Path, between: str, progress: Progress) -> None:

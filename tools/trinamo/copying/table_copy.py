@@ -57,13 +57,13 @@ async def check_target(source: Table, name: str, plan: CopyPlan, progress: Progr
     if known is not None and known.target_identity == target.identity:
         if (known.source, known.source_identity) != (source.name, source.identity):
             raise CopyFailed(
-                f"{name} in the target is a copy of another table than today's {source.name}: {_AGAIN}"
+                f"{name} in the target is not a copy of the current source table {source.name}: {_AGAIN}"
             )
         if plan.follow and known.checkpoint is None:
-            raise CopyFailed(f"the copy of {source.name} was begun without --follow: {_AGAIN}")
+            raise CopyFailed(f"the copy of {source.name} was started without --follow: {_AGAIN}")
         return target
     if list(target.key.items()) != list(source.key.items()):
-        raise CopyFailed(f"{name} exists in the target with another key")
+        raise CopyFailed(f"{name} exists in the target with a different key schema")
     async with aclosing(scan(target, attrs.evolve(plan.pace, rate=None), 0, 1)) as pages:
         async for items, _ in pages:
             if items:

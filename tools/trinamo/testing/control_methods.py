@@ -56,7 +56,7 @@ class ControlMethods(PermissionMethods):
     def split(
         self, table: str, key: Tree | None = None, *, index: str | None = None, region: str | None = None
     ) -> list[int]:
-        """Split the largest partition of a table or of its global index, or the one with `key` before that key.
+        """Split the largest partition of a table or GSI. With `key`, split that key's partition just before the key.
 
         Return the ids of both parts.
         """
@@ -93,10 +93,10 @@ class ControlMethods(PermissionMethods):
         return self._control_request("GET", "regions", given(table=table))
 
     def lost_writes(self, table: str) -> list[Tree]:
-        """Return the last 100 writes of a global table that one of another Region has overwritten unseen, the newest first.
+        """Return the last 100 writes to a global table that a concurrent write in another Region overwrote, newest first.
 
-        Each has the `key`, and the `region`, `time` and `item` of the write that `lost` and of the one that `won`. Raises
-        `ValueError` if there is no such global table.
+        Each entry contains the `key`, the write that `lost` and the write that `won`. Each write has a `region`, a
+        `time` and an `item`. Raises `ValueError` if there is no such global table.
         """
         return _lost_writes_in(self._control_request("GET", "regions", _lost_writes_query(table)), table)
 
@@ -115,7 +115,7 @@ class AsyncControlMethods(AsyncPermissionMethods):
     async def split(
         self, table: str, key: Tree | None = None, *, index: str | None = None, region: str | None = None
     ) -> list[int]:
-        """Split the largest partition of a table or index, or the one with `key`. Return the ids of both parts."""
+        """Split the largest partition of a table or index, or the partition with `key`. Return the ids of both parts."""
         body = given(table=table, key=key, index=index, region=region)
         return [each["id"] for each in (await self._control_request("POST", "split", body))["partitions"]]
 

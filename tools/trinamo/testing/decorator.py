@@ -23,7 +23,7 @@ _routing: set[ExitStack] = set()
 
 
 class MockDynamoDB:
-    """A decorator and a context manager. While it is started, DynamoDB's requests in this process reach the cluster."""
+    """A decorator and a context manager. While it is started, DynamoDB requests in this process reach the cluster."""
 
     def __init__(self, options: Options) -> None:
         self._options = options
@@ -223,10 +223,11 @@ def mock_dynamodb(
     partition_limit: int | None = None,
     regions: bool | None = None,
 ) -> T | MockDynamoDB:
-    """Let a cluster answer the DynamoDB requests of botocore and aiobotocore, in place of moto's `mock_aws`.
+    """Let a cluster handle the DynamoDB requests of botocore and aiobotocore, in place of moto's `mock_aws`.
 
     Use it as `@mock_dynamodb` on a function or a class, as `with mock_dynamodb() as cluster:`, or call `start()` and
-    `stop()` of `mock_dynamodb()`. `account` is the one in ARNs. The other keywords are those of the pytest mark.
+    `stop()` of `mock_dynamodb()`. `account` is the account ID in ARNs. The other keywords are the same as for the
+    `dynamodb` marker.
     """
     if target is not None and not callable(target):
         raise TypeError(

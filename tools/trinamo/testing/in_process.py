@@ -83,10 +83,10 @@ class TrioCluster(AsyncControlMethods):
         return await self._cluster.ask(operation, dict(parameters), region)
 
     async def load(self, *tables: "Declared", parameters: Mapping[str, str] | None = None) -> None:
-        """Create tables, with their items, and wait until they are ACTIVE. Those that exist already are not changed.
+        """Create tables, with their items, and wait until they are ACTIVE. Existing tables are not changed.
 
-        Each argument is a CreateTable request or a file, as in the pytest mark. `parameters` are those of templates. Raises
-        `ValueError` with one line.
+        Each argument is a CreateTable request or a file, as in the `dynamodb` marker. `parameters` are template
+        parameters. Raises `ValueError` with a one-line message.
         """
         if not tables:
             return
@@ -113,7 +113,7 @@ class TrioCluster(AsyncControlMethods):
         region: str | None = None,
         **settings: Unpack[Settings],
     ) -> Trigger:
-        """Call a function with batches of changes of a table, as a Lambda event source mapping does.
+        """Call a function with batches of a table's stream records, as a Lambda event source mapping does.
 
         `handler(event)` or `handler(event, context)` is a coroutine function, which runs in this event loop, or any other
         function, which runs in a thread. It may also be a URL. A batch that fails is retried. `on_failure` is called with
@@ -142,7 +142,8 @@ class TrioCluster(AsyncControlMethods):
     async def call(
         self, operation: str, body: bytes, *, key: str = "", region: str = ""
     ) -> tuple[int, bytes] | None:
-        """Perform an operation, for `trinamo.client`. Return the status and the body, or None if a fault drops the answer.
+        """Perform an operation, for `trinamo.client`. Return the status and the body, or None if a fault drops the
+        response.
 
         The access key `key` and the `region` select the tables, as in a signed request.
         """
@@ -158,7 +159,7 @@ class TrioCluster(AsyncControlMethods):
     async def reset(self, snapshot: str | None = None) -> None:
         """Remove all tables, faults, triggers and snapshots, and set the clock back to real time.
 
-        With the id of a snapshot, its tables are restored then, and all snapshots are kept.
+        If you pass a snapshot ID, the tables of that snapshot are then restored, and all snapshots are kept.
         """
         await self._cluster.reset(snapshot=snapshot)  # the control request would also end `acting_as`
 
@@ -195,11 +196,11 @@ async def cluster(
 ) -> AsyncIterator[TrioCluster]:
     """Run a cluster in memory, in this event loop, until the end of the block.
 
-    `seed` is that of its random numbers. If it is `shared`, all accounts and Regions have the same tables; with
-    `regions` only the accounts do. `address` is
-    a bound socket to listen on; by default, the system chooses a port. `s3` is a directory or a URL with the buckets of
-    exports and imports; by default they are those of moto's `mock_aws`. With `throttling`, requests beyond a capacity are
-    refused, and a partition accepts `partition_limit` write units a second, and three times as many read units.
+    `seed` seeds the cluster's random numbers. With `shared`, all accounts and Regions share the same tables. With
+    `regions` as well, accounts share tables but Regions do not. `address` is a bound socket to listen on; by default,
+    the system chooses a port. `s3` is a directory or a URL with the buckets of exports and imports; by default, the
+    buckets of moto's `mock_aws` are used. With `throttling`, requests that exceed the capacity are throttled. A
+    partition then accepts `partition_limit` write units per second, and three times as many read units.
     """
     config = Config(
         nodes=nodes,

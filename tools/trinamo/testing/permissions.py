@@ -78,10 +78,10 @@ class PermissionMethods:
 
     @contextmanager
     def acting_as(self, policy: "GivenPolicy", **options: Unpack[PrincipalOptions]) -> Iterator[None]:
-        """Judge the requests of all clients by a policy in this block, whenever and wherever the clients were made.
+        """Authorize the requests of all clients against a policy in this block, whenever and wherever they were created.
 
         `policy` is a document, its JSON, its file, a list of these, or a template. Keys from `credentials` keep their own
-        policy, and `request` and `load` have none. Raises `ValueError` for a policy that cannot be evaluated.
+        policy, and no policy applies to `request` and `load`. Raises `ValueError` for a policy that cannot be evaluated.
         """
         described = _described(policy, options, self._account)
         with _CHANGING_BLOCKS:
@@ -98,11 +98,11 @@ class PermissionMethods:
                 self._control_request(*self._acting.end(described))
 
     def credentials(self, policy: "GivenPolicy", **options: Unpack[PrincipalOptions]) -> dict[str, str]:
-        """Return the `AccessKeyId` and `SecretAccessKey` of a new key whose requests are judged by a policy."""
+        """Return the `AccessKeyId` and `SecretAccessKey` of a new key whose requests are authorized against a policy."""
         return self._control_request("POST", "credentials", _described(policy, options, self._account))
 
     def least_policy(self, *, clear: bool = False) -> Tree:
-        """Return the smallest policy that allows what clients have asked for since the last reset, or the last `clear`."""
+        """Return the least-privilege policy for the requests of clients since the last reset or the last `clear`."""
         policy = self._control_request("GET", "policy", {})
         if clear:
             self._control_request("DELETE", "policy", {})
@@ -123,7 +123,7 @@ class AsyncPermissionMethods:
     async def acting_as(
         self, policy: "GivenPolicy", **options: Unpack[PrincipalOptions]
     ) -> AsyncIterator[None]:
-        """Judge the requests of all clients by a policy in this block."""
+        """Authorize the requests of all clients against a policy in this block."""
         described = _described(policy, options)
         await self._control_request("POST", "acting", described)
         self._acting.append(described)
@@ -138,11 +138,11 @@ class AsyncPermissionMethods:
                 await self._control_request(*self._acting.end(described))
 
     async def credentials(self, policy: "GivenPolicy", **options: Unpack[PrincipalOptions]) -> dict[str, str]:
-        """Return a new key whose requests are judged by a policy."""
+        """Return a new key whose requests are authorized against a policy."""
         return await self._control_request("POST", "credentials", _described(policy, options))
 
     async def least_policy(self, *, clear: bool = False) -> Tree:
-        """Return the smallest policy that allows what clients have asked for."""
+        """Return the least-privilege policy for the requests that clients have sent."""
         policy = await self._control_request("GET", "policy", {})
         if clear:
             await self._control_request("DELETE", "policy", {})

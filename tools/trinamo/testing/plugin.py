@@ -64,7 +64,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     )
     group.addoption(
         "--dynamodb-chaos-only",
-        metavar="BEHAVIOURS",
+        metavar="BEHAVIORS",
         help="Run chaos with only these behaviors, separated by commas. NAME:NUMBER repeats a single run from a "
         "report.",
     )
@@ -295,7 +295,7 @@ def _dynamodb_block(request: pytest.FixtureRequest, _dynamodb_run: "Run") -> Ite
 
 @pytest.fixture
 def dynamodb_cluster(_dynamodb_run: "Run", _dynamodb_block: "BlockingCluster") -> Iterator["BlockingCluster"]:
-    """A cluster with the tables of the test's mark and nothing else. AWS SDKs are directed to it."""
+    """A cluster that contains only the tables of the test's `dynamodb` marker. AWS SDKs are directed to it."""
     with _dynamodb_run.shared.named_in_environment():  # again, since an earlier fixture may have changed that
         yield _dynamodb_block
         # The block outlasts the fixtures that were set up earlier, and their teardown must meet no faults.
@@ -318,7 +318,7 @@ def dynamodb_module(request: pytest.FixtureRequest, _dynamodb_run: "Run") -> Ite
 
 @pytest.fixture(scope="class")
 def dynamodb_class(request: pytest.FixtureRequest, _dynamodb_run: "Run") -> Iterator["BlockingCluster"]:
-    """The cluster, for fixtures that fill tables once for a class. Every test of it begins with what they wrote."""
+    """The cluster, for fixtures that fill tables once for a class. Every test in the class starts with that data."""
     with _dynamodb_run.prepared(request.node) as cluster:
         yield cluster
 
@@ -331,7 +331,7 @@ def dynamodb_url(dynamodb_cluster: "BlockingCluster") -> str:
 
 @pytest.fixture
 def dynamodb(dynamodb_cluster: "BlockingCluster") -> "Client":
-    """A `trinamo.client` of an empty DynamoDB, for asyncio and Trio."""
+    """A `trinamo.client` connected to an empty DynamoDB, for asyncio and Trio."""
     from trinamo.client.connection import detached
 
     # A server that is running already may keep accounts and Regions apart.
@@ -340,5 +340,5 @@ def dynamodb(dynamodb_cluster: "BlockingCluster") -> "Client":
 
 @pytest.fixture
 def dynamodb_faults(dynamodb_cluster: "ThreadCluster") -> "ThreadFaults":
-    """Injects faults into the cluster. They end with the test."""
+    """Injects faults into the cluster. The faults are removed when the test ends."""
     return dynamodb_cluster.faults

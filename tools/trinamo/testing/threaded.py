@@ -140,7 +140,7 @@ class _Thread:
 
 
 class ThreadFaults(VerbMethods[Fault]):
-    """Injects faults, with the methods of `trinamo.server.nodes.cluster_faults.ClusterFaults`."""
+    """Injects faults into a cluster that runs in a thread."""
 
     def __init__(self, thread: _Thread) -> None:
         self._thread = thread
@@ -231,7 +231,7 @@ class ThreadCluster(ControlMethods):
     ) -> Answer:
         """Perform one HTTP request without a socket. The server treats it like one that is sent to `url`.
 
-        `target` is the path, with the query. Raises `ConnectionResetError` if the answer is lost, `TimeoutError` after
+        `target` is the path, with the query. Raises `ConnectionResetError` if the response is lost, `TimeoutError` after
         `timeout` seconds, and `ConnectionRefusedError` if the cluster has stopped.
         """
         host = self.url.removeprefix("http://")
@@ -256,7 +256,7 @@ class ThreadCluster(ControlMethods):
         region: str | None = None,
         **settings: Unpack[Settings],
     ) -> "ThreadTrigger":
-        """Call a function with batches of changes of a table: see `TrioCluster.trigger`.
+        """Call a function with batches of a table's stream records: see `TrioCluster.trigger`.
 
         A coroutine function runs in the cluster's thread, under Trio. Any other function runs in a worker thread.
         """
@@ -271,7 +271,7 @@ class ThreadCluster(ControlMethods):
     def reset(self, snapshot: str | None = None) -> None:
         """Remove all tables, faults, triggers and snapshots, and set the clock back to real time.
 
-        With the id of a snapshot, its tables are restored then, and all snapshots are kept.
+        If you pass a snapshot ID, the tables of that snapshot are then restored, and all snapshots are kept.
         """
         self._thread.wait(self._thread.cluster.reset, snapshot)
 
@@ -310,9 +310,9 @@ def cluster_in_thread(
     regions: bool = False,
     _settings: Mapping[str, Any] | None = None,
 ) -> Iterator[ThreadCluster]:
-    """Run a cluster in memory, in a thread, until the end of the block. The arguments are those of `cluster`.
+    """Run a cluster in memory, in a thread, until the end of the block. It takes the same arguments as `cluster`.
 
-    `account` is the one in the ARNs of a `shared` cluster.
+    `account` is the account ID in the ARNs of a `shared` cluster.
     """
     if account is not None and not shared:
         raise ValueError("account needs shared=True; otherwise an access key of twelve digits is the account")

@@ -34,13 +34,14 @@ class HotKey(NamedTuple):
 
 
 class Usage:
-    """The requests of all clients during a `with` block, so far. Without a block, all since the last reset.
+    """The requests of all clients so far in a `with` block. Without a block, all requests since the last reset.
 
-    `str()` has a line for each request.
+    `str()` returns one line per request.
     """
 
     def __init__(self, record: Callable[[Tree], object], read: Callable[[str | None], Tree]) -> None:
-        """`record` is `POST /_trinamo/usage`, and `read` returns the report of a recording, or that of everything."""
+        """`record` is `POST /_trinamo/usage`, and `read` returns the report of a recording, or the report of all
+        requests."""
         self._record = record
         self._read = read
         self._name: str | None = None
@@ -61,7 +62,7 @@ class Usage:
 
     @property
     def report(self) -> Tree:
-        """Everything by table, index and operation, as `GET /_trinamo/usage` has it."""
+        """All usage by table, index and operation, as `GET /_trinamo/usage` returns it."""
         for notify in on_read:
             notify()
         if self._final is not None:
@@ -72,22 +73,22 @@ class Usage:
 
     @property
     def read_units(self) -> float:
-        """In tables and indexes."""
+        """The read units consumed by tables and indexes."""
         return _total(self.report, "read_units")
 
     @property
     def write_units(self) -> float:
-        """In tables and indexes, also for writes whose condition was false."""
+        """The write units consumed by tables and indexes, including writes whose condition failed."""
         return _total(self.report, "write_units")
 
     @property
     def replicated_write_units(self) -> float:
-        """What the writes of global tables have consumed in the other Regions. Their indexes consume `write_units`."""
+        """The write units that global table writes consumed in other Regions. Indexes there count as `write_units`."""
         return float(self.report["totals"].get("replicated_write_units", 0))
 
     @property
     def requests(self) -> int:
-        """Requests for items and stream records, failed ones too. A batch is one, and so is each page and each retry."""
+        """The number of item and stream requests, including failures. Each batch, page and retry counts as one request."""
         return int(_total(self.report, "requests"))
 
     @property

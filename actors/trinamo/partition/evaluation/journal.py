@@ -25,7 +25,7 @@ def write_journal(request: JournalWrite, evaluation: Evaluation) -> Message:
         raise ProposalDropped("the journal accepts no writes")
     if evaluation.lagging_index is not None:
         return WriteResults((_refused(INDEX_LAGS, evaluation.lagging_index),) * len(request.writes))
-    # The effects of earlier writes prevent that the request is postponed.
+    # Earlier writes have already taken effect, so the request cannot be postponed.
     decode = evaluation.decoder.decode if len(request.writes) == 1 else decode_item
     results: list[WriteResult] = []
     for each in while_answer_has_room(request.writes, results, evaluation):

@@ -87,7 +87,7 @@ def write(request: Write, evaluation: Evaluation) -> Message:
                 stamp_write(each.key, evaluation)
             evaluation.add(PutItem(each.key, each.size, each.item, old_size))
         else:
-            # The effects of earlier writes prevent that the request is postponed.
+            # Earlier writes have already taken effect, so the request cannot be postponed.
             decode = evaluation.decoder.decode if len(request.writes) == 1 else decode_item
             result, commands = evaluate(each, evaluation.get, indexes, decode)
             results.append(result)

@@ -67,5 +67,5 @@ def _recording(request: ControlRequest, name: str) -> str:
 
 def _runs(text: str) -> int:
     if not (text.isascii() and text.isdigit() and len(text) < 20 and 1 <= int(text) <= RUNS_MAX):
-        raise BadControlRequest(f"runs is a whole number from 1 to {RUNS_MAX:,}, not {text!r}")
+        raise BadControlRequest(f"runs must be an integer from 1 to {RUNS_MAX:,}, not {text!r}")
     return int(text)

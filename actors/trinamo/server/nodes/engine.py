@@ -93,7 +93,7 @@ class Nodes:
     def check_node(self, name: str) -> NodeId:
         """Return the id of a node. Raises `InvalidFault` for an unknown name."""
         if name not in self.node_ids:
-            raise InvalidFault(f"unknown node {name!r}; known are {', '.join(self.node_ids)}")
+            raise InvalidFault(f"unknown node {name!r}; the nodes are {', '.join(self.node_ids)}")
         return NodeId(name)
 
     @asynccontextmanager
@@ -117,7 +117,7 @@ class Nodes:
             for node in self._cluster.nodes[:1]:
                 await node.wait_ready()
         if limit.cancelled_caught:
-            raise OSError(f"no majority of the nodes has answered within {START_MAX_S:.0f} seconds")
+            raise OSError(f"no majority of the nodes responded within {START_MAX_S:.0f} seconds")
         self._deployment.on_ready(nursery)
 
     async def finish(self) -> list[str]:

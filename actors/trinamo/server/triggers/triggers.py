@@ -97,7 +97,7 @@ class Triggers:
         """Start a trigger. Raises `BadMapping` if there is one with the same name."""
         name = name or f"{table}-{name_of(handler)}"
         if any(trigger.name == name for trigger in self._all):
-            raise BadMapping(f"there is a trigger {name} already; give this one another name")
+            raise BadMapping(f"a trigger named {name} already exists; choose another name")
         destination = None if on_failure is None else function_of(on_failure)
         context = attrs.evolve(self._context, ask=partial(self._context.ask, region=region))
         trigger = Trigger(name, table, mapping, self._function_of(handler), destination, context)

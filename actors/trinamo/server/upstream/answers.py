@@ -39,6 +39,6 @@ def tree_of(answer: bytes) -> dict[str, Any]:
         tree: dict[str, Any] = orjson.loads(answer or b"{}")
     except orjson.JSONDecodeError as error:
         raise NoAnswer(
-            "InternalServerError", f"the engine's answer is no JSON: {error}", status=500
+            "InternalServerError", f"the upstream's response is not JSON: {error}", status=500
         ) from None
     return tree

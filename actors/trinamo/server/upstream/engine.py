@@ -99,8 +99,8 @@ class RemoteEngine:
             return [f"at {target}, {line}; the next run tries again" for line in await self.reset()]
         kept = self.tables
         self._record.close(discard=True)
-        changes = "" if self.remote.is_loopback else ", and writes to them will need --allow-writes"
-        later = f"no reset of a later run removes them{changes}"
+        changes = "" if self.remote.is_loopback else ", and writing to them will need --allow-writes"
+        later = f"resets in later runs will not remove them{changes}"
         return [f"these tables stay at {target}: {', '.join(kept)}", later] if kept else []
 
     def _change_prefix(self) -> None:
@@ -156,7 +156,7 @@ async def _open_record(remote: Remote, forwarder: Forwarder, clock: Clock) -> Re
             return crashed
         try:
             for line in await Removal(forwarder, crashed, clock).run():
-                _log.warning("table of an earlier run is left", reason=line)
+                _log.warning("table from an earlier run was not deleted", reason=line)
         finally:
             crashed.close()
     # Not the cluster's random numbers: workers with the same seed would share their tables.

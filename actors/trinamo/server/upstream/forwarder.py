@@ -65,7 +65,9 @@ class Forwarder:
         if response.status != 200:
             raise ForwardedError(response.status, _without_keys(response.body, self.signer))
         if response.body and not response.body.lstrip().startswith(b"{"):
-            raise NoAnswer("InternalServerError", f"{target} is not DynamoDB: it answers no JSON", status=500)
+            raise NoAnswer(
+                "InternalServerError", f"{target} is not DynamoDB: its response is not JSON", status=500
+            )
         return response.body
 
     async def ask(self, operation: str, parameters: dict[str, Any]) -> dict[str, Any]:
@@ -80,7 +82,7 @@ class Forwarder:
             return f"{self._remote.target} cannot be used: {str(error.message).partition(': ')[2]}"
         except ApiError as error:
             if error.code not in ("AccessDeniedException", "ThrottlingException"):
-                return f"{self._remote.target} refuses requests: {' '.join(str(error).split())[:300]}"
+                return f"{self._remote.target} rejects requests: {' '.join(str(error).split())[:300]}"
         return None
 
     @property

@@ -95,7 +95,7 @@ async def perform_fully(engine: RemoteEngine, clock: Clock, operation: str, para
         if rest is None:
             return whole
         if not await patience.wait():
-            raise ApiError("ServiceUnavailable", "the engine leaves parts of a batch unprocessed", status=503)
+            raise ApiError("ServiceUnavailable", "the upstream left part of a batch unprocessed", status=503)
         parameters = rest
 
 

@@ -100,14 +100,14 @@ def tables_in(operation: str, parameters: Tree) -> Tables:
 def with_tables(tree: Any, visit: Visit, depth: int = 0) -> Tree:
     """Return a request with other names of tables. It shares the items with `tree`. Raises `ApiError`."""
     if not isinstance(tree, dict) or depth > 2:
-        raise _unclear("a part of it is not the object that belongs there")
+        raise _unclear("a part of it does not have the expected structure")
     result = dict(tree)
     for member, value in tree.items():
         if member in _KNOWN:
             if value is not None:
                 result[member] = _member(member, value, visit, depth)
         elif member.casefold() in _FOLDED:  # some parsers of JSON ignore the case
-            raise _unclear(f"it has a member {member}")
+            raise _unclear(f"it has a field {member}")
     return result
 
 
@@ -154,4 +154,6 @@ def _statement(text: str, visit: Visit) -> str:
 
 
 def _unclear(reason: str) -> ApiError:
-    return validation(f"Trinamo has not forwarded this request, since its tables are not certain: {reason}")
+    return validation(
+        f"Trinamo did not forward this request, because it cannot determine the tables: {reason}"
+    )

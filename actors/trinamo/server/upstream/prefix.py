@@ -105,7 +105,7 @@ class Prefix:
         for _ in range(_RESTARTS_MAX):
             if (found := await self._read_pages(operation, dict(request), listing)) is not None:
                 return orjson.dumps(_page(found, listing, start, limit))
-        raise ApiError("ServiceUnavailable", "the engine's tables change too fast to be listed", status=503)
+        raise ApiError("ServiceUnavailable", "the upstream's tables change too fast to be listed", status=503)
 
     async def _read_pages(self, operation: str, request: Tree, listing: _Listing) -> list[Any] | None:
         """Return the elements that have the prefix, None if the listing was cut short."""

@@ -92,7 +92,11 @@ class Removal:
             return
         if not owns(self.record, name, description):
             is_confirmed = self.record.tables.get(name) is not None
-            reason = "somebody has created it again" if is_confirmed else "its creation was never answered"
+            reason = (
+                "someone else has created it again"
+                if is_confirmed
+                else "its CreateTable request never got a response"
+            )
             _log.warning("table is not removed", table=name, reason=reason)
             return
         is_temporary = name.startswith(prefix_of(self.record))

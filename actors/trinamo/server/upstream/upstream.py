@@ -118,7 +118,7 @@ class Upstream:
 
     async def remove_tables(self, account: str | None, region: str | None) -> None:
         if account is not None or region is not None:
-            raise BadControlRequest("with an upstream all accounts and Regions have the same tables")
+            raise BadControlRequest("with an upstream all accounts and Regions share the same tables")
         self._history = WriteLog()
         if problems := await self._engine.reset():
             raise BadControlRequest(f"the reset failed: {'; '.join(problems)}")

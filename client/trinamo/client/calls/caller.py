@@ -16,7 +16,7 @@ from trinamo.client.retries import Attempts, Policy
 
 
 class Caller(Operations):
-    """Performs the operations of the API. Tables, streams and transactions need no more of a `Client` than this."""
+    """Performs DynamoDB API operations. This is the part of `Client` that tables, streams and transactions use."""
 
     def __init__(self, transport: Transport, environment: Environment, retries: Policy) -> None:
         self._transport = transport
@@ -37,7 +37,7 @@ class Caller(Operations):
         return self._retries
 
     async def call(self, operation: str, parameters: Mapping[str, Any]) -> dict[str, Any]:
-        """Perform an operation, given by its name and parameters in the API.
+        """Perform a DynamoDB API operation, given its name and parameters.
 
         Raises the errors of `trinamo.client.errors`.
         """

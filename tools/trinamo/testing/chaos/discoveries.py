@@ -11,12 +11,12 @@ SKIPS: Final = {
     "background": "run in a trigger, or in a thread or task of their own",
     "environment": "run with a trigger, in realistic mode, or on an upstream",
     "entry": "enter through an import, an async generator or a Trio task",
-    "different": "send other requests when they are repeated",
+    "different": "send different requests when they are repeated",
     "concurrent": "overlap with requests of other threads",
     "tables": "create, change or delete a table",
     "network": "connect to another host",
     "blocked": "wait for a lock, or do not end",
-    "error": "met an error in chaos itself, which a warning names",
+    "error": "caused an error in chaos itself; see the warning",
 }
 """Why calls were not repeated. Each text ends the sentence "These calls …"."""
 

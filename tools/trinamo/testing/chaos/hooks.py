@@ -416,10 +416,10 @@ def _accepted(item: pytest.Item) -> set[str]:
             or not isinstance(accept, Iterable)
         ):
             raise pytest.UsageError(
-                f'{item.nodeid}: the mark {_NOTE} takes accept=["short_pages"] or exempt=True'
+                f'{item.nodeid}: the marker {_NOTE} takes accept=["short_pages"] or exempt=True'
             )
         names = KINDS if mark.kwargs.get("exempt") else [accept] if isinstance(accept, str) else accept
-        found.update(_behaviours(names, f"{item.nodeid}: the mark {_NOTE}"))
+        found.update(_behaviours(names, f"{item.nodeid}: the marker {_NOTE}"))
     return found
 
 
@@ -427,5 +427,7 @@ def _behaviours(names: Iterable[Any], origin: str) -> list[str]:
     given = [each for name in names for each in event_names(str(name).strip())]
     for name in given:
         if name not in KINDS:
-            raise pytest.UsageError(f"{origin}: {name!r} is no behaviour; these are {', '.join(KINDS)}")
+            raise pytest.UsageError(
+                f"{origin}: {name!r} is not a behavior; the behaviors are {', '.join(KINDS)}"
+            )
     return [each for each in KINDS if each in given]

@@ -131,7 +131,7 @@ class _Read:
             elif not cursor_of(earlier):
                 continue
             elif start_of(after) == cursor_of(earlier) and (member := changed_member(before, after)):
-                text = f"the request for the next page had another {member}"
+                text = f"the request for the next page had a different {member}"
             elif (
                 after == before and len(pages) > len(usual) and not cut.sent[cut.sent.index(later) - 1].wrote
             ):
@@ -251,7 +251,10 @@ class _Read:
             if None in served or not differ(call, early, late):
                 return None
             if served == [3, 3]:
-                text = "the same items in three pages of other sizes gave another outcome, so a page is lost"
+                text = (
+                    "the same items, split into three pages of different sizes, gave a different outcome, so a "
+                    "page is lost"
+                )
             elif served[0] == served[1] and all(map(self._ignores_cursor, scripts)):
                 text = f"the call read {served[0]} of 3 pages, and did not pass the cursor on"
             else:

@@ -76,7 +76,7 @@ class RandomChaos:
         return await deliver()
 
     def _choose(self, request: ApiRequest, fits: list[Behaviour]) -> Behaviour | None:
-        """It was drawn for a write whether it lags, so the next read misses it unless it meets another behaviour."""
+        """Whether a write lags was decided when it was made. The next read misses it, unless another behavior applies."""
         lags = [each for each in fits if each in LAGS]
         lag = self._chaos.lag_of(request, lags) if lags else None
         if not self._draws():

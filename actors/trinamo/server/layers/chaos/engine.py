@@ -20,9 +20,9 @@ class Result(NamedTuple):
     disturbance: str | None = None
     """What chaos did, in a few words. None if it did nothing."""
     lost: bytes | None = None
-    """The answer that was lost."""
+    """The response that was lost."""
     author: object = None
-    """That of the write which a stale answer does not have."""
+    """The author of the write that this stale response misses."""
 
 
 class Downstream:

@@ -32,7 +32,8 @@ EXPLANATIONS: Final = {
     ),
     SWALLOWED_ERROR: Explanation(
         "a request still fails after the SDK's retries",
-        "A throttle or an outage can outlast the SDK's retries. The caller then gets a normal result for a failed request.",
+        "Throttling or an outage can last longer than the SDK's retries. The caller then gets a normal result for a "
+        "failed request.",
         "Catch only the error codes that you expect, and raise the others.",
     ),
 }
