@@ -50,7 +50,7 @@ def _number(text: str) -> str:
     try:
         canonical(text)
     except NumberError:
-        raise ValueError("a number is written like -1234.5, with up to 38 digits") from None
+        raise ValueError("a number must look like -1234.5, with up to 38 digits") from None
     return text
 
 

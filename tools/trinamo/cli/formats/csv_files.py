@@ -91,7 +91,9 @@ def read_csv(file: IO[bytes], name: str, dialect: Dialect, options: ReadOptions)
     except csv.Error as error:
         line = header.last_line + rows.line_num
         if "expected after" in str(error):
-            raise InvalidFile(f"{name}:{line}: {error}; a quote inside quotes is written twice") from None
+            raise InvalidFile(
+                f"{name}:{line}: {error}; a quote inside a quoted cell must be doubled"
+            ) from None
         raise InvalidFile(f"{name}:{begin}: a quote is not closed, or a cell is too long: {error}") from None
     columns.suggest_types()
 

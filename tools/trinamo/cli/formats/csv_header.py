@@ -71,7 +71,7 @@ def find_header(
     if widest is None:
         raise InvalidFile(f"{name} has no header")
     missing = next(each for each in options.key if each not in widest.names)
-    advice = "; --delimiter names what separates them" if len(widest.names) == 1 else ""
+    advice = "; specify the separator with --delimiter" if len(widest.names) == 1 else ""
     raise InvalidFile(
         f"{name}:{widest.first_line}: there is no column {missing} for the table's key;"
         f" the columns are {listed(filter(None, widest.names))}{advice}"

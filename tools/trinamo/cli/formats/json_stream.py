@@ -17,8 +17,8 @@ _NOT_BLANK: Final = re.compile(r"[^ \t\r\n]")
 _TOKEN_MAX: Final = 16  # so near the end of the buffer, a word, number or escape may only be cut off
 _ADVICE: Final = {
     "/": "JSON has no comments",
-    "'": "JSON has double quotes",
-    "“": "JSON has straight quotes",
+    "'": "JSON requires double quotes",
+    "“": "JSON requires straight quotes",
     "": "the file ends too early",
 }
 
