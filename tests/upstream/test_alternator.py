@@ -111,6 +111,22 @@ async def test_the_tags_of_another_table_are_guarded_by_either_form_of_its_arn(a
         assert engine.count("TagResource") == 0
 
 
+async def test_a_batch_reaches_the_table_that_the_guard_has_checked_for_its_arn(autojump_clock, tmp_path):
+    async with fronted(tmp_path) as (engine, cluster):
+        await engine.ask("CreateTable", table("ledger"))
+        elsewhere = ARN.replace("0" * 12, "1" * 12)  # an engine with accounts would have another table there
+        for name in ARN, elsewhere:
+            await cluster.request("BatchWriteItem", puts(name, 1))
+            assert list(engine.received[-1][1]["RequestItems"]) == ["parcels"]
+        read = await cluster.request("BatchGetItem", {"RequestItems": {ARN: {"Keys": [key("i0")]}}})
+        assert read["Responses"] == {ARN: [key("i0")]}
+        denied = await error_of(cluster, "BatchWriteItem", puts(ARN.replace("parcels", "ledger"), 1))
+        assert "has not created the table ledger" in denied.message
+        twice = {"RequestItems": puts(ARN, 1)["RequestItems"] | puts("parcels", 2)["RequestItems"]}
+        assert (await error_of(cluster, "BatchWriteItem", twice)).code == "ValidationException"
+        assert await engine.ids("parcels") == ["i0"]
+
+
 async def test_a_policy_with_the_arns_of_aws_decides_about_streams(autojump_clock, tmp_path):
     allowed = {"Effect": "Allow", "Action": "dynamodb:*", "Resource": [ARN, f"{ARN}/stream/*"]}
     async with fronted(tmp_path) as (_, cluster):

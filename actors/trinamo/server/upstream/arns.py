@@ -18,11 +18,12 @@ from typing import Final
 
 import orjson
 
+from trinamo.access.operations import Trait, operations_with, row_of
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.model.requests.arns import make_arn
-from trinamo.model.requests.errors import ApiError, expired_iterator
+from trinamo.model.requests.errors import ApiError, expired_iterator, validation
 from trinamo.server.upstream.answers import NOT_FOUND, Send, tree_of
-from trinamo.server.upstream.names import Tree
+from trinamo.server.upstream.names import Tree, accesses_of, with_tables
 from trinamo.world import system_random
 
 STREAMS_MAX: Final = 10_000  # that are remembered; the engine is asked again for others
@@ -31,6 +32,8 @@ _AWS: Final = re.compile(r"arn:aws[a-z-]*:dynamodb:[^:/]*:[^:/]*:table/([a-zA-Z0
 _LABEL: Final = re.compile(r"[0-9][0-9T:.-]{0,63}")
 _WRAPPED: Final = "|wrapped|"
 _MEMBERS: Final = ("TableName", "ResourceArn", "StreamArn", "ExclusiveStartStreamArn")
+_IN_PARTS: Final = frozenset(name for name in operations_with(Trait.ITEMS) if row_of(name).member is None)
+_BY_TABLE: Final = ("Responses", "UnprocessedKeys", "UnprocessedItems")  # in the response to a batch
 _OF_STREAMS: Final = ("ListStreams", "DescribeStream", "GetShardIterator")
 _DESCRIPTIONS: Final = {
     "DescribeTable": "Table",
@@ -57,6 +60,8 @@ class Arns:
         """This is a `Send`."""
         if operation == "GetRecords":
             return await self._get_records(parameters)
+        if operation in _IN_PARTS and self._is_foreign is not False:
+            return await self._send_parts(operation, parameters)
         request = parameters
         for member in _MEMBERS:
             if isinstance(arn := parameters.get(member), str) and (found := _AWS.fullmatch(arn)):
@@ -116,6 +121,25 @@ class Arns:
         return is_foreign
 
     # -- requests ---------------------------------------------------------------------------------------------
+
+    async def _send_parts(self, operation: str, parameters: Tree) -> bytes:
+        """Send a batch, a transaction or a statement. An ARN in it must mean the same table as in the guard's DescribeTable."""
+        names = {
+            part.name: name
+            for part in accesses_of(operation, parameters)
+            if (found := _AWS.fullmatch(part.name))
+            and (name := await self._theirs("TableName", found)) != part.name
+        }
+        if not names:
+            return await self._send(operation, parameters)
+        request = with_tables(parameters, lambda table: names.get(table, table))
+        if len(request.get("RequestItems") or ()) != len(parameters.get("RequestItems") or ()):
+            raise validation("Trinamo has not forwarded this request, since it names one table in two ways")
+        tree, arns = tree_of(await self._send(operation, request)), {name: arn for arn, name in names.items()}
+        for member in _BY_TABLE:
+            if isinstance(tables := tree.get(member), dict):
+                tree[member] = {arns.get(name, name): each for name, each in tables.items()}
+        return orjson.dumps(tree)
 
     async def _theirs(self, member: str, arn: re.Match[str]) -> str:
         """Return what the engine understands in place of an ARN in AWS's form. Raises `ApiError`."""
