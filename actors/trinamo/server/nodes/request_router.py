@@ -104,8 +104,11 @@ class RequestRouter:
         if error is not None and not charges:
             charges = throttled_parts(request.operation, table, request.accesses, error)
         self._meter.count(self._meter.now(), request.operation, table, charges, error)
-        is_single = "TableName" in request.parameters
-        record = self._record(table if is_single else self._named_table(request))
+        if error is None and "TableName" in request.parameters:
+            record = self._record(table)
+        else:  # the request log must not tell the key of a table that the account may not use
+            named = named_table(request.accesses, request.account, request.region)
+            record = self._record(named) if named.account == request.account else None
         request.add_receipt(consumed_units(charges), None if record is None else record.spec.keys)
 
     def _named_table(self, request: ApiRequest) -> TableAddress:
