@@ -17,6 +17,7 @@ from trinamo.cluster.records import NodeRecord, Topology
 from trinamo.gateway.connections import ServerStatistics
 from trinamo.gateway.control_router import ControlPolicy, ControlRouter
 from trinamo.gateway.control_routes import BadControlRequest, Signer
+from trinamo.gateway.http.protocol import DYNAMODB, ApiRequest
 from trinamo.gateway.http.request_log import ENTRIES_MAX, RequestLog, Subject
 from trinamo.lsm import MemoryStorage
 from trinamo.model.requests.errors import ApiError
@@ -175,6 +176,15 @@ async def test_a_fault_of_requests_affects_those_of_all_processes_together() -> 
             assert (fault["matched"], fault["fired"]) == (9, 4)
         assert await all_[1].change("faults/f1", "DELETE") == {"removed": ["f1"]}
         assert await all_[0].view("faults") == {"faults": []}
+
+
+async def test_a_request_that_was_performed_in_part_can_go_on_in_another_process() -> None:
+    async with processes() as (one, two, _):
+        parameters = {"TableName": "tab", "Key": KEY}
+        request = ApiRequest("GetItem", DYNAMODB, parameters, "0" * 12, "us-east-1")
+        assert await two.cluster.handle(request) == b"{}"
+        await one.change("faults", verb="throttle", table="other")  # now the first process performs requests
+        assert await two.cluster.handle(attrs.evolve(request)) == b"{}"
 
 
 @pytest.mark.parametrize("verb", ["crash", "isolate"])

@@ -27,6 +27,7 @@ async def answer_in_first_process(
             return answer  # otherwise it certainly had no effect
     nodes = processes.before if router.can_perform else processes.others
     given = attrs.asdict(request, recurse=False, filter=lambda field, _: field.init)  # without its cache
+    given["receipt"] = None  # it is for the request log of this process, and cannot be encoded
     try:
         tree = await processes.call_first(nodes, "perform", **given)
     except OperatingError as error:
