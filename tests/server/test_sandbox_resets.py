@@ -7,9 +7,14 @@ import pytest
 import trio
 
 from dynamodb.support.backing_up import ALL, database, defined, keys
+from dynamodb.support.scaling import creation, named, policy
+from server.test_processes import processes
 from server.test_sandboxes import INITIAL, NAMESPACES, Client, code_of
+from trinamo.base import OutcomeUnknown
+from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.model.tables.specs import table_address
 from trinamo.raft import Entry
+from trinamo.server.calls import call
 from trinamo.server.init.source import Source
 from trinamo.server.init.tables import InitialTable
 from trinamo.server.sandboxes import reverts
@@ -153,3 +158,109 @@ async def test_the_objects_of_the_server_do_not_grow_with_the_number_of_tests(au
         await Client(db.cluster).control("POST", "advice")
         early = await objects_after(3)
         assert await objects_after(12) - early < 12
+
+
+async def test_a_lagging_index_shows_nothing_of_the_last_test(autojump_clock):
+    async with database() as db:
+        box = await sandbox_of(db)
+        await box.PutItem(**TABLE, Item=post("z"))
+        assert await posts_of(box) == ["zg"]
+        await box.control("POST", "faults", verb="index_lag", lag_ms=60_000)  # a reset does not end it
+        await box.do("reset")
+        assert await posts_of(box) == []
+
+
+async def test_a_reset_waits_for_an_index_that_its_own_test_has_delayed(autojump_clock):
+    async with database() as db:
+        box = await sandbox_of(db, "a")
+        await box.PutItem(**TABLE, Item=post("y"))
+        assert await posts_of(box) == ["ag", "yg"]
+        await box.control("POST", "faults", verb="index_lag", sandbox=box.id, lag_ms=60_000)
+        await box.PutItem(**TABLE, Item=post("z"))
+        await trio.sleep(1)
+        await box.do("reset")
+        assert await posts_of(box) == ["ag"]
+
+
+async def test_stale_reads_show_nothing_of_a_test_that_has_ended_its_fault(autojump_clock):
+    async with database() as db:
+        box = await sandbox_of(db)
+        stale = {"verb": "stale_reads", "sandbox": box.id, "lag_ms": 10_000}
+        fault = await box.control("POST", "faults", **stale)
+        await box.PutItem(**TABLE, Item=post("z"))
+        await trio.sleep(11)
+        await box.DeleteItem(**TABLE, Key=key("z"))
+        await box.control("DELETE", f"faults/{fault['id']}")
+        await box.do("reset")
+        await box.control("POST", "faults", **stale)
+        assert "Item" not in await box.GetItem(**TABLE, Key=key("z"))
+
+
+async def test_a_reset_undoes_what_auto_scaling_has_changed(autojump_clock):
+    async def capacity():
+        table = (await box.DescribeTable(TableName="scaled"))["Table"]
+        return table["ProvisionedThroughput"]["WriteCapacityUnits"]
+
+    def scaling(operation, request):
+        return call(db.cluster.handle, f"application-autoscaling:{operation}", request, (box.id, "us-east-1"))
+
+    async with database() as db:
+        box = await sandbox_of(db)
+        await box.CreateTable(**creation("scaled"))
+        await scaling("RegisterScalableTarget", named("scaled") | {"MinCapacity": 5, "MaxCapacity": 12})
+        await scaling("PutScalingPolicy", policy("scaled"))
+        await box.do("checkpoint")
+        for _ in range(3):
+            for _ in range(4):
+                await box.PutItem(TableName="scaled", Item={"pk": {"S": "p"}, "v": {"S": "x" * 100_000}})
+            await db.advance(60)
+        assert await capacity() == 12
+        await box.do("reset")
+        assert await capacity() == 5
+
+
+async def test_a_reset_that_has_failed_can_be_repeated(autojump_clock):
+    async with database(nodes=3) as db:
+        box = await sandbox_of(db)
+        for sk in "ab":
+            await box.PutItem(**TABLE, Item=post(sk))
+            await box.do("checkpoint")
+        for node in "n2", "n3":
+            await db.cluster.faults.crash(node)
+        with pytest.raises(BadControlRequest):
+            await box.do("reset", checkpoint=1)
+        for node in "n2", "n3":
+            await db.cluster.faults.restart(node)
+        await trio.sleep(5)
+        await box.do("reset", checkpoint=1)
+        assert await posts_of(box) == ["ag"]
+
+
+@pytest.mark.slow
+async def test_a_reset_does_not_rely_on_a_process_that_misses_a_step():
+    async def sandboxes_of_two(step):
+        if step["step"] == missed:
+            raise OutcomeUnknown("the process was silent for a second")
+        return await usual(step)
+
+    def transact(client, sk):
+        return client.TransactWriteItems(
+            TransactItems=[{"Put": TABLE | {"Item": post(sk)}}], ClientRequestToken="mine"
+        )
+
+    async with processes() as (one, two, _):
+        box = await sandbox_of(one)
+        at_two = Client(two.cluster, box.key)
+        functions = two.cluster.processes.functions
+        usual, functions["sandboxes"] = functions["sandboxes"], sandboxes_of_two
+        missed = "release"
+        await box.do("reset")
+        missed = None
+        await box.do("reset")
+        await transact(box, "a")
+        assert await code_of(transact(at_two, "b")) == "IdempotentParameterMismatchException"
+        await box.do("reset")
+        missed = "hold"
+        await at_two.PutItem(**TABLE, Item=post("z"))
+        await box.do("reset")
+        assert await posts_of(box) == []

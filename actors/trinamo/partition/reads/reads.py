@@ -255,6 +255,10 @@ class Reads:
 
     def keep_history(self, kept_s: float) -> None:
         """Keep replaced values for `kept_s` seconds, so that reads can return old data. 0 ends this at the next update."""
+        if self._history is not None and not self._kept_s:
+            self._history = (
+                StaleReadHistory()
+            )  # a new fault must not show values from the time of an earlier one
         self._kept_s = kept_s
         if kept_s and self._history is None:
             self._history = StaleReadHistory()

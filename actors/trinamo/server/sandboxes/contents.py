@@ -19,6 +19,7 @@ from trinamo.cluster.scalable_targets import copy_targets, replace_targets
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.scaling.targets import ScalableTarget
+from trinamo.model.tables.specs import TableSpec
 from trinamo.server.control.live_cluster import LiveCluster, everywhere, live_node
 from trinamo.server.control.snapshots import reset_catalog, tables_of
 from trinamo.server.sandboxes.reverts import can_revert, revert
@@ -31,6 +32,9 @@ if TYPE_CHECKING:
 
 ATTEMPTS_MAX: Final = 3  # an election can fail a request, and on a busy machine there are many
 CHECKPOINTS_MAX: Final = 32  # an adapter needs one for each level of nested suites
+
+_Layout = dict[str, tuple[int, TableSpec]]
+"""The number of partitions and the settings of each table, by its id."""
 
 
 @attrs.frozen(eq=False)
@@ -62,8 +66,8 @@ class Contents:
         self._stack = [_Checkpoint(is_initial=True)]
         self._written = {ANYTHING}
         """The names of the tables that may differ from the last checkpoint."""
-        self._tables: set[tuple[str, int]] = set()
-        """Their ids and numbers of partitions at that time. A control request may replace or split tables, too."""
+        self._tables: _Layout = {}
+        """The tables at that time. Control requests, splits and auto scaling change tables without a request of the sandbox."""
 
     def __repr__(self) -> str:
         return f"<Contents {self._spec.id} checkpoint={self.last}>"
@@ -110,7 +114,6 @@ class Contents:
     async def return_to(self, number: int) -> None:
         """Restore a checkpoint, and remove the later ones."""
         wanted, written = self._stack[number], self._written_since(number)
-        del self._stack[number + 1 :]
         self.mark_changed()  # in case it fails
         if written and not await self._revert(wanted, written):
             if wanted.is_initial:
@@ -118,6 +121,7 @@ class Contents:
                 await self.create()
             else:
                 await self._restore(wanted)
+        del self._stack[number + 1 :]  # only now, so that a failed reset can be repeated
         self._mark_unchanged()
 
     def _written_since(self, number: int) -> frozenset[str]:
@@ -174,5 +178,5 @@ class Contents:
     def _records(self) -> list[TableRecord]:
         return list(filter(tables_of(self._spec.id, None), live_node(self._cluster).view.tables.values()))
 
-    def _present_tables(self) -> set[tuple[str, int]]:
-        return {(each.table_id, len(each.partitions)) for each in self._records()}
+    def _present_tables(self) -> _Layout:
+        return {each.table_id: (len(each.partitions), each.target_spec) for each in self._records()}

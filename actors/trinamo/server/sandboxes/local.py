@@ -92,6 +92,13 @@ class LocalSandboxes:
                 owner.written.add(ANYTHING)  # another key names a table of the sandbox by its ARN
         return following(request)
 
+    async def hold_everywhere(self, id_: str, purpose: Purpose) -> set[str]:
+        """Hold back the requests of a sandbox. Return the names of the tables that were written since the last hold."""
+        processes = self._cluster.processes
+        answers = await self.everywhere("hold", id_=id_, purpose=purpose)
+        has_all = processes is None or len(answers) > len(processes.others)
+        return {name for names in answers for name in names} if has_all else {ANYTHING}
+
     async def add(self, spec: Tree) -> None:
         cluster, added = self._cluster, SandboxSpec(**spec)
         if added.id in self.by_id:
@@ -118,19 +125,18 @@ class LocalSandboxes:
         ]
 
     async def _hold(self, id_: str, purpose: Purpose) -> list[str]:
-        """Return the names of the tables that were written since the last hold."""
         if (sandbox := self.by_id.get(id_)) is None:
-            return []
+            return [ANYTHING]  # the process has started again, and has forgotten the writes
         await sandbox.hold(purpose)
         written, sandbox.written = sandbox.written, set()
         return sorted(written)
 
-    async def _release(self, id_: str, begins_again: bool = False, **changes: Any) -> None:
+    async def _release(self, id_: str, **changes: Any) -> None:
         if (sandbox := self.by_id.get(id_)) is None:
             return
         given = {name: value for name, value in changes.items() if value is not None}
-        sandbox.spec = attrs.evolve(sandbox.spec, resets=sandbox.spec.resets + begins_again, **given)
-        if begins_again:
+        sandbox.spec = attrs.evolve(sandbox.spec, **given)
+        if "resets" in given:
             sandbox.requests, sandbox.watcher = 0, self._watcher(sandbox.spec)
         sandbox.release()
 

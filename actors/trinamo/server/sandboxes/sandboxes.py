@@ -25,7 +25,7 @@ from trinamo.server.control.snapshots import reset_catalog
 from trinamo.server.sandboxes.contents import Contents
 from trinamo.server.sandboxes.local import LocalSandboxes, SandboxedCluster
 from trinamo.server.sandboxes.reports import report_of
-from trinamo.server.sandboxes.sandbox import HOLD_S, Purpose, Sandbox, SandboxSpec
+from trinamo.server.sandboxes.sandbox import ANYTHING, HOLD_S, Purpose, Sandbox, SandboxSpec
 from trinamo.world import system_random
 
 if TYPE_CHECKING:
@@ -159,7 +159,8 @@ class Sandboxes:
                 contents.mark_changed()
             await self._clear(id_)
             await contents.return_to(number)
-            await self._everywhere("release", id_=id_, checkpoint=number, name=name, begins_again=True)
+            resets = self._find(id_).spec.resets + 1
+            await self._everywhere("release", id_=id_, checkpoint=number, name=name, resets=resets)
             return report
 
     async def delete(self, id_: str, outcome: str | None = None, test: str | None = None) -> Tree:
@@ -183,6 +184,7 @@ class Sandboxes:
         """Take the sandboxes of the other processes."""
         for each in await self.show():
             await self._local.add(each["spec"])
+            self._sandboxes[each["spec"]["id"]].written.add(ANYTHING)  # this process has forgotten the writes
 
     async def run(self) -> None:
         """Let idle sandboxes expire, and remove tables that were left over, until cancelled."""
@@ -243,8 +245,7 @@ class Sandboxes:
             self._find(id_)
             try:
                 with clock.cancel_scope(clock.monotonic() + HOLD_S) as limit:
-                    for written in await self._everywhere("hold", id_=id_, purpose=purpose):
-                        contents.mark_changed(written)
+                    contents.mark_changed(await self._local.hold_everywhere(id_, purpose))
                     yield contents
                 if limit.cancelled_caught:
                     raise BadControlRequest(f"the sandbox {id_} was not ready within {HOLD_S:.0f} seconds")
@@ -253,9 +254,11 @@ class Sandboxes:
                     await self._everywhere("release", id_=id_)
 
     def _leaves_traces(self) -> bool:
-        """Whether tables keep more of a test than its items: the capacity that it has spent, or old values for stale reads."""
-        cluster = self._cluster
-        return cluster.config.throttling or any(each.name == "stale_reads" for each in cluster.faults.active)
+        """Whether tables keep more of a test than its items: spent capacity, values for stale reads, or entries of a lagging GSI."""
+        return self._cluster.config.throttling or any(
+            each.name == "stale_reads" or (each.name == "index_lag" and "account" not in each.fields)
+            for each in self._cluster.faults.active
+        )
 
     async def _clear(self, id_: str) -> None:
         """Remove the faults and the usage of a sandbox."""
