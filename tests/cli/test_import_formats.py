@@ -366,3 +366,26 @@ def test_an_export_in_ion_is_imported_again(path, options, begins):
     [written] = Path(path).glob("AWSDynamoDB/*/data/*.ion.gz") if options else [Path(path)]
     assert written.read_bytes().startswith(begins)
     assert imported(path) == (BOTH, "")
+
+
+def test_a_stream_event_is_called_one():
+    record = {"eventName": "INSERT", "dynamodb": {"Keys": {"sku": TEA["sku"]}, "NewImage": TEA}}
+    assert "this is a stream record" in refusal(write("event.json", pretty({"Records": [record]})))
+
+
+def test_objects_beside_the_items_of_a_page_are_named():
+    page = {"Items": [TEA], "Count": 1, "LastEvaluatedKey": TEA, "Archived": {"maté": MATE}}
+    items, warnings = imported(write("page.json", pretty(page)))
+    assert items == [TEA]
+    assert warnings.endswith("page.json:1: only arrays of objects are read as items; skipped Archived\n")
+
+
+@pytest.mark.parametrize("export", ["", "0123-ab/", "AWSDynamoDB/0123-ab/"])
+def test_files_of_items_beside_an_export_are_named(export):
+    write(f"bucket/{export}manifest-files.json", json.dumps({"itemCount": 1, "dataFileS3Key": "a.json"}))
+    write(f"bucket/{export}manifest-summary.json", "{}")
+    write(f"bucket/{export}data/a.json", json.dumps({"Item": TEA}))
+    write("bucket/more.json", json.dumps(MATE))
+    items, warnings = imported("bucket")
+    assert items == [TEA]
+    assert warnings.endswith("bucket: read the export in it, and skipped more.json\n")

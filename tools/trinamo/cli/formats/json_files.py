@@ -30,6 +30,11 @@ _PLAIN_ITEM_SIZE_MAX: Final = 4 << 20
 """A longer object is no item. In DynamoDB JSON no such limit is needed, because an array is never an attribute."""
 _TABLES_MAX: Final = 10_000
 _BY_TABLE: Final = ("RequestItems", "Responses")
+_NEVER_ITEMS: Final = (
+    *("LastEvaluatedKey", "ConsumedCapacity", "ResponseMetadata", "$metadata", "@metadata"),
+    *("UnprocessedKeys", "ModelMetadata"),
+)
+"""The objects that responses and models have beside their items."""
 _OBJECTS: Final = re.compile(r"\[\s*[{\]]")
 _TABLES: Final = re.compile(
     r'\{\s*"[^"]{3,}"\s*:\s*\['
@@ -164,7 +169,14 @@ class _Walk:
                     raise InvalidFile(f"{where}: more than {LINE_SIZE_MAX >> 20} MB in one JSON value")
         if not (known or guessed):
             yield None, rest, where
-        elif rest and not known:
+            return
+        if known:
+            rest = {
+                name: each
+                for name, each in rest.items()
+                if each and isinstance(each, dict | list) and name not in _NEVER_ITEMS
+            }
+        if rest:
             self._options.warn(f"{where}: only arrays of objects are read as items; skipped {listed(rest)}")
 
     def _model(self, table: _Table) -> Iterator[_Record]:

@@ -57,6 +57,8 @@ def _unwrapped(value: dict[str, Any], where: str, options: ReadOptions) -> Chang
     try:
         return change(_item(held, options), where)
     except NotPlainJson as error:
+        if "eventName" in value and isinstance(value.get("dynamodb"), dict):
+            raise InvalidFile(f"{where}: this is a stream record, not an item") from None
         for names, what in _NOT_ITEMS.items():
             if any(isinstance(value.get(name), dict | list) for name in names):
                 raise InvalidFile(f"{where}: {what}") from None

@@ -102,11 +102,17 @@ def find_data(path: Path, options: ReadOptions) -> list[DataFile]:
     """Return the files of an export, of a table that dynamodump saved, or else of a directory. Raises `FileError`."""
     try:
         # Files of items in the directory itself are meant, rather than an export somewhere below them.
-        has_items = path.is_dir() and any(
-            ending_of(each.name) in ENDINGS and each.is_file() for each in path.iterdir()
-        )
-        files = export_files(path, below_prefixes=not has_items)
-        return files if files is not None else _files_in(_dumped_table(path, options) or path, options)
+        beside = [
+            each.name
+            for each in (sorted(path.iterdir()) if path.is_dir() else ())
+            if ending_of(each.name) in ENDINGS and each.is_file()
+        ]
+        files = export_files(path, below_prefixes=not beside)
+        if files is None:
+            return _files_in(_dumped_table(path, options) or path, options)
+        if skipped := [name for name in beside if name not in MANIFESTS and not name.startswith(_OF_MACOS)]:
+            options.warn(f"{path}: read the export in it, and skipped {listed(skipped)}")
+        return files
     except OSError as error:
         raise InvalidFile(f"{error.filename}: {error.strerror}") from None
 
