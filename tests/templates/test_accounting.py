@@ -247,10 +247,10 @@ def test_one_note_names_what_a_resource_loses_at_the_line_of_the_first(tmp_path)
               KeySchema: [{AttributeName: isbn, KeyType: HASH}]
               ImportSourceSpecification: !If [Never, {InputFormat: CSV}, !Ref AWS::NoValue]
               SSESpecification: !If [Never, {Unused: 1}, {SSEEnabled: false, Colour: red}]
-            GlobalSecondaryIndexes: [{IndexName: indented-too-little}]
+            Index: [{IndexName: unknown-here}]
     """
     assert Project(tmp_path, {"t.yaml": text}).read().notes == [
-        "t.yaml:14: this has no effect here; GlobalSecondaryIndexes, SSESpecification.Colour of table books are left out"
+        "t.yaml:14: this has no effect here; Index, SSESpecification.Colour of table books are left out"
     ]
 
 

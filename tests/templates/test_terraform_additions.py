@@ -223,7 +223,8 @@ def test_a_role_of_a_state_names_the_tables_of_the_default_account(tmp_path):
     assert describe_principal(path)["policy"][0]["Statement"] == [{**statement, "Resource": [ARN]}]
 
 
-def test_a_module_that_may_add_policies_and_is_not_installed_is_named(tmp_path, capsys):
-    Project(tmp_path, {"main.tf": BOOKS + ROLES + 'module "grants" { source = "some/grants/aws" }'})
+@pytest.mark.parametrize("module", ["some/grants/aws", "terraform-aws-modules/iam/aws"])
+def test_a_module_that_may_add_policies_and_is_not_installed_is_named(module, tmp_path, capsys):
+    Project(tmp_path, {"main.tf": BOOKS + ROLES + f'module "grants" {{ source = "{module}" }}'})
     describe_principal(tmp_path)
     assert "run `terraform init`; policies in this part are left out" in capsys.readouterr().err

@@ -113,7 +113,11 @@ def _drop_repeated(found: Declaration, earlier: Declaration) -> None:
         return str(table.request["TableName"]), table.region or DEFAULT_REGION
 
     places = {address(table): table.source for table in earlier.tables}
+    accounts = {id(source): account for source, account in (*earlier.accounts, *found.accounts)}
     for table in list(found.tables):
         if (place := places.get(address(table))) is not None:
             found.tables.remove(table)
-            found.notes.append(f"{table.source}: table {table.request['TableName']} is taken from {place}")
+            note = f"{table.source}: table {table.request['TableName']} is taken from {place}"
+            if (account := accounts.get(id(table.source))) not in (None, accounts.get(id(place))):
+                note += f", and is not created in account {account}"
+            found.notes.append(note)

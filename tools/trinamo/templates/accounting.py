@@ -8,7 +8,8 @@ dropped. So no reader keeps a list of what it reads, and a property that AWS add
 3. If a part fails and gets a note of its own, its other members are not named again.
 """
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+import re
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from fnmatch import fnmatchcase
 from typing import Any, Final
 
@@ -18,6 +19,7 @@ from trinamo.server.init.source import Source
 Path = tuple[str | int, ...]
 
 _NAMES_SHOWN_MAX: Final = 6
+_OF_TABLE: Final = re.compile(r"(.+) of table ([\w.-]+) ((?:is|are) left out)")
 _UNSET: Final = (None, False, "", "false", "0")
 
 
@@ -168,6 +170,20 @@ def omission(
     names = list(dict.fromkeys(_dotted(path) for _, path in found))
     verb = "is" if len(names) == 1 else "are"
     return f"{found[0][0]}: {reason}; {shortened(names)}{owner and f' of {owner}'} {verb} left out"
+
+
+def merged(notes: Iterable[str]) -> list[str]:
+    """Return notes without repetitions. Those that differ only in their table, as in a loop, become one."""
+    tables: dict[tuple[str, str], list[str]] = {}
+    for note in dict.fromkeys(notes):
+        if found := _OF_TABLE.fullmatch(note):
+            tables.setdefault((found[1], found[3]), []).append(found[2])
+        else:
+            tables[note, ""] = []
+    return [
+        f"{start} of table{'s' * (len(names) > 1)} {shortened(names)} {end}" if names else start
+        for (start, end), names in tables.items()
+    ]
 
 
 def shortened(names: Sequence[str]) -> str:

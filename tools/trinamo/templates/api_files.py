@@ -67,13 +67,25 @@ def read_table(reading: Reading, source: Source, tree: Any) -> None:
         with reading.accounted(tree, source, f"table {table['TableName']}", _STATUS) as described:
             wrapper = next((name for name in _DESCRIPTIONS if tree.get(name) is table), None)
             table = unwatched(request_like(described[wrapper] if wrapper else described))
+        _supply_throughput(reading, source, table)
     reading.add_table(source, table, reading.region(region))
 
 
+def _supply_throughput(reading: Reading, source: Source, request: Request) -> None:
+    """Give the GSIs of a provisioned table the throughput that CreateTable requires. Alternator describes none."""
+    units = request.get("ProvisionedThroughput")
+    for index in request.get("GlobalSecondaryIndexes", ()):
+        if units and "ProvisionedThroughput" not in index:
+            index["ProvisionedThroughput"] = dict(units)
+            reading.note(
+                f"{source}: no throughput is described for the GSI {index.get('IndexName')}; it gets that of the table"
+            )
+
+
 def region_of_arn(arn: Any) -> str | None:
-    """Return the Region in an ARN. Local servers write names such as `ddblocal` there, which are none."""
+    """Return the Region in an ARN. Other engines write `ddblocal` or a keyspace there."""
     parts = arn.split(":") if isinstance(arn, str) else []
-    return parts[3] if len(parts) > 3 and "-" in parts[3] else None
+    return parts[3] if len(parts) > 3 and parts[2] != "alternator" and "-" in parts[3] else None
 
 
 def request_like(described: Mapping[str, Any]) -> Request:

@@ -18,6 +18,7 @@ from trinamo.templates.terraform.syntax import blocks_of_json, parse_blocks
 
 _OF_SERVERLESS: Final = re.compile(r"\$\{(?:(?:self|opt|env|sls|param|aws):|file\()")
 _ITEMS: Final = "this file contains items, but no table: `trinamo import` reads it"
+_UNNAMED: Final = "this table has no TableName"
 _BY_SUFFIX: Final = {
     **dict.fromkeys((".csv", ".tsv", ".jsonl", ".ndjson", ".ion"), _ITEMS),
     ".tfvars": "this file contains Terraform variable values: give its directory, where terraform.tfvars is read",
@@ -27,6 +28,8 @@ _BY_SUFFIX: Final = {
 _BY_MEMBER: Final = {
     "Items": _ITEMS,
     "Item": _ITEMS,
+    "KeySchema": _UNNAMED,
+    "partitionKey": "this file contains Amplify's inputs: give the directory build, which `amplify push` writes beside it",
     "TableNames": "this file contains only table names: give the output of `aws dynamodb describe-table` for each table",
     "artifacts": "this is a CDK manifest: give its directory",
     "app": "this file contains CDK settings: run `cdk synth`, and give the directory cdk.out",
@@ -65,7 +68,7 @@ def read_tree(reading: Reading, source: Source, tree: Any, region: str | None = 
         for number, table in enumerate(tree):
             read_tree(reading, source.at(number), table)
     elif not isinstance(tree, dict):
-        raise UnknownFormat(f"{source}: this is not an object")
+        raise UnknownFormat(f"{source}: {_kind_of_list(tree) or 'this is not an object'}")
     elif "TableName" in tree and "KeyAttributes" in tree:
         workbench.read_modelled_table(reading, source, tree)
     elif api_files.is_table(tree) and "Item" not in tree:
@@ -86,8 +89,27 @@ def read_tree(reading: Reading, source: Source, tree: Any, region: str | None = 
         read_tree(
             reading, Source(source.name), parse(Source(source.name, body)) if isinstance(body, str) else body
         )
+    elif tree and all(map(_has_key_schema, tree.values())):
+        for name, table in tree.items():
+            read_tree(reading, source.at(name), table)
     else:
         _read_template(reading, source, tree, region)
+
+
+def _has_key_schema(value: Any) -> bool:
+    return isinstance(value, dict) and "KeySchema" in value
+
+
+def _kind_of_list(tree: Any) -> str | None:
+    """Return why a list of objects is not read."""
+    match tree:
+        case [{"Resources": _}, *_]:
+            return "this is a list of templates: give each in a file of its own"
+        case [{"ParameterKey": _}, *_]:
+            return "this file contains parameter values: give them with --parameter"
+        case [dict(), *_]:
+            return _UNNAMED if any(map(_has_key_schema, tree)) else _ITEMS
+    return None
 
 
 def _read_template(reading: Reading, source: Source, tree: Request, region: str | None) -> None:

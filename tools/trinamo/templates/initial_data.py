@@ -26,7 +26,7 @@ from trinamo.templates import (
     Given,
     read_declaration,
 )
-from trinamo.templates.accounting import omission
+from trinamo.templates.accounting import merged, omission
 from trinamo.templates.initial_replicas import replicas_of
 from trinamo.templates.reading import REGION_VARIABLES, DeclaredItems, DeclaredReplica, Environment, Request
 from trinamo.templates.scaling import is_for, scaling_updates
@@ -159,7 +159,7 @@ def _read(declared: list[Declared], given: Given, *, may_repeat: bool = False) -
         for trigger in found.triggers
         for region in [table.region for table in tables if table.name == trigger.table] or [None]
     ]
-    return Initial(tables, triggers, list(dict.fromkeys(notes)), found.environments)
+    return Initial(tables, triggers, merged(notes), found.environments)
 
 
 def _apply_additions(found: Declaration, notes: list[str]) -> None:

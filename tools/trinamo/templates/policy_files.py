@@ -112,7 +112,7 @@ def _documents(given: Any, *, in_list: bool = False) -> list[Any] | None:
 
 def _of_template(template: Declared, wanted: str | None, parameters: Mapping[str, str]) -> Tree:
     name = str(template) if _is_path(template) else "the template"
-    found = read_declaration(template, Given(parameters, os.environ))
+    found = read_declaration(template, Given(parameters, os.environ, wants_roles=True))
     described: Tree = {}
 
     def read() -> None:

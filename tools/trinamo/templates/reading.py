@@ -143,6 +143,8 @@ class Given:
     unnamed: str | None = None
     paths: Sequence[Path] = ()
     """All files and directories that the user names, resolved."""
+    wants_roles: bool = False
+    """Whether parts matter that may have IAM policies, but no tables."""
 
 
 @attrs.define

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from trinamo.server.init.source import Unbounded, Unresolved
-from trinamo.templates.accounting import unwatched
+from trinamo.templates.accounting import omission, unwatched
 from trinamo.templates.cloudformation.global_tables import (
     CDK_REPLICA,
     read_cdk_replica,
@@ -50,6 +50,9 @@ _SECTIONS: Final = (
 )
 """These only matter where a resource refers to them."""
 _IRRELEVANT_TO_MAPPINGS: Final = ("FunctionName", "Tags", "MetricsConfig", "KmsKeyArn")
+_PROPERTY: Final = re.compile(
+    r"TableName|BillingMode|KeySchema|PrimaryKey|AttributeDefinitions|Tags|.+(Indexes|Throughput|Specification)"
+)
 _OF_ENCRYPTION: Final = ("SSEType", "KMSMasterKeyId")  # while it is off
 
 
@@ -149,7 +152,12 @@ def _read_table(logical_id: str, kind: str, resource: Node) -> None:
         )
         return
     name = template.table_name(logical_id)
-    with resource.accounted(f"table {name}", *OF_EVERY_RESOURCE, "TableName", *_OF_ENCRYPTION) as watched:
+    misplaced = [each for each in map(str, resource.value) if _PROPERTY.fullmatch(each)]
+    if misplaced:
+        places = [(resource.source.at(each), (each,)) for each in misplaced]
+        template.reading.note(omission(places, f"table {name}", "this is not indented under Properties"))
+    irrelevant = *OF_EVERY_RESOURCE, "TableName", *_OF_ENCRYPTION, *misplaced
+    with resource.accounted(f"table {name}", *irrelevant) as watched:
         if kind == GLOBAL_TABLE:
             read_global_table(name, watched)
         else:

@@ -43,6 +43,10 @@ from trinamo.templates.terraform.scaling import SCALING, read_scaling, read_scal
 from trinamo.templates.terraform.syntax import Block
 from trinamo.templates.terraform.values import known
 
+_OF_OTHER_SERVICE: Final = re.compile(
+    r"(registry\.terraform\.io/)?terraform-aws-modules/(?!dynamodb|solutions)"
+)
+"""Each of these modules is for one service of AWS."""
 _FUNCTION_LABEL: Final = re.compile(r"(?:aws_lambda_function|module)\.([\w-]+)")
 
 
@@ -212,6 +216,13 @@ def _read_call(module: Module, block: Block) -> None:
         child = module.child(call)
         if child is not None:
             _read_blocks(child, list(child.files.named.values()))
+        elif _OF_OTHER_SERVICE.match(str(call.get("source"))) and not module.reading.given.wants_roles:
+            mappings = reference(block.arguments.get("event_source_mapping")) or ""
+            if module.reading.given.wants_triggers and "stream_arn" in mappings:
+                module.reading.note(
+                    f"{block.source}: the module {call.get('source')} is not installed: run `terraform init`;"
+                    " its event source mapping is left out"
+                )
         elif not is_table_module(call):
             raise Unresolved(
                 f"{block.source}: the module {call.get('source')} is not installed, and may have tables: run `terraform init`"

@@ -1,0 +1,110 @@
+"""Errors name what a file really is, and notes are few and true."""
+
+import pytest
+
+from templates.declaring import KEYED, Project, resource
+
+STACK = {"Resources": {"Books": resource("books")}}
+
+
+@pytest.mark.parametrize(
+    ("content", "cause"),
+    [
+        ([STACK, STACK], "this is a list of templates"),
+        ([{"ParameterKey": "Stage", "ParameterValue": "test"}], "give them with --parameter"),
+        ([{"isbn": "1"}, {"isbn": "2"}], "`trinamo import` reads it"),
+        ({"tableName": "books", "partitionKey": {"fieldName": "isbn"}}, "give the directory build"),
+        (KEYED, "this table has no TableName"),
+        ([{"TableName": "maps", **KEYED}, KEYED], "this table has no TableName"),
+        ({"books": KEYED}, "this table has no TableName"),
+    ],
+)
+def test_a_file_that_is_not_read_is_called_what_it_is(content, cause, tmp_path):
+    assert cause in Project(tmp_path, {"a.json": content}).refusal()
+
+
+def test_requests_may_be_the_values_of_an_object(tmp_path):
+    tables = {name.upper(): {"TableName": name, **KEYED} for name in ("books", "maps")}
+    assert Project(tmp_path, {"a.json": tables}).names() == ["books", "maps"]
+
+
+def test_a_gsi_that_is_described_without_throughput_gets_that_of_its_table(tmp_path):
+    def index(name):
+        return {"IndexName": name, "KeySchema": KEYED["KeySchema"], "Projection": {"ProjectionType": "ALL"}}
+
+    of_table, own = ({"ReadCapacityUnits": n, "WriteCapacityUnits": n + 1} for n in (3, 7))
+    table = {
+        **KEYED,
+        "TableName": "old-books",
+        "TableArn": "arn:scylla:alternator:alternator_old-books:scylla:table/old-books",
+        "BillingMode": "PROVISIONED",
+        "ProvisionedThroughput": of_table,
+        "GlobalSecondaryIndexes": [index("bare"), {**index("own"), "ProvisionedThroughput": own}],
+    }
+    initial = Project(tmp_path, {"a.json": {"Table": table}}).read()
+    [read] = initial.tables
+    assert read.region is None
+    indexes = read.creation["GlobalSecondaryIndexes"]
+    assert [each["ProvisionedThroughput"] for each in indexes] == [of_table, own]
+    assert initial.notes == [
+        "a.json:1: no throughput is described for the GSI bare; it gets that of the table"
+    ]
+
+
+def test_properties_beside_properties_are_called_misplaced(tmp_path):
+    table = resource("books") | {"StreamSpecification": {"StreamViewType": "KEYS_ONLY"}, "Colour": "red"}
+    notes = Project(tmp_path, {"a.json": {"Resources": {"Books": table}}}).read().notes
+    assert [note.partition(": ")[2] for note in notes] == [
+        "this is not indented under Properties; StreamSpecification of table books is left out",
+        "this has no effect here; Colour of table books is left out",
+    ]
+
+
+def test_one_cause_in_many_tables_gets_one_note(tmp_path):
+    module = """
+        resource "aws_dynamodb_table" "shelf" {
+          count = 8
+          name  = "shelf${count.index}"
+          tags  = var.labels
+          KEYS
+        }
+    """
+    [note] = Project(tmp_path, {"main.tf": module}).read().notes
+    assert note.endswith("of tables shelf0, shelf1, shelf2, shelf3, shelf4, shelf5 and 2 more is left out")
+
+
+def test_modules_of_other_services_are_named_only_if_they_read_a_stream(tmp_path):
+    module = """
+        resource "aws_dynamodb_table" "books" {
+          name = "books"
+          KEYS
+        }
+        module "network" { source = "terraform-aws-modules/vpc/aws" }
+        module "mailer" {
+          source               = "terraform-aws-modules/lambda/aws"
+          event_source_mapping = { queue = { event_source_arn = aws_sqs_queue.mail.arn } }
+        }
+        module "counter" {
+          source               = "terraform-aws-modules/lambda/aws"
+          event_source_mapping = { books = { event_source_arn = aws_dynamodb_table.books.stream_arn } }
+        }
+        module "other" { source = "library/storage/aws" }
+    """
+    notes = sorted(Project(tmp_path, {"main.tf": module}).read().notes)
+    assert [note.partition(" is not installed")[0] for note in notes] == [
+        "main.tf:16: the module terraform-aws-modules/lambda/aws",
+        "main.tf:20: the module library/storage/aws",
+    ]
+    assert notes[0].endswith("its event source mapping is left out")
+
+
+def test_the_account_that_gets_no_table_is_named(tmp_path):
+    stacks = {
+        name: {"environment": f"aws://{digit * 12}/us-east-1", "properties": {"templateFile": name}}
+        for name, digit in (("A.template.json", "1"), ("B.template.json", "2"), ("C.template.json", "1"))
+    }
+    files = {"manifest.json": {"artifacts": stacks}, **dict.fromkeys(stacks, STACK)}
+    assert Project(tmp_path, files).read(".").notes == [
+        "B.template.json:3: table books is taken from A.template.json:3, and is not created in account 222222222222",
+        "C.template.json:3: table books is taken from A.template.json:3",
+    ]
