@@ -243,7 +243,7 @@ def test_a_key_of_the_auth_file_has_a_policy_in_a_file_or_in_its_place(tmp_path)
         (KEY + "polcy = p.json", "the setting is named policy"),
         (KEY + "  policy = p.json", "its policy is indented"),
         (KEY + "[DEFAULT]\npolicy = p.json", "profile DEFAULT has no aws_access_key_id"),
-        (KEY + 'policy = {"Statement": []}\n' + KEY.replace("[a]", "[b]"), "but another policy"),
+        (KEY + 'policy = {"Statement": []}\n' + KEY.replace("[a]", "[b]"), "but a different policy"),
         (KEY + "context = tenant", "its context must be a JSON object"),
         (KEY + "context = " + "[" * 10_000, "its context must be a JSON object"),
         (KEY + "role = Orders", "has a role, but no policy"),

@@ -424,7 +424,7 @@ async def test_bad_requests_get_one_line(autojump_clock):
                 await out.sandbox(**body)
         box = await out.sandbox(region="eu-west-1")
         assert await Client(out.cluster, box.key, "eu-west-1").notes() == ["initial"]
-        with pytest.raises(BadControlRequest, match="checkpoint must be a whole number"):
+        with pytest.raises(BadControlRequest, match="checkpoint must be an integer"):
             await box.do("reset", checkpoint=-1)
         with pytest.raises(BadControlRequest, match="not 'sandbox'"):
             await out.control("POST", "faults", verb="isolate", node="n1", sandbox=box.id)

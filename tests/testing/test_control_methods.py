@@ -82,7 +82,7 @@ def test_too_many_blocks_of_usage_raise_a_runtime_error(threaded):
         first = threaded.usage().__enter__()
         for _ in range(RECORDINGS_MAX):
             blocks.enter_context(threaded.usage())
-        with pytest.raises(RuntimeError, match=f"at most {RECORDINGS_MAX} blocks"):
+        with pytest.raises(RuntimeError, match=rf"at most {RECORDINGS_MAX} usage\(\) blocks"):
             first.__exit__()
 
 

@@ -132,7 +132,7 @@ async def test_an_export_has_the_items_of_its_time(autojump_clock):
         for time, text in [
             (then + 60, "Export Time is invalid"),
             (then - 3600, "Export Time is invalid"),
-            (int(enabled) - 1, "Point in Time Recovery is not available for specified export time"),
+            (int(enabled) - 1, "Export Time is invalid"),  # before the table existed
         ]:
             assert await jobs.refusal("ExportTableToPointInTime", export_request(ExportTime=time)) == (
                 BAD_TIME,

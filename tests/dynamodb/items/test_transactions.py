@@ -287,7 +287,10 @@ def test_the_tables_of_a_transaction_belong_to_one_account(client: Any, url: str
     assert write(client, put(arn, item(1))) == {}
     for action, key in ((put, item(2)), (get, item(1))):
         code, text = refused(client, action(table, key), action(arn, key))
-        assert (code, "accounts" in text) == (VE, True)
+        assert (code, text) == (
+            VE,
+            "Invalid request! All tables in the request must be from a single account.",
+        )
     assert read(client, get(arn, item(2))) == {"Responses": [{}]}
     other.delete_table(TableName=table)
 
