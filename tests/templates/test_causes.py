@@ -10,7 +10,7 @@ STACK = {"Resources": {"Books": resource("books")}}
 @pytest.mark.parametrize(
     ("content", "cause"),
     [
-        ([STACK, STACK], "this is a list of templates"),
+        ([{}, STACK], "this is a list of templates"),
         ([{"ParameterKey": "Stage", "ParameterValue": "test"}], "give them with --parameter"),
         ([{"isbn": "1"}, {"isbn": "2"}], "`trinamo import` reads it"),
         ({"tableName": "books", "partitionKey": {"fieldName": "isbn"}}, "give the directory build"),

@@ -19,6 +19,11 @@ from trinamo.templates.terraform.syntax import blocks_of_json, parse_blocks
 _OF_SERVERLESS: Final = re.compile(r"\$\{(?:(?:self|opt|env|sls|param|aws):|file\()")
 _ITEMS: Final = "this file contains items, but no table: `trinamo import` reads it"
 _UNNAMED: Final = "this table has no TableName"
+_IN_LIST: Final = {
+    "Resources": "this is a list of templates: give each in a file of its own",
+    "ParameterKey": "this file contains parameter values: give them with --parameter",
+    "KeySchema": _UNNAMED,
+}
 _BY_SUFFIX: Final = {
     **dict.fromkeys((".csv", ".tsv", ".jsonl", ".ndjson", ".ion"), _ITEMS),
     ".tfvars": "this file contains Terraform variable values: give its directory, where terraform.tfvars is read",
@@ -102,14 +107,9 @@ def _has_key_schema(value: Any) -> bool:
 
 def _kind_of_list(tree: Any) -> str | None:
     """Return why a list of objects is not read."""
-    match tree:
-        case [{"Resources": _}, *_]:
-            return "this is a list of templates: give each in a file of its own"
-        case [{"ParameterKey": _}, *_]:
-            return "this file contains parameter values: give them with --parameter"
-        case [dict(), *_]:
-            return _UNNAMED if any(map(_has_key_schema, tree)) else _ITEMS
-    return None
+    if not (isinstance(tree, list) and tree and all(isinstance(each, dict) for each in tree)):
+        return None
+    return next((why for name, why in _IN_LIST.items() if any(name in each for each in tree)), _ITEMS)
 
 
 def _read_template(reading: Reading, source: Source, tree: Request, region: str | None) -> None:
