@@ -175,6 +175,10 @@ GROWTHS = {
     "a key that is a date": ([[entry("d20240105")]], True),
     "two members of a set": ([[update("ADD s :s", s={name})] for name in "ab"], True),
     "a list that is put again": ([[get, put(l=["x"] * size)] for size in (1, 2)], True),
+    "a list that drops its oldest entry": ([[get, put(l=list(each))] for each in ("a", "ab", "bc")], False),
+    "a list that drops its last entry": ([[get, put(l=list(each))] for each in ("a", "ba", "cb")], False),
+    "a list with an edited entry": ([[get, put(l=list(each))] for each in ("a", "ab", "ac")], True),
+    "a list that is put unchanged": ([[get, put(l=list(each))] for each in ("a", "aa", "aa")], True),
     "a list that is replaced": ([[put(l=["x"] * size)] for size in (1, 2)], False),
 }
 

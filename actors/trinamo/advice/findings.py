@@ -66,9 +66,9 @@ class Rule(Enum):
         " the current time in your code, in a filter or in a condition.",
     )
     GROWING_ITEM = Wording(
-        "An item keeps growing",
-        "Each write is billed for the whole item, and writes fail at 400 KB. Store each element as a separate item"
-        " with the same partition key.",
+        "An item may grow without a limit",
+        "Each write is billed for the whole item, and writes fail at 400 KB. Limit the number of elements, or store"
+        " each one as a separate item with the same partition key.",
     )
     HOT_KEY = Wording(
         "One partition key gets most requests",

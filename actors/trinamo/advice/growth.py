@@ -4,7 +4,9 @@ Any sender gets advice after `GROWTHS_MIN` writes that made one item larger. A t
 is also judged by what it does to a collection. That finding is withdrawn if any call shows that the collection has a bound.
 """
 
+import json
 import re
+import zlib
 from collections.abc import Hashable, Iterator
 from typing import Final, NamedTuple
 
@@ -36,6 +38,19 @@ class _Streak(NamedTuple):
     size: int = 0
 
 
+class _Extent(NamedTuple):
+    """A collection's length. A list also has the hashes of all entries but the last, and of all but the first."""
+
+    length: int = 0
+    head: int = 0
+    tail: int = 0
+
+    def has_shifted_to(self, later: "_Extent") -> bool:
+        """Whether one entry has made room for another, as in a list of the latest events."""
+        is_other = later.length == self.length > 1 and later != self
+        return is_other and (later.head == self.tail or later.tail == self.head)
+
+
 class Collections:
     """The findings of all tests, since one test may append and another one remove."""
 
@@ -55,13 +70,13 @@ class Growth:
     def __init__(self, collections: Collections) -> None:
         self._found, self._bounded = collections.growing, collections.bounded
         self._streaks: Recent[ItemId, _Streak] = Recent()
-        self._lengths: Recent[tuple[Hashable, ItemId], dict[str, int]] = Recent()  # that a call has read
+        self._extents: Recent[tuple[Hashable, ItemId], dict[str, _Extent]] = Recent()  # that a call has read
         self._additions: Recent[tuple[ItemId, str, str], Hashable] = Recent()  # the last one of each line
 
     def see(self, exchange: Exchange) -> None:
         call = exchange.sender.call
         if exchange.operation == "GetItem" and call is not None and exchange.items:
-            self._lengths.set((call, exchange.items[0].item_id), _lengths(exchange.answer.get("Item") or {}))
+            self._extents.set((call, exchange.items[0].item_id), _extents(exchange.answer.get("Item") or {}))
         for access in exchange.writes:
             if access.action is Action.DELETE or not exchange.sender.judged:
                 self._streaks.pop(access.item_id)
@@ -97,15 +112,15 @@ class Growth:
 
     def _check_collections(self, exchange: Exchange, access: ItemAccess, effects: list[Effect]) -> None:
         call = exchange.sender.call
-        read = self._lengths.pop((call, access.item_id))
+        read = self._extents.pop((call, access.item_id))
         for name in _measured(access) | {each.attribute for each in effects if each.how == "removes from"}:
             self._bounded.set((access.table.address, name), True)
         written = item_after(access, None) or {}
-        for name, length in _lengths(written).items() if read is not None else ():
-            before = (read or {}).get(name, 0)
-            if length == before + 1 and self._is_another(exchange, access, name, call):
+        for name, extent in _extents(written).items() if read is not None else ():
+            before, length = (read or {}).get(name, _Extent()), extent.length
+            if length == before.length + 1 and self._is_another(exchange, access, name, call):
                 self._add_entry(exchange, access, name, value_size(written[name]) / length)
-            elif length < before:
+            elif length < before.length or before.has_shifted_to(extent):
                 self._bounded.set((access.table.address, name), True)
         # A condition on a counter may be the bound, and a set that a condition tests makes a write idempotent.
         tested = tested_attributes(access)
@@ -139,21 +154,30 @@ class Growth:
     def _add_entry(self, exchange: Exchange, access: ItemAccess, name: str, size: float) -> None:
         evidence = (
             f"{exchange.operation} adds an entry to {name} of {access.shown_key},"
-            " and no request limits its size or removes entries"
+            " and these requests show no limit; the code may have one that they did not reach"
         )
         self._add(exchange, access, name, evidence, size)
 
     def _add(self, exchange: Exchange, access: ItemAccess, subject: str, evidence: str, size: float) -> None:
         cost = (
-            f"the item reaches 400 KB after about {ITEM_SIZE_MAX / max(size, 1):,.0f} such writes, and the last "
-            "writes consume 400 units each"
+            f"without a limit, the item would reach 400 KB after about {ITEM_SIZE_MAX / max(size, 1):,.0f} such "
+            "writes, and the last writes would consume 400 units each"
         )
         finding = Finding(Rule.GROWING_ITEM, access.table.address, subject, exchange.sender, evidence, cost)
         self._found.set((access.table.address, subject, exchange.sender.line), finding)
 
 
-def _lengths(item: Tree) -> dict[str, int]:
-    return {name: len(value[code]) for name, value in item.items() for code in _COLLECTIONS if code in value}
+def _extents(item: Tree) -> dict[str, _Extent]:
+    return {
+        name: _Extent(len(value[code]), *map(_hash, (value["L"][:-1], value["L"][1:]) if code == "L" else ()))
+        for name, value in item.items()
+        for code in _COLLECTIONS
+        if code in value
+    }
+
+
+def _hash(entries: object) -> int:
+    return zlib.crc32(json.dumps(entries, sort_keys=True, default=str).encode())
 
 
 def _measured(access: ItemAccess) -> set[str]:
