@@ -60,7 +60,7 @@ EXPLANATIONS: Final[Mapping[Behaviour, Explanation]] = {
     Behaviour.UNPROCESSED_ITEMS: Explanation(
         "a batch is only partly written",
         "If a partition is busy, BatchWriteItem succeeds but skips some writes. The SDKs do not retry those writes.",
-        "Resend UnprocessedItems with backoff until none are left, or use boto3's batch_writer.",
+        "Resend UnprocessedItems with backoff until none are left, or use an SDK helper that does so.",
     ),
     Behaviour.UNPROCESSED_KEYS: Explanation(
         "a batch is only partly read",
@@ -70,7 +70,7 @@ EXPLANATIONS: Final[Mapping[Behaviour, Explanation]] = {
     Behaviour.STALE_READS: Explanation(
         "a read misses the latest write",
         "Without ConsistentRead, DynamoDB can read from a replica that does not have the latest writes yet.",
-        "Read with ConsistentRead=True, use the values that the write returns, or add a condition to the next write.",
+        "Set ConsistentRead to true, use the values that the write returns, or add a condition to the next write.",
     ),
     Behaviour.INDEX_LAG: Explanation(
         "a GSI lags behind its table",
