@@ -128,6 +128,7 @@ def _judge(
         return None
     found = call.discovery(RACE, raced, write, text, confirmed=confirmed)
     related = (line for sent in (read, *second) if sent is read or sent.wrote for line in sent.place.lines)
+    expected, actual = call.described(forward, raced)
     return attrs.evolve(
         found,
         text=f"B ran after A's {read.call.operation} at {read.place.lines[0]}, and {text}",
@@ -135,7 +136,8 @@ def _judge(
             dict.fromkeys(each for each in related if not each.in_test and each not in found.lines)
         ),
         steps=_steps(raced),
-        expected=forward.described(),
+        expected=expected,
+        actual=actual,
     )
 
 

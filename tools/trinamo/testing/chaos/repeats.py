@@ -18,10 +18,10 @@ from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.specs import TableAddress
 from trinamo.server.layers.chaos.behaviours import LAGS, Behaviour
+from trinamo.server.layers.chaos.contrasts import contrasted
 from trinamo.server.layers.chaos.facts import Facts, Path, differing, facts_of
 from trinamo.server.layers.chaos.journal import ItemId, Journal, Row
 from trinamo.server.layers.chaos.recent_writes import WRITES_MAX, Write
-from trinamo.server.layers.chaos.reports import shown_changes
 from trinamo.server.service.cluster import Cluster
 from trinamo.testing.chaos.callers import Abandoned, Caller
 from trinamo.testing.chaos.discoveries import Discovery
@@ -87,10 +87,10 @@ class Repeat:
             facts.subtract(facts_of(id_.table.name, before.item))
         return facts
 
-    def described(self) -> tuple[str, ...]:
+    def described(self, items: tuple[str, ...]) -> tuple[str, ...]:
         names = ("the call",) if len(self.endings) == 1 else ("A", "B")
         endings = (f"{name} {ending.text}" for name, ending in zip(names, self.endings, strict=True))
-        return (*endings, *shown_changes(self.changes))
+        return (*endings, *items)
 
 
 class Stage:
@@ -200,17 +200,23 @@ class Repeater:
     def same(self, one: Repeat, other: Repeat) -> bool:
         return self.same_result(one, other) and not self.changed_paths(one, other)
 
+    def described(self, one: Repeat, other: Repeat) -> tuple[tuple[str, ...], tuple[str, ...]]:
+        """Return the lines for two outcomes. Both show the generated IDs of `other`."""
+        items, other_items = contrasted(one.changes, other.changes, self._volatile)
+        return one.described(items), other.described(other_items)
+
     def discovery(
         self, kind: str, repeat: Repeat, sent: Sent, text: str, *, confirmed: bool = True
     ) -> Discovery:
+        actual, expected = self.described(repeat, self.usual)
         return Discovery(
             str(kind),
             confirmed,
             sent.place.lines,
             text,
             (sent.call.operation, sent.call.parameters),
-            expected=self.usual.described(),
-            actual=repeat.described(),
+            expected=expected,
+            actual=actual,
         )
 
     def _run(self, scenario: Scenario) -> Repeat:

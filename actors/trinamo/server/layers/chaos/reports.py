@@ -12,7 +12,6 @@ from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.chaos import behaviours
 from trinamo.server.layers.chaos.behaviours import Explanation
 from trinamo.server.layers.chaos.facts import shortened, untyped
-from trinamo.server.layers.chaos.journal import ItemId, Row
 
 RACE: Final = "race"
 SWALLOWED_ERROR: Final = "swallowed_error"
@@ -40,7 +39,6 @@ EXPLANATIONS: Final = {
 """The kinds that need a repeated call. All other kinds are values of `Behaviour`."""
 
 REQUEST_LENGTH_MAX: Final = 260
-ITEMS_SHOWN_MAX: Final = 6
 
 _NOISE: Final = ("ClientRequestToken", "ReturnConsumedCapacity")
 
@@ -57,16 +55,6 @@ def finding_of_kind(kind: str, *, confirmed: bool, comment: str = "#", **fields:
         accept=f"{comment} chaos: accept {kind}",
         **fields,
     )
-
-
-def shown_changes(changes: Mapping[ItemId, tuple[Row, Row]]) -> list[str]:
-    items = [
-        shortened(f"{id_.table.name}: {untyped(row.item or row.key)}{'' if row.item else ' is deleted'}")
-        for id_, (_, row) in changes.items()
-    ]
-    if len(items) > ITEMS_SHOWN_MAX:
-        items[ITEMS_SHOWN_MAX:] = [f"and {len(items) - ITEMS_SHOWN_MAX} more items"]
-    return items or ["no item changes"]
 
 
 def shown_request(operation: str, parameters: Mapping[str, Any]) -> str:

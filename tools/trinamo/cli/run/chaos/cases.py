@@ -12,8 +12,9 @@ from trinamo.cli.run.chaos.source import Sources, comment_sign
 from trinamo.cli.run.chaos.traces import Sent, Site, Trace, changes_of, effect_of, volatile_paths
 from trinamo.findings.model import Finding, Location
 from trinamo.server.layers.chaos.behaviours import LAGS
+from trinamo.server.layers.chaos.contrasts import contrasted
 from trinamo.server.layers.chaos.facts import Path, differing
-from trinamo.server.layers.chaos.reports import finding_of_kind, shown_changes, shown_request
+from trinamo.server.layers.chaos.reports import finding_of_kind, shown_request
 
 Inquiry = Generator[Plan, Trace, Finding | None]
 """Yields a plan, and is sent the trace of the test under it. In that trace, the test has sent the plan's target."""
@@ -116,7 +117,11 @@ class Case:
         )
         if len(lines) > 1 and (is_shared or lines[0] in self.suite.wrappers):
             lines, related = lines[1:], (lines[0], *related)
-        expected, actual = (tuple(shown_changes(changes_of(each))) for each in compared)
+        expected, actual = contrasted(changes_of(compared[0]), changes_of(compared[1]), self.volatile)
+        # The request has the IDs of the execution whose items are shown.
+        shown = next(
+            (each for each in compared[1] if each.address == blamed.address and not each.is_replayed), blamed
+        )
         is_telling = differing(effect_of(compared[0]), effect_of(compared[1]), self.volatile)
         finding = finding_of_kind(
             str(kind),
@@ -125,7 +130,7 @@ class Case:
             evidence=evidence,
             lines=tuple(map(located, lines)),
             related=tuple(located(each) for each in dict.fromkeys(related) if each not in lines),
-            request=shown_request(blamed.request.operation, blamed.parameters),
+            request=shown_request(shown.request.operation, shown.parameters),
             expected=expected if is_telling else (),
             actual=actual if is_telling else (),
             table=blamed.accesses[0].name,

@@ -1,0 +1,52 @@
+"""The lines `expected` and `actual` of a finding show the same items, and where they differ."""
+
+from uuid import UUID
+
+import pytest
+from boto3.dynamodb.types import TypeSerializer
+
+from trinamo.model.tables.specs import TableAddress
+from trinamo.server.layers.chaos.contrasts import contrasted
+from trinamo.server.layers.chaos.journal import ItemId, Row
+
+TABLE = TableAddress(account="123456789012", region="us-east-1", name="shop")
+ONE, TWO = (str(UUID(int=each)) for each in (1, 2))
+LONG = "word " * 100
+
+
+def changes(*items):
+    typed = [TypeSerializer().serialize(each)["M"] for each in items]
+    keys = [{name: each[name] for name in ("pk", "sk") if name in each} for each in typed]
+    return {
+        ItemId(TABLE, str(key).encode()): (Row(key, None), Row(key, item))
+        for key, item in zip(keys, typed, strict=True)
+    }
+
+
+@pytest.mark.parametrize(
+    ("expected", "actual", "shown"),
+    [
+        (1, 2, ("1", "2")),
+        ([LONG], [LONG, "again"], ("[(1 equal entry)]", "[(1 equal entry), 'again']")),
+        ([{"a": LONG, "n": 1}], [{"a": LONG, "n": 2}], ("[{'n': 1, ...}]", "[{'n': 2, ...}]")),
+        (LONG + "yes", LONG + "no", ("'...word word word word yes'", "'...word word word word no'")),
+    ],
+    ids=["number", "list", "map", "string"],
+)
+def test_a_long_item_shows_its_key_and_the_part_that_differs(expected, actual, shown):
+    lines = contrasted(*(changes({"pk": "a", "text": LONG, "last": each}) for each in (expected, actual)))
+    assert lines == tuple((f"shop: {{'pk': 'a', 'last': {each}, ...}}",) for each in shown)
+
+
+def test_expected_items_get_the_generated_values_of_the_actual_ones_and_keep_all_others():
+    expected = changes(*({"pk": ONE, "sk": seat, "code": "x", "by": "Ann"} for seat in ("A1", "A2")))
+    actual = changes({"pk": TWO, "sk": "A2", "code": "y", "by": "Bob"})
+    assert contrasted(expected, actual, {("shop", "code")})[0] == tuple(
+        f"shop: {{'pk': '{TWO}', 'sk': '{seat}', 'code': 'y', 'by': 'Ann'}}" for seat in ("A1", "A2")
+    )
+
+
+def test_of_many_items_those_that_differ_come_first():
+    items = [{"pk": name} for name in "abcdefgh"]
+    expected, _ = contrasted(changes(*items), changes(*items[:-1]))
+    assert (expected[0], expected[-1]) == ("shop: {'pk': 'h'}", "and 2 more items")
