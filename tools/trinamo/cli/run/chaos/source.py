@@ -25,7 +25,7 @@ _TEST_FILE: Final = re.compile(
 _HASH_COMMENTS: Final = frozenset({".py", ".rb", ".sh", ".ex", ".exs"})
 _ACCEPT: Final = re.compile(r"(?://|#|/\*)\s*(?:chaos|advice): accept(.*)")
 _STRING: Final = r""""(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'"""
-_SLASH_COMMENT: Final = re.compile(rf"({_STRING})|//[^\n]*|/\*.*?\*/", re.DOTALL)
+_SLASH_COMMENT: Final = re.compile(rf"({_STRING}|`[^`]*`)|//[^\n]*|/\*.*?\*/", re.DOTALL)
 _HASH_COMMENT: Final = re.compile(rf'""".*?"""|({_STRING})|#[^\n]*', re.DOTALL)
 _FUNCTION: Final = re.compile(
     r"\s*(?!(if|for|while|switch|catch|try|else|do|with|return|await|new|throw|yield)\b)"
@@ -34,6 +34,7 @@ _FUNCTION: Final = re.compile(
     r"|[\w\s<>\[\],?*#]*\w\s*(<.*>)?\(.*$(?<![;)]))"  # a method
 )
 _ASSIGNED: Final = re.compile(r"\s*(?:[\w<>\[\]]+\s+)*?(\w+)(?:, \w+)?\s*(?::[^=]+)?:?=(?![=>])")
+_ARROW: Final = re.compile(r"\s*(async\s*)?(\w+|(<[^(]*>)?\(.*\)(\s*:[^=]+)?)\s*=>", re.DOTALL)
 _PICKED: Final = re.compile(
     r"\)\s*[?!]?(\.(items|count|responses|map|length)\b|\[.(Items|Count|Responses))", re.IGNORECASE
 )
@@ -166,6 +167,8 @@ def _hands_over(file: _File, function: range, statement: range) -> bool:
     if "Promise.all" in text:  # its result is a list of the values
         return True
     if (assigned := _ASSIGNED.match(text)) is not None and not _PICKED.search(text):
+        if _ARROW.match(text, assigned.end()):  # the name is that of a function, which returns the value
+            return True
         whole = rf"(?<![\w\"'])(?<![^.]\.){assigned[1]}\b(?!\s*[?!]?[.\[]|\s*=[^=]|\s*:)"
         return bool(re.search(whole, file.text(range(statement.stop, function.stop))))
     if unpacked := re.match(r"\s*(const|let|var)\s*\{[^}]*\}", text):
