@@ -171,6 +171,22 @@ input()
 
 
 @pytest.mark.slow
+def test_a_signal_reaches_the_processes_that_the_command_leaves_behind():
+    """Like npx, the command starts the test runner through a shell, and passes no signal on."""
+    program = """
+if os.fork() or os.fork():
+    os.wait()
+signal.signal(signal.SIGTERM, lambda *_: (os.write(1, b"ended"), os._exit(0)))
+print(flush=True)
+sys.stdin.read()
+"""
+    with started(program) as (process, _):
+        process.terminate()
+        assert process.wait() == 128 + signal.SIGTERM
+        assert process.communicate()[0] == "ended"
+
+
+@pytest.mark.slow
 def test_the_command_has_the_terminal_and_gets_ctrl_c_once():
     import fcntl
     import termios

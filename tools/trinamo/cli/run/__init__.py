@@ -4,10 +4,11 @@
     wishes         the values of those that `trinamo dev` lacks
     session        serves the cluster in this process, and runs the command beside it
     execution      executes the command once, and passes signals on to it
+    descendants    finds the processes that the command has started
     environment    the variables that direct the command's SDKs to the cluster
     totals         usage and IAM actions, added up over resets and sandboxes
     summary        what is printed and written at the end
-chaos          executes the command again under disturbances
+    chaos          executes the command again under disturbances
 
 Of its sibling packages it may import `admin`, `common` and `serve`.
 """

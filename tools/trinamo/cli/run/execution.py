@@ -18,6 +18,7 @@ import attrs
 import click
 import trio
 
+from trinamo.cli.run.descendants import Process, descendants_of, signal_survivors
 from trinamo.gateway.control_routes import Tree
 from trinamo.world import new_secret
 
@@ -61,6 +62,7 @@ class Command:
         self._environment = environment
         self._process: subprocess.Popen[bytes] | None = None
         self._has_own_group = False
+        self._descendants: list[Process] = []
 
     def __repr__(self) -> str:
         return f"<Command {self.arguments[0]}>"
@@ -93,6 +95,8 @@ class Command:
             finally:
                 self._kill()
                 status, self._process = process.wait(), None
+                if self.signal is not None:  # npx and shells end without passing a signal on
+                    signal_survivors(self._descendants, self.signal)
             seconds = clock.monotonic() - began
             await self._end_sandboxes()
             return Execution(
@@ -111,6 +115,7 @@ class Command:
         if self._has_own_group:
             self._kill()  # nobody would see its last words
         elif number != signal.SIGINT or not _is_in_foreground():  # or else it has got Ctrl-C itself
+            self._descendants = descendants_of(self._process.pid)
             self._process.send_signal(number)
 
     def _start(self, variables: Mapping[str, str], output: IO[bytes] | None) -> "subprocess.Popen[bytes]":

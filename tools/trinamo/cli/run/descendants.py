@@ -1,0 +1,48 @@
+"""Finds the processes that a command has started. They share our process group, so a signal to the group would reach others too."""
+
+import os
+import subprocess
+from collections.abc import Collection, Iterator
+from contextlib import suppress
+from pathlib import Path
+from typing import NamedTuple
+
+
+class Process(NamedTuple):
+    """`began` tells a process from a later one with the same ID."""
+
+    pid: int
+    began: str
+
+
+def descendants_of(pid: int) -> list[Process]:
+    """Return parents before their children. The list is empty if the system does not show its processes."""
+    parents, found = dict(_processes()), [Process(pid, "")]
+    for each in found:
+        found += [child for child, parent in parents.items() if parent == each.pid and child not in found]
+    return found[1:]
+
+
+def signal_survivors(processes: Collection[Process], number: int) -> None:
+    running = dict(_processes()) if processes else {}
+    for each in processes:
+        if each in running:
+            with suppress(OSError):  # it has just ended
+                os.kill(each.pid, number)
+
+
+def _processes() -> Iterator[tuple[Process, int]]:
+    """Yield each process with the ID of its parent. Small Linux images have no `ps`, and macOS has no /proc."""
+    if Path("/proc/self/stat").exists():
+        for folder in Path("/proc").glob("[0-9]*"):
+            with suppress(OSError, IndexError):
+                fields = (folder / "stat").read_bytes().rpartition(b")")[2].split()
+                yield Process(int(folder.name), fields[19].decode()), int(fields[1])
+    elif os.name == "posix":
+        with suppress(OSError, ValueError):
+            command = ["ps", "-A", "-o", "pid=", "-o", "ppid=", "-o", "lstart="]
+            for line in subprocess.run(
+                command, capture_output=True, text=True, check=False
+            ).stdout.splitlines():
+                pid, parent, began = line.split(maxsplit=2)
+                yield Process(int(pid), began), int(parent)
