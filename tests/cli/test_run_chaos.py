@@ -99,11 +99,12 @@ def test_the_fixed_twin_has_no_confirmed_finding(project):
 
 
 def test_the_command_of_a_finding_repeats_only_that_finding(project):
-    first = project.chaos("test_take", "test_credit", flags=["--chaos-only=race,fail_after"])
+    first = project.chaos("test_take", "test_credit", flags=["--chaos-only=race,fail_after", "--advice"])
     assert {kind for _, kind in reported(first)} == {"race", "lost_answer"}, first.stderr
     [command] = re.findall(r"repeat: +(.*--chaos-only race.*)", first.stderr)
     again = project.trinamo(*shlex.split(command)[1:])
     assert (again.returncode, reported(again)) == (1, {each for each in reported(first) if "race" in each})
+    assert "1 finding: 1 confirmed" in again.stderr
 
 
 @pytest.mark.parametrize("tells", ["sandboxes outcomes", "sandboxes"])
@@ -156,10 +157,44 @@ def test_the_executions_are_bounded_and_the_rest_is_counted(project):
     assert "did not examine 1 request, because no executions were left" in result.stderr
 
 
-def test_a_run_that_examines_nothing_fails(project):
-    result = project.chaos("test_own_requests")
+@pytest.mark.parametrize("test", ["test_own_requests", "describing"])
+def test_a_run_that_examines_nothing_fails(project, test):
+    result = project.chaos(test)
     assert result.returncode == 1
     assert "error: chaos examined no test" in result.stderr
+
+
+def test_a_misspelled_test_fails_the_run_although_another_one_matches(project):
+    result = project.chaos("test_profile", flags=["--chaos-test=test_profile", "--chaos-test=test_porfile"])
+    assert result.returncode == 1
+    assert "error: --chaos-test 'test_porfile' matches no test" in result.stderr
+
+
+def test_a_behavior_that_fits_no_request_of_a_call_is_not_tried(project):
+    result = project.chaos("test_audit", flags=["--chaos-only=transaction_conflict"])
+    assert (result.returncode, "disturbed 0 request sites" in result.stderr) == (0, True), result.stderr
+
+
+def test_a_request_that_no_other_execution_sends_is_counted(project):
+    result = project.chaos("changing", tells="sandboxes outcomes")
+    assert "did not examine 1 request, because the test sent different requests" in result.stderr
+
+
+def test_an_empty_batch_is_rejected_as_without_chaos(project):
+    result = project.chaos("empty_batch", "test_profile")
+    assert result.returncode == 0, result.stdout + result.stderr
+
+
+def test_the_request_and_both_outcomes_show_the_same_item(project):
+    result = project.chaos("test_credit")
+    assert re.search(r"expected:.*'cents': 520.*actual:.*'cents': 540", result.stderr, re.DOTALL)
+    keys = re.findall(r"""pk['"]:\s+(?:\{"S":\s+)?['"](\w+)""", result.stderr)
+    assert (len(keys), len(set(keys))) == (3, 1), result.stderr
+
+
+def test_a_javascript_project_without_the_header_is_told_of_the_package(project):
+    (project.folder / "package.json").write_text("{}")
+    assert "npm package trinamo" in project.chaos("test_profile", tells="").stderr
 
 
 @pytest.mark.parametrize(

@@ -180,6 +180,24 @@ def looking():
         Path("leaked").touch()
 
 
+def describing():
+    send("DescribeTable")
+
+
+def changing():
+    two_orders()
+    send("Scan", FilterExpression=f"attribute_exists({'x' * _count_execution()})")
+
+
+def empty_batch():
+    for operation in "BatchGetItem", "BatchWriteItem":
+        try:
+            send(operation, RequestItems={})
+        except adapter.Failure as error:
+            code = error.code
+        assert code == "ValidationException"
+
+
 def counting():
     """It fails unless the tables are restored between executions."""
     assert benign.next_number() == "1"

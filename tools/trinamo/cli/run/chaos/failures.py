@@ -137,7 +137,8 @@ def _error_situation(case: Case) -> Hashable:
         or not _mentions(case, _HANDLES)
     ):
         return None
-    return ((),) if changes_of(case.call_in(case.usual)) else None
+    fits = {SWALLOWED_ERROR, *fitting(case.sent.request)} & ERRORS.kinds & case.kinds
+    return ((),) if fits and changes_of(case.call_in(case.usual)) else None
 
 
 def _inquire_errors(case: Case) -> Inquiry:

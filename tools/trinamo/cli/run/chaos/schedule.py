@@ -64,6 +64,8 @@ class Schedule:
         self.abandoned: Counter[str] = Counter()
         """Counts jobs by the keys of `summary.SKIPS`."""
         self.flaky: set[TestId] = set()
+        if unrepeated := _unrepeated_sites(pairs):
+            self.abandoned["different"] = len(unrepeated)
         for family, cases in _chosen(suite, pairs, kinds):
             self._add(family, cases)
 
@@ -125,6 +127,16 @@ def _proven(family: Family, case: Case) -> Generator[Plan | None, Trace, Finding
         raise _Flaky
     second = yield from family.inquire(case)
     return second if second and (second.kind, second.confirmed) == (first.kind, first.confirmed) else None
+
+
+def _unrepeated_sites(pairs: Collection[tuple[Trace, Trace]]) -> set[Site]:
+    """Return the sites at which no plan can aim, because their requests have other addresses in each execution."""
+    sites, repeated = set(), set()
+    for usual, again in pairs:
+        addresses = {each.address for each in usual.sent if not each.is_test_code}
+        sites |= {each.site for each in addresses}
+        repeated |= {each.site for each in again.sent if each.address in addresses}
+    return sites - repeated
 
 
 def _chosen(

@@ -55,7 +55,7 @@ class Search:
         first, traces = await self._record(None)
         await self._summary.close(first)
         self._timeout_s = self._wishes.chaos_timeout or first.seconds * TIMEOUT_FACTOR + TIMEOUT_EXTRA_S
-        if traces and self._command.signal is None:
+        if self._command.signal is None:
             try:
                 await self._examine(first, traces)
             except BadControlRequest as error:
@@ -74,21 +74,24 @@ class Search:
         pairs = await self._repeat(usable) if usable else []
         suite = Suite(list(traces.values()), Sources(Path.cwd()))
         schedule = Schedule(suite, pairs, frozenset(self._wishes.chaos_only) or KINDS)
-        while schedule.jobs and self._may_go_on():
+        while schedule.jobs and not self._why_stopped():
             await self._take_turn(schedule)
         for test in schedule.flaky:
             self._keeps(traces[test], "flaky")
         for finding in texts.findings_of(schedule):
             self._summary.add(attrs.evolve(finding, repeat=self._repeat_command(finding)))
         examined = len(pairs) - len(schedule.flaky)
-        self._summary.notices += texts.lines_of(schedule, examined, self._executions, self._skipped)
-        if not examined and first.status == 0 and self._command.signal is None:
-            why = (
-                "no test that sends requests matches --chaos-test"
-                if names and not wanted
-                else "chaos examined no test"
-            )
-            self._summary.problems.append(why)
+        self._summary.notices += texts.lines_of(
+            schedule, examined, self._executions, self._skipped, self._why_stopped()
+        )
+        if first.status == 0 and self._command.signal is None:
+            known = {each.name for each in wanted}
+            problems = [
+                f"--chaos-test {name!r} matches no test that sends requests"
+                for name in names
+                if name not in known
+            ]
+            self._summary.problems += problems or ([] if examined else ["chaos examined no test"])
 
     def _keeps(self, trace: Trace, reason: str) -> bool:
         """Return whether there is no reason to skip a test."""
@@ -96,14 +99,20 @@ class Search:
             self._skipped.setdefault(reason, []).append(trace.name)
         return not reason
 
-    def _may_go_on(self) -> bool:
-        is_left = self._executions < self._wishes.chaos_runs and self._timeouts < TIMEOUTS_MAX
-        return is_left and self._command.signal is None
+    def _why_stopped(self) -> str:
+        """Empty if another execution may begin."""
+        if self._command.signal is not None:
+            return "the run was interrupted"
+        if self._timeouts >= TIMEOUTS_MAX:
+            return f"{TIMEOUTS_MAX} executions timed out; raise --chaos-timeout"
+        return "no executions were left; raise --chaos-runs" * (self._executions >= self._wishes.chaos_runs)
 
     async def _repeat(self, usual: Sequence[Trace]) -> list[tuple[Trace, Trace]]:
         """Run the tests undisturbed again. That shows which of them are flaky, and which values are random."""
         execution, traces = await self._execute(
-            dict.fromkeys(each.test for each in usual), usual, "undisturbed"
+            dict.fromkeys(each.test for each in usual),
+            usual,
+            "repeating the tests undisturbed, to find flaky ones",
         )
         pairs = []
         for trace in usual:
@@ -120,7 +129,8 @@ class Search:
 
     async def _take_turn(self, schedule: Schedule) -> None:
         jobs = schedule.next_jobs()
-        progress = f"{counted(len(jobs), 'test')}, {counted(len(schedule.jobs), 'request')} left"
+        total = len(schedule.jobs) + len(schedule.finished)
+        progress = f"running {counted(len(jobs), 'test')}; {len(schedule.finished):,} of {counted(total, 'check')} done"
         plans = {job.test: job.plan for job in jobs}
         execution, traces = await self._execute(plans, [job.case.usual for job in jobs], progress)
         for job in jobs if self._command.signal is None else ():
@@ -193,13 +203,14 @@ class Search:
         kept, skips_value = [], False
         for each in flags:
             is_dropped = each.partition("=")[0] in _NOT_REPEATED
-            if not (is_dropped or skips_value or each in ("--", "--update-baseline")):
+            if not (is_dropped or skips_value or each in _SWITCHES_NOT_REPEATED):
                 kept.append(each)
             skips_value = is_dropped and "=" not in each
         own = ["--chaos-only", finding.kind, *(["--chaos-test", finding.test] if finding.test else [])]
         return shlex.join(["trinamo", "run", *kept, *own, "--", *self._command.arguments])
 
 
+_SWITCHES_NOT_REPEATED: Final = ("--", "--update-baseline", "--advice", "--usage", "--policy")
 _NOT_REPEATED: Final = (
     "--chaos-only",
     "--chaos-test",

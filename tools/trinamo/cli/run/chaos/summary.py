@@ -3,6 +3,7 @@
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import product
+from pathlib import Path
 from typing import Final
 
 import attrs
@@ -26,9 +27,9 @@ SKIPS: Final = {
 
 
 def lines_of(
-    schedule: Schedule, tests: int, executions: int, skipped: Mapping[str, Sequence[str]]
+    schedule: Schedule, tests: int, executions: int, skipped: Mapping[str, Sequence[str]], why_left: str
 ) -> Iterator[str]:
-    """`skipped` has the names of tests, by the keys of `SKIPS`."""
+    """`skipped` has the names of tests, by the keys of `SKIPS`. `why_left` says why the schedule still has jobs."""
     sites = {job.case.sent.site for job in schedule.finished}
     yield f"chaos examined {counted(tests, 'test')}, and disturbed {counted(len(sites), 'request site')} in {counted(executions, 'extra execution')}"
     for reason, names in skipped.items():
@@ -37,7 +38,7 @@ def lines_of(
     for reason, count in schedule.abandoned.items():
         yield f"  did not examine {counted(count, 'request')}, because the test {SKIPS[reason]}"
     if schedule.jobs:
-        yield f"  did not examine {counted(len(schedule.jobs), 'request')}, because no executions were left; raise --chaos-runs"
+        yield f"  did not examine {counted(len(schedule.jobs), 'request')}, because {why_left}"
     traits = Counter(
         trait
         for job in (*schedule.finished, *schedule.jobs)
@@ -47,6 +48,8 @@ def lines_of(
         yield "  without sandboxes, an execution disturbs only one request (docs/sandboxes.md)"
     if traits["unknown"]:
         yield "  without the header Trinamo-Caller, chaos cannot tell test code from other code, and finds fewer bugs"
+        if Path("package.json").is_file():
+            yield "  for Vitest and Jest, the npm package trinamo adds sandboxes and the header (docs/javascript.md)"
 
 
 def findings_of(schedule: Schedule) -> list[Finding]:
