@@ -102,13 +102,13 @@ def test_the_format_of_stdin_is_known_by_its_content(text):
 
 WARNED = {
     "excel.csv": (CSV.encode("cp1252"), "excel.csv is not UTF-8 and was read as Windows-1252"),
-    "spaces.csv": ('sku, origin\ntea, "Ceylon"\nmaté, Paraná\n', "spaces.csv:1: removed the blanks"),
-    "padded.csv": (CSV.replace("sku,origin", " sku,origin "), "padded.csv:1: removed the blanks"),
+    "spaces.csv": ('sku, origin\ntea, "Ceylon"\nmaté, Paraná\n', "spaces.csv:1: removed the spaces"),
+    "padded.csv": (CSV.replace("sku,origin", " sku,origin "), "padded.csv:1: removed the spaces"),
     "title.csv": ("Stock, in May\n\n" + CSV, "title.csv:1: skipped the text above the header in line 3"),
     "pandas.csv": (",sku,origin\n0,tea,Ceylon\n1,maté,Paraná\n", "pandas.csv:2: skipped column 1"),
     "twice.csv": (
         CSV.replace("tea,", "tea,Assam\r\ntea,"),
-        '1 of 3 items replaced an earlier one with the same key; the first is twice.csv:3, {"sku": "tea"}',
+        '1 of 3 items replaced an earlier item with the same key; the first is twice.csv:3, {"sku": "tea"}',
     ),
     "tables.json": (pretty({"carts": puts(OTHER), "goods": puts(*BOTH)}), "skipped the items of carts"),
     "wrapped.json": (pretty({"version": 2, "rows": BOTH}), "skipped version"),
@@ -139,13 +139,13 @@ REFUSED = {
     "deep.csv": ("sku,x\na," + "[" * DEEP + "]" * DEEP, ("--types", "x=L"), "nested too deeply"),
     "deep.json": ("[" * DEEP + "]" * DEEP, (), "nested too deeply"),
     "deep.ion": ("{Item:{x:" + "[" * DEEP + "]" * DEEP + "}}", (), "nested too deeply"),
-    "comma.json": ('[\n  {"sku": {"S": "a"},}\n]', (), "comma.json:2: this is not JSON, at column 22: JSON has no comma after"),
-    "comment.json": ("// goods\n[]", (), "comment.json:1: this is not JSON, at column 1: JSON has no comments"),
+    "comma.json": ('[\n  {"sku": {"S": "a"},}\n]', (), "comma.json:2: this is not JSON, at column 22: JSON does not allow a comma after"),
+    "comment.json": ("// goods\n[]", (), "comment.json:1: this is not JSON, at column 1: JSON does not allow comments"),
     "schema.json": ('{"TableName": "t", "KeySchema": [{"AttributeName": "sku"}]}', (), "declares a table"),
     "actions.json": ('[{"Put": {"TableName": "t"}}]', (), "`trinamo item transact` reads it"),
-    "typed.json": (json.dumps(TEA), ("--plain",), "DynamoDB JSON is read without --plain"),
+    "typed.json": (json.dumps(TEA), ("--plain",), "omit --plain to read DynamoDB JSON"),
     "sheet.xlsx": (b"PK\x03\x04\x14\x00", (), "Excel workbook: unpack it, or save the sheet as CSV"),
-    "goods.yaml": ("- sku: tea\n", (), "is YAML, which is not read"),
+    "goods.yaml": ("- sku: tea\n", (), "is YAML, which is not supported"),
     "date.ion": ('{Item:{sku:"a",picked:2020-05-01T}}', (), "date.ion, item 1: this is not valid DynamoDB Ion: picked is a timestamp"),
     "open.ion": ("$ion_1_0 [", (), "open.ion, item 1: this is not valid DynamoDB Ion"),
     "cut.ion": ('{Item:{sku:"a"', (), "cut.ion, item 1: this is not valid DynamoDB Ion"),
@@ -163,7 +163,7 @@ def test_a_refusal_names_the_cause_and_leaves_no_table(name):
     ("value", "cause"),
     [
         ('{"L": [' * 200 + "]}" * 200, "it is nested too deeply"),
-        ('{"S": "\\ud800"}', "it has half of a surrogate"),
+        ('{"S": "\\ud800"}', "it contains half of a surrogate"),
     ],
     ids=["deep", "surrogate"],
 )

@@ -81,11 +81,11 @@ def test_plain_json_is_read(text: bytes) -> None:
 @pytest.mark.parametrize(
     ("text", "reason"),
     [
-        (b"nonsense", "f holds neither lines of JSON nor one JSON value"),
+        (b"nonsense", "f contains neither JSON lines nor a JSON value"),
         (b'{"Item": {"id": {"S": "a"}}}\n{"Item"', "f:2: this is not JSON"),
-        (b'{"id": {"S": "a"}}\n7\n', "f:2: an item is a JSON object"),
+        (b'{"id": {"S": "a"}}\n7\n', "f:2: an item must be a JSON object"),
         (b'{"id": "a"}', "f:1: id is not DynamoDB JSON, such as {\"S\": \"a\"}; plain JSON needs --plain"),
-        (b'[{"id": {"S": "a"}}, 1]', "f:1, item 2: an item is a JSON object"),
+        (b'[{"id": {"S": "a"}}, 1]', "f:1, item 2: an item must be a JSON object"),
         (b'{"Item": 1}', "f:1: an item must be a JSON object"),
     ],
 )  # fmt: skip

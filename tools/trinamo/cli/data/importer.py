@@ -92,7 +92,7 @@ class Importer:
         if tuple(names) != key or not types.items() <= found.items():
             raise click.ClickException(
                 f"table {self.table} exists with the key {','.join(f'{name}:{found[name]}' for name in names)},"
-                f" not {','.join(self.create)}: delete it, or leave out --create"
+                f" not {','.join(self.create)}: delete it, or omit --create"
             )
         if described["TableStatus"] != "ACTIVE":
             wait_until_active(self.service, self.table)
@@ -129,6 +129,6 @@ class Importer:
         self.replaced = replacements.count
         if self.replaced:
             self._warnings.append(
-                f"{self.replaced:,} of {writer.written:,} items replaced an earlier one with the same key;"
+                f"{self.replaced:,} of {writer.written:,} items replaced an earlier item with the same key;"
                 f" the first is {replacements.first}"
             )

@@ -40,8 +40,8 @@ def key_of(change: Change, types: dict[str, str]) -> bytes:
 def _wrong_type(name: str, value: dict[str, Any], code: str) -> str:
     [(found, held)] = value.items()
     typed = found == "M" and isinstance(held, dict) and len(held) == 1 and held.keys() <= TYPES
-    advice = "; DynamoDB JSON is read without --plain" if typed else ""
-    return f"the key {name} is of type {found}, but the table's is of type {code}{advice}"
+    advice = "; omit --plain to read DynamoDB JSON" if typed else ""
+    return f"the key {name} is of type {found}, but the table's key is of type {code}{advice}"
 
 
 class Replacements:

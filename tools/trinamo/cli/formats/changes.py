@@ -55,7 +55,9 @@ def request_size(value: Any, where: str) -> int:
     try:
         return len(orjson.dumps(value))
     except TypeError as error:
-        cause = "it is nested too deeply" if "Recursion" in str(error) else "it has half of a surrogate pair"
+        cause = (
+            "it is nested too deeply" if "Recursion" in str(error) else "it contains half of a surrogate pair"
+        )
         raise InvalidFile(f"{where}: {cause}") from None
 
 

@@ -136,7 +136,9 @@ class _Columns:
         self._warned: set[str] = set()
         if header.trimmed:
             what = "names and before values" if header.spaced else "names"
-            options.warn(f"{name}:{header.first_line}: removed the blanks around {what}; quotes keep them")
+            options.warn(
+                f"{name}:{header.first_line}: removed the spaces around {what}; use quotes to keep them"
+            )
 
     def item_of(self, row: list[str], where: str) -> Item | None:
         """Return the item in a row, or None if the row is blank. Raises `InvalidFile`."""
@@ -249,7 +251,7 @@ def write_csv(
         text.detach()  # which flushes; else it closes what is not its own
     if formulas:
         warn(
-            f"a spreadsheet would take cells of {listed(formulas)} for formulas; --escape-formulas keeps them text"
+            f"a spreadsheet would treat cells of {listed(formulas)} as formulas; use --escape-formulas to keep them as text"
         )
     return {name: code for name, code in types.items() if code != "S"}
 

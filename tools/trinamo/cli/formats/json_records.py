@@ -33,7 +33,7 @@ def has_key(value: dict[str, Any], options: ReadOptions) -> bool:
 def change_of(value: Any, where: str, options: ReadOptions) -> Change:
     """Return the change that a JSON value stands for. Raises `InvalidFile`."""
     if not isinstance(value, dict):
-        raise InvalidFile(f"{where}: an item is a JSON object")
+        raise InvalidFile(f"{where}: an item must be a JSON object")
     try:
         if not has_key(value, options) and (options.key or not options.plain):
             return _unwrapped(value, where, options)

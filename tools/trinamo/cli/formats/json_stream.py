@@ -16,7 +16,7 @@ _DECODER: Final = json.JSONDecoder(parse_int=Digits, parse_float=Digits, parse_c
 _NOT_BLANK: Final = re.compile(r"[^ \t\r\n]")
 _TOKEN_MAX: Final = 16  # so near the end of the buffer, a word, number or escape may only be cut off
 _ADVICE: Final = {
-    "/": "JSON has no comments",
+    "/": "JSON does not allow comments",
     "'": "JSON requires double quotes",
     "“": "JSON requires straight quotes",
     "": "the file ends too early",
@@ -109,7 +109,7 @@ class JsonStream:
     def documents(self) -> Iterator[None]:
         """Stop at each value of the file, for the caller to consume it. Commas may stand between them."""
         if self.peek() not in ("{", "[", "", *_ADVICE):
-            raise InvalidFile(f"{self.name} holds neither lines of JSON nor one JSON value of items")
+            raise InvalidFile(f"{self.name} contains neither JSON lines nor a JSON value with items")
         while self.peek():
             yield
             self._accept(",")
@@ -169,7 +169,7 @@ class JsonStream:
     def _syntax_error(self, cause: str, at: int) -> InvalidFile:
         found = self._text[at : at + 1]
         if found in ("]", "}") and self._text[:at].rstrip().endswith(","):
-            cause = "JSON has no comma after the last element"
+            cause = "JSON does not allow a comma after the last element"
         elif cause.startswith("Expecting"):
             cause = _ADVICE.get(found, cause)
         self._at = at

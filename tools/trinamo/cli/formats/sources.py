@@ -42,9 +42,9 @@ def is_directory(path: Path) -> bool:
 def check_options(kind: str, dialect: Dialect, *, plain: bool) -> None:
     """Raise `WrongOptions` if options are for another format."""
     if plain and kind in ("csv", "ion"):
-        raise WrongOptions("--plain is for JSON")
+        raise WrongOptions("--plain applies only to JSON")
     if dialect != Dialect() and kind != "csv":
-        raise WrongOptions("--types, --delimiter and --empty-strings are for CSV, as is --escape-formulas")
+        raise WrongOptions("--types, --delimiter, --empty-strings and --escape-formulas apply only to CSV")
 
 
 def read_path(
@@ -92,9 +92,9 @@ def _format_of(head: bytes, name: str, options: ReadOptions) -> str:
         return "json" if options.plain else "csv"
     what = "XML or HTML" if text.lower().startswith(("<?xml", "<!doctype", "<html")) else _UNREAD.get(ending)
     if what is not None:
-        raise InvalidFile(f"{name} is {what}, which is not read: convert the items to JSON or CSV")
+        raise InvalidFile(f"{name} is {what}, which is not supported: convert the items to JSON or CSV")
     if text.startswith("version https://git-lfs"):
-        raise InvalidFile(f"{name} only points to a file in Git LFS: fetch that with `git lfs pull`")
+        raise InvalidFile(f"{name} only points to a file in Git LFS: fetch the file with `git lfs pull`")
     return named or ("json" if text[:1] in ("", "{", "[", "/") or options.plain else "csv")
 
 
