@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 import library_faulty
-import library_mended
+import library_fixed
 from library_faulty import Refused, books, loans, members
 
 
@@ -38,7 +38,7 @@ BOOKS = [{"id": title.lower(), "title": title, "copies": 1} for title in ("Emma"
 pytestmark = pytest.mark.dynamodb(tables=TABLES)
 
 
-@pytest.fixture(params=[library_faulty, library_mended], ids=["faulty", "mended"])
+@pytest.fixture(params=[library_faulty, library_fixed], ids=["faulty", "fixed"])
 def library(request: pytest.FixtureRequest) -> Any:
     return request.param
 

@@ -1,4 +1,4 @@
-"""Each rule finds its mistake in boto3's requests, and says nothing about the mended code."""
+"""Each rule finds its mistake in boto3's requests, and says nothing about the fixed code."""
 
 import json
 import urllib.request

@@ -87,7 +87,7 @@ def test_the_page_shows_the_code_that_is_tested():
     )
     assert blocks.keys() == {function for _, function, _ in PLANTED.values()}
     for block in blocks.values():
-        for kind, code in zip(("faulty", "mended"), block.split("\n\n\n"), strict=True):
+        for kind, code in zip(("faulty", "fixed"), block.split("\n\n\n"), strict=True):
             assert code.partition("\n")[2] in (DOCS / f"examples/library_{kind}.py").read_text()
 
 
