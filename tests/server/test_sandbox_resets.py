@@ -264,3 +264,15 @@ async def test_a_reset_does_not_rely_on_a_process_that_misses_a_step():
         await at_two.PutItem(**TABLE, Item=post("z"))
         await box.do("reset")
         assert await posts_of(box) == []
+
+
+async def test_the_next_test_has_the_capacity_that_the_last_one_has_spent(autojump_clock):
+    large = {"TableName": "small", "Item": {"pk": {"S": "p"}, "v": {"S": "x" * 100_000}}}
+    async with database(throttling=True) as db:
+        box = await sandbox_of(db)
+        await box.CreateTable(**creation("small", units=1))
+        await box.do("checkpoint")
+        for _ in range(2):
+            await box.PutItem(**large)
+            assert await code_of(box.PutItem(**large)) == "ProvisionedThroughputExceededException"
+            await box.do("reset")
