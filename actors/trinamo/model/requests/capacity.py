@@ -23,7 +23,7 @@ VECTOR_WRITE_SIZE_MIN: Final = 1024  # observed: bytes that a write consumes in 
 
 def read_units(size: int, *, consistent: bool) -> float:
     """Return the units of one read of `size` bytes; a missing item has size 0."""
-    units = max(1, -(-size // READ_UNIT_SIZE))
+    units = -(-size // READ_UNIT_SIZE) or 1
     return float(units) if consistent else units / 2
 
 
