@@ -320,7 +320,8 @@ def test_formulas_are_escaped_by_an_option_and_come_back():
     lines = [json.dumps({"sku": str(number), "=c": cell, " pad ": " x"}) for number, cell in enumerate(RISKY)]
     items, _ = imported(write("f.jsonl", "\n".join(lines)), "--plain")
     assert (
-        "cells of =c as formulas; use --escape-formulas" in run_in_process("export", "goods", "raw.CSV").stderr
+        "cells of =c as formulas; use --escape-formulas"
+        in run_in_process("export", "goods", "raw.CSV").stderr
     )
     assert (
         "--escape-formulas removes it" in run_in_process("import", "raw", "raw.CSV", "--create", "sku").stderr
