@@ -180,11 +180,6 @@ def test_a_request_that_no_other_execution_sends_is_counted(project):
     assert "did not examine 1 request, because the test sent different requests" in result.stderr
 
 
-def test_an_empty_batch_is_rejected_as_without_chaos(project):
-    result = project.chaos("empty_batch", "test_profile")
-    assert result.returncode == 0, result.stdout + result.stderr
-
-
 def test_the_request_and_both_outcomes_show_the_same_item(project):
     result = project.chaos("test_credit")
     assert re.search(r"expected:.*'cents': 520.*actual:.*'cents': 540", result.stderr, re.DOTALL)

@@ -50,3 +50,8 @@ def test_of_many_items_those_that_differ_come_first():
     items = [{"pk": name} for name in "abcdefgh"]
     expected, _ = contrasted(changes(*items), changes(*items[:-1]))
     assert (expected[0], expected[-1]) == ("shop: {'pk': 'h'}", "and 2 more items")
+
+
+def test_items_with_different_keys_keep_their_own_values():
+    expected, _ = contrasted(changes({"pk": "a", "id": ONE}), changes({"pk": "b", "id": TWO}))
+    assert ONE in expected[0]

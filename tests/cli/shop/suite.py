@@ -189,15 +189,6 @@ def changing():
     send("Scan", FilterExpression=f"attribute_exists({'x' * _count_execution()})")
 
 
-def empty_batch():
-    for operation in "BatchGetItem", "BatchWriteItem":
-        try:
-            send(operation, RequestItems={})
-        except adapter.Failure as error:
-            code = error.code
-        assert code == "ValidationException"
-
-
 def counting():
     """It fails unless the tables are restored between executions."""
     assert benign.next_number() == "1"

@@ -113,8 +113,7 @@ class Recorder:
         account = self._account(request.account)
         if Trait.ITEMS not in row_of(request.operation).traits:
             return await account.journal.record(None, following, request)  # it may change a table's keys
-        parts = request.accesses if can_be_copied(request.parameters) else ()
-        if not parts or any(part.problem for part in parts):  # the engine will reject it
+        if not can_be_copied(request.parameters) or any(part.problem for part in request.accesses):
             return await following(request)
         caller = declared_caller(request)
         trace = self._trace(account, caller, request)
