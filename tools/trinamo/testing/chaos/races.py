@@ -115,7 +115,7 @@ def _judge(
     # If a condition compares values, the other function may be the one that breaks the protocol.
     confirmed = is_same_function or (bool(overwrites) and not compares_values(write.accesses))
     if all(call.changed_paths(raced, serial) for serial in (forward, backward)):
-        text = "the tables end in a state that neither order of the two calls gives"
+        text = "the tables end in a state that neither order of the two calls produces"
     elif not unguarded or _purges(read, late):
         return None
     elif not any(call.same(raced, serial) for serial in (forward, backward)):
