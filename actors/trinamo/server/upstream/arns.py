@@ -33,6 +33,7 @@ _LABEL: Final = re.compile(r"[0-9][0-9T:.-]{0,63}")
 _WRAPPED: Final = "|wrapped|"
 _MEMBERS: Final = ("TableName", "ResourceArn", "StreamArn", "ExclusiveStartStreamArn")
 _IN_PARTS: Final = frozenset(name for name in operations_with(Trait.ITEMS) if row_of(name).member is None)
+_KEYED_BY_TABLE: Final = ("BatchGetItem", "BatchWriteItem")  # one name would replace the other
 _BY_TABLE: Final = ("Responses", "UnprocessedKeys", "UnprocessedItems")  # in the response to a batch
 _OF_STREAMS: Final = ("ListStreams", "DescribeStream", "GetShardIterator")
 _DESCRIPTIONS: Final = {
@@ -132,9 +133,10 @@ class Arns:
         }
         if not names:
             return await self._send(operation, parameters)
-        request = with_tables(parameters, lambda table: names.get(table, table))
-        if len(request.get("RequestItems") or ()) != len(parameters.get("RequestItems") or ()):
+        given = {part.name for part in accesses_of(operation, parameters)}
+        if operation in _KEYED_BY_TABLE and len({names.get(name, name) for name in given}) < len(given):
             raise validation("Trinamo has not forwarded this request, since it names one table in two ways")
+        request = with_tables(parameters, lambda table: names.get(table, table))
         tree, arns = tree_of(await self._send(operation, request)), {name: arn for arn, name in names.items()}
         for member in _BY_TABLE:
             if isinstance(tables := tree.get(member), dict):
