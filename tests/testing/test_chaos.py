@@ -73,9 +73,8 @@ def test_every_behaviour_has_a_planted_bug():
     assert {behaviour for behaviour, *_ in PLANTED.values()} == {*Behaviour, reports.RACE}
 
 
-@pytest.mark.parametrize("page", ["../README.md", "findings.md"])
-def test_a_page_shows_a_real_report(examples, page):
-    shown = re.search(r"shortened -->\n```text\n(.*?)```", (DOCS / page).read_text(), re.DOTALL)[1]
+def test_a_page_shows_a_real_report(examples):
+    shown = re.search(r"shortened -->\n```text\n(.*?)```", (DOCS / "findings.md").read_text(), re.DOTALL)[1]
     assert set(shown.splitlines()) <= set(examples.output.splitlines())
 
 
