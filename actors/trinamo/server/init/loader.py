@@ -30,6 +30,7 @@ ITEM_COPY_S: Final = 0.005
 POLL_INTERVAL_S: Final = 0.02
 
 _EXISTS: Final = "ResourceInUseException"
+_REPEATABLE: Final = ("CreateTable", "DescribeTable", "BatchWriteItem")
 _UNKNOWN: Final = "UnknownOperationException"
 
 
@@ -45,6 +46,8 @@ class InitialLoader:
     account: str = DEFAULT_ACCOUNT
     in_stack_accounts: bool = False
     """Whether to create tables also in the accounts that their stacks name."""
+    retries: int = 0
+    """How often a request that is safe to repeat is sent again after a server error. Nobody else may create the tables meanwhile."""
 
     async def load(self, tables: Sequence[InitialTable]) -> list[str]:
         """Create all tables with their items, and return a line about each. Raises `ValueError` with one line."""
@@ -149,12 +152,16 @@ class InitialLoader:
 
     async def _create(self, table: InitialTable) -> bool:
         """Create a table and wait until it is ACTIVE. Return False if it already existed."""
+        # After a retry, the error that the table exists may be caused by the first attempt.
+        is_new = self.retries > 0 and not await self._exists(table.name)
         try:
             request = await self._send_creation(table)
         except ApiError as error:
-            if error.code == _EXISTS:
+            if error.code != _EXISTS:
+                raise
+            if not is_new:
                 return False
-            raise
+            request = table.creation
         described = await self._wait_until_active(table)
         if self.is_remote:
             for setting in ignored_settings(request, described) + await self._ignored_policy(
@@ -162,6 +169,14 @@ class InitialLoader:
             ):
                 _leave_out(table, "the server ignores this setting", f"{setting} of table {table.name}")
         return True
+
+    async def _exists(self, name: str) -> bool:
+        try:
+            return bool(await self._describe(name))
+        except ApiError as error:
+            if error.status >= 500:
+                raise
+            return True  # CreateTable has the right error
 
     async def _send_creation(self, table: InitialTable) -> dict[str, Any]:
         """Create a table with as many settings as the engine takes, and return that request. Raises the first `ApiError`."""
@@ -236,7 +251,22 @@ class InitialLoader:
         for name in ("ResourcePolicy", "Policy"):  # templates are read as if they were in the default account
             if isinstance(document := parameters.get(name), str):
                 parameters[name] = document.replace(f":{DEFAULT_ACCOUNT}:", f":{self.account}:")
-        return await call(self.perform, operation, parameters, (self.account, self.region))
+        sender = self.account, self.region
+        for _ in range(self.retries if operation in _REPEATABLE else 0):
+            try:
+                return await call(self.perform, operation, _copy_of(operation, parameters), sender)
+            except ApiError as error:
+                if error.status < 500:
+                    raise
+        return await call(self.perform, operation, parameters, sender)
+
+
+def _copy_of(operation: str, parameters: dict[str, Any]) -> dict[str, Any]:
+    """Return a request that the operation may change. The items of a batch are copied as in `_batches`, which is faster."""
+    if operation != "BatchWriteItem":
+        return deepcopy(parameters)
+    [(name, writes)] = parameters["RequestItems"].items()
+    return {"RequestItems": {name: next(_batches([each["PutRequest"]["Item"] for each in writes]))}}
 
 
 def _leave_out(table: InitialTable, reason: object, what: str) -> None:

@@ -366,6 +366,7 @@ async def _load(tables: Sequence["InitialTable"], cluster: Cluster) -> None:
         config.is_remote,
         cluster.account,
         in_stack_accounts=not config.is_remote,
+        retries=0 if config.is_remote else 3,  # on a busy machine, an election can fail a request
     )
     try:
         tell(await loader.load(tables))
