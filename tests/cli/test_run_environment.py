@@ -133,7 +133,12 @@ def test_without_tables_the_region_is_that_of_the_user():
 
 @pytest.mark.parametrize(
     ("given", "used"),
-    [(None, URL), ("http://localhost:4566", "http://localhost:4566"), ("https://S3.amazonaws.com:443/", URL)],
+    [
+        (None, URL),
+        ("http://localhost:4566", "http://localhost:4566"),
+        ("https://S3.amazonaws.com:443/", URL),
+        ("https://s3.eusc-de-east-1.amazonaws.eu", URL),
+    ],
 )
 def test_other_services_reach_only_an_emulator_of_the_user(given, used):
     inherited = {"AWS_ENDPOINT_URL_DYNAMODB": "http://localhost:8000"} | (
@@ -143,8 +148,15 @@ def test_other_services_reach_only_an_emulator_of_the_user(given, used):
     assert (variables["AWS_ENDPOINT_URL"], variables["AWS_ENDPOINT_URL_DYNAMODB"]) == (used, URL)
 
 
+def test_the_hosts_that_bypass_the_proxy_are_kept():
+    inherited = {"HTTP_PROXY": "http://127.0.0.1:9", "NO_PROXY": "intranet"}
+    variables = environment_of(inherited, URL, "us-east-1", None)
+    assert variables["NO_PROXY"] == variables["no_proxy"] == "intranet,127.0.0.1"
+
+
 def test_no_credentials_of_the_user_remain():
     names = "ACCESS_KEY_ID SECRET_ACCESS_KEY SESSION_TOKEN PROFILE WEB_IDENTITY_TOKEN_FILE CONTAINER_CREDENTIALS_FULL_URI"
     inherited = {f"AWS_{name}": "mine" for name in (*names.split(), "CONFIG_FILE", "SHARED_CREDENTIALS_FILE")}
+    inherited["AWS_BEARER_TOKEN_BEDROCK"] = "mine"
     variables = environment_of(inherited | {"OTHER": "mine"}, URL, "us-east-1", None)
     assert [name for name, value in variables.items() if value == "mine"] == ["OTHER"]

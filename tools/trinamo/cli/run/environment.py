@@ -36,6 +36,7 @@ _REMOVED: Final = frozenset(
         "AWS_CONTAINER_CREDENTIALS_FULL_URI",
         "AWS_CONTAINER_AUTHORIZATION_TOKEN",
         "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE",
+        "AWS_BEARER_TOKEN_BEDROCK",
         # With these, SDKs ignore or reject a custom endpoint.
         "AWS_IGNORE_CONFIGURED_ENDPOINT_URLS",
         "AWS_USE_FIPS_ENDPOINT",
@@ -46,7 +47,7 @@ _REMOVED: Final = frozenset(
         "TRINAMO_TCP_URL",
     }
 )
-_AWS_DOMAINS: Final = (".amazonaws.com", ".amazonaws.com.cn", ".api.aws")
+_AWS_DOMAINS: Final = (".amazonaws.com", ".amazonaws.com.cn", ".amazonaws.eu", ".api.aws", ".on.aws")
 
 
 def environment_of(
