@@ -42,7 +42,7 @@ def recorder(server):
 @pytest.mark.parametrize(
     ("command", "variables"),
     [
-        pytest.param(["vitest", "run", *FILES], {}, id="vitest-forks"),
+        pytest.param(["vitest", "run", *FILES, "auto-fixture", "around-each"], {}, id="vitest-forks"),
         pytest.param(
             [
                 "vitest",
@@ -56,7 +56,7 @@ def recorder(server):
             {},
             id="vitest-one-thread",
         ),
-        pytest.param(["jest", "--runInBand", *FILES], {"TRANSFORM": "swc"}, id="jest-swc"),
+        pytest.param(["jest", "--runInBand", *FILES, "browser"], {"TRANSFORM": "swc"}, id="jest-swc"),
         pytest.param(["jest", "callers"], {"TRANSFORM": "ts"}, id="ts-jest"),
         pytest.param(["jest", "callers"], {"TRANSFORM": "ts-es2016"}, id="ts-jest-es2016"),
         pytest.param(["jest", "--runInBand", "callers", "isolation"], ESM, id="ts-jest-esm"),
@@ -97,6 +97,10 @@ def test_tests_are_isolated_and_their_requests_name_their_source(project, record
     assert test_code(recorder.sent_by("test/callers.test.ts")) == [True]
     assert test_code(sent_by("hooks > inner > body")) == [True, True, False, True]
 
+    if "around-each" in command:
+        assert test_code(recorder.sent_by("test/around-each.test.ts > suite > b"))[:2] == [True, False]
+        assert test_code(recorder.sent_by("test/auto-fixture.test.ts > c"))[:2] == [True, False]
+
     assert sent_by("lines")[2]["call"] == [f"{LINES['lines']}#1"]
     calls = {
         "lines": [3],
@@ -122,6 +126,12 @@ def test_outcomes_are_reported_and_failures_leave_nothing_behind(project, record
         ("starts clean", "passed"),
     ]
     assert not any("at" in caller for caller in recorder.callers)
+
+
+@pytest.mark.parametrize("runner", RUNNERS)
+def test_an_expected_failure_has_passed_and_a_retry_starts_clean(project, recorder, runner):
+    project.run(*RUNNERS[runner], "verdicts", TRINAMO_URL=recorder.url)
+    assert [outcome for _, outcome in recorder.outcomes] == ["passed", "failed", "passed"]
 
 
 @pytest.mark.parametrize("runner", RUNNERS)

@@ -40,7 +40,7 @@ def project(project):
     ids=["vitest-forks", "vitest-threads", "jest"],
 )
 def test_all_workers_share_one_server_that_ends_with_the_runner(project, command):
-    project.run(*command, "short", "--maxWorkers=2")
+    assert "trinamo:" not in project.run(*command, "short", "--maxWorkers=2")
     (server,) = project.servers()
     wait_until(lambda: has_ended(server) and not any(project.temporary.glob("trinamo-*")))
 
@@ -57,6 +57,48 @@ def test_the_server_ends_if_the_runner_is_killed(project):
         finally:
             os.kill(runner.pid, signal.SIGKILL)
     wait_until(lambda: has_ended(server))
+
+
+def test_later_files_learn_how_the_server_has_ended(project):
+    """The keeper's result is what a test file reads."""
+    (project.folder / "test/kill.test.ts").write_text("""
+        import { copyFileSync, readdirSync, readFileSync } from "node:fs";
+        test("a", async () => {
+          const folder = readdirSync(".tmp").find((name) => name.startsWith("trinamo-"));
+          process.kill(Number(readFileSync("starts", "utf8")), "SIGKILL");
+          do copyFileSync(`.tmp/${folder}/result`, "result");
+          while (readFileSync("result", "utf8").includes("variables"));
+        });
+    """)
+    assert "the server at http://127.0.0.1:" in project.run("jest", "kill", status=1)
+    assert "it ended with SIGKILL" in (project.folder / "result").read_text()
+
+
+def test_the_state_of_a_killed_runner_with_the_same_id_is_not_used(project):
+    """After the restart of a container, processes get the same ids again."""
+    (project.folder / "test/state.test.ts").write_text(
+        'test("a", () => require("node:fs").cpSync(".tmp", "left", { recursive: true }));'
+    )
+    project.run("jest", "state")
+    (left,) = (project.folder / "left").glob("trinamo-*")
+    (left / "keeper").write_text(str(os.getpid()))
+    wait_until(lambda: has_ended(*project.servers()))
+    digest = left.name.rpartition("-")[2]
+    project.run("/bin/sh", "-c", f'/bin/mv "{left}" .tmp/trinamo-$$-{digest} && exec jest short-1')
+
+
+def test_each_package_of_a_monorepo_gets_its_own_tables(project):
+    other = project.folder / "packages/other"
+    other.mkdir(parents=True)
+    (other / "package.json").write_text('{"trinamo": {"init": "tables.json"}}')
+    tables = (project.folder / "tables.json").read_text()
+    (other / "tables.json").write_text(tables.replace('"init"', '"other"'))
+    (other / "short-1.test.ts").write_text(SHORT.replace("../", "../../").replace("init", "other"))
+    assert "2 passed" in project.run("vitest", "run", "--no-isolate", "--maxWorkers=1", "short-1")
+
+    project.configure()
+    output = project.run("trinamo", "run", "--", "jest", "packages/other", status=1)
+    assert f"{other / 'package.json'} names templates, but `trinamo run` has no tables" in output
 
 
 def test_uvx_runs_only_the_source_that_the_user_names(project):

@@ -1,7 +1,13 @@
 /** The sandbox of a test file on the server. */
 
+import { uptime } from "node:os";
+import timers from "node:timers/promises";
 import { control } from "./server/control.js";
 import { setVariables } from "./server/start.js";
+
+const SETUP_WAIT_S = 30; // setup code may poll without an end
+const POLL_MS = 5;
+const pause = timers.setTimeout; // fake timers replace it later
 
 export type Outcome = "passed" | "failed" | "skipped";
 
@@ -20,6 +26,7 @@ export class Sandbox {
   /** Undefined until the sandbox is open. */
   keys: Keys | undefined;
   #opening: Promise<Keys> | undefined;
+  #setupRequests = 0;
 
   constructor(
     private readonly server: URL,
@@ -37,7 +44,15 @@ export class Sandbox {
     return this.#opening;
   }
 
+  /** Makes checkpoints wait for a request outside the tests. Libraries create tables at import, and nothing awaits that. */
+  trackSetup<T>(response: Promise<T>): Promise<T> {
+    this.#setupRequests++;
+    return response.finally(() => this.#setupRequests--);
+  }
+
   async checkpoint(): Promise<number> {
+    const deadline = uptime() + SETUP_WAIT_S;
+    while (this.#setupRequests && uptime() < deadline) await pause(POLL_MS);
     return (await this.#send<{ checkpoint: number }>("POST", "/checkpoint", {})).checkpoint;
   }
 

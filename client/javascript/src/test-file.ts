@@ -9,7 +9,7 @@ import { patchNetwork } from "./routing/network.js";
 import { patchSdk } from "./routing/sdk.js";
 import { shared } from "./routing/shared.js";
 import { type Outcome, Sandbox } from "./sandbox.js";
-import { setVariables, startServer } from "./server/start.js";
+import { setVariables, useServer } from "./server/start.js";
 import { readSettings, type Settings } from "./settings.js";
 
 const NO_SANDBOX = "TRINAMOBOXNOTOPENYET"; // the server rejects it, like the key of a sandbox that has ended
@@ -28,7 +28,7 @@ export class TestFile {
   /** Directs all DynamoDB requests to this file's sandbox. `runner` is the process with which a new server is to end. */
   constructor(path: string, runner: number) {
     this.settings = readSettings(path);
-    if (!process.env.TRINAMO_URL) startServer(this.settings, runner);
+    useServer(this.settings, runner);
     this.server = serverUrl(process.env.TRINAMO_URL ?? "");
     this.#region = process.env.AWS_REGION || process.env.AWS_DEFAULT_REGION || "us-east-1";
     setVariables({
@@ -52,8 +52,8 @@ export class TestFile {
 
   /** `isInBody` says whether the test's own function is running, and not one of its hooks. */
   async begin(test: Test, isInBody: () => boolean): Promise<void> {
+    await this.isolation.prepare(test.suite); // requests until then belong to the setup
     this.running = { test, calls: new Calls(), isInBody };
-    await this.isolation.prepare(test.suite);
   }
 
   end(test: Test, outcome: Outcome): Promise<void> {
@@ -88,8 +88,10 @@ export class TestFile {
 }
 
 function serverUrl(text: string): URL {
-  if (!text.startsWith("http://") || !URL.canParse(text)) {
-    throw new Error(`trinamo: TRINAMO_URL must have the form http://HOST:PORT, not ${JSON.stringify(text)}`);
+  try {
+    if (text.startsWith("http://")) return new URL(text);
+  } catch {
+    // The jsdom of Jest 29 has no `URL.canParse`.
   }
-  return new URL(text);
+  throw new Error(`trinamo: TRINAMO_URL must have the form http://HOST:PORT, not ${JSON.stringify(text)}`);
 }

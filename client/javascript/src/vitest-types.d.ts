@@ -15,11 +15,17 @@ declare module "vitest" {
     onTestFinished(hook: () => Promise<void>, timeout: number): void;
   }
   type Hook = (...args: unknown[]) => unknown;
-  type GetHooks = (suite: Task) => { beforeAll: Hook[]; afterAll: Hook[] };
+  type GetHooks = (suite: Task) => {
+    beforeAll: Hook[];
+    afterAll: Hook[];
+    beforeEach: ((context: Context) => Promise<void>)[];
+    /** Since Vitest 4.1. */
+    aroundEach?: ((runTest: () => Promise<void>, context: Context) => Promise<void>)[];
+  };
 
   const TestRunner: { getSuiteHooks: GetHooks } | undefined;
   const expect: { getState(): { testPath: string } };
-  function beforeEach(hook: (context: Context) => Promise<void>, timeout: number): void;
+  function beforeEach(hook: () => void, timeout: number): void;
   function beforeAll(hook: (context: object, suite: Task) => Promise<unknown>, timeout: number): void;
   function afterAll(hook: () => Promise<void>, timeout: number): void;
 }

@@ -16,12 +16,14 @@ const file = new TestFile(vitest.expect.getState().testPath, isMainThread ? proc
 const tests = new Map<Task, Test>();
 const isSelected = readSelection();
 let root: Task | undefined;
+let hasReachedBeforeEach = false;
 
 // Vitest 4.1 passes fixtures before the suite, and rejects a hook whose first parameter does not name fixtures.
 vitest.beforeAll(async function () {
   // biome-ignore lint/complexity/noArguments: see above
   root = (arguments[1] ?? arguments[0]) as Task;
   plan(root, file.suite);
+  surroundTests(root);
   const { afterAll } = getHooks(root);
   afterAll.splice(0, afterAll.length, ...afterAll.map(deletingOnFailure));
   await file.isolation.enter(file.suite);
@@ -32,12 +34,42 @@ vitest.afterAll(async () => {
   if (root?.result?.state === "fail") await file.sandbox.delete(); // a failed `beforeAll` cancels the cleanup above
 }, TIMEOUT_MS);
 
-vitest.beforeEach(async ({ task, onTestFinished }) => {
-  const test = tests.get(task) as Test;
-  onTestFinished(() => file.end(test, outcomeOf(task)), TIMEOUT_MS);
-  const isInBody = () => task.result?.state === "run" && task.result.hooks?.beforeEach !== "run";
-  await file.begin(test, isInBody);
-}, TIMEOUT_MS);
+// With a hook, Vitest sets up automatic fixtures before the test's function, so that they count as test code.
+vitest.beforeEach(() => {}, TIMEOUT_MS);
+
+/** A hook from `vitest.beforeEach` would run after automatic fixtures, and after the hooks of earlier setup files. */
+function surroundTests(root: Task): void {
+  const { aroundEach, beforeEach } = getHooks(root);
+  const isAround = hasAroundEach(root);
+  if (isAround) {
+    aroundEach?.unshift(async (runTest, { task }) => {
+      await begin(task);
+      await runTest();
+      await end(task);
+    });
+  }
+  beforeEach.unshift(async ({ task, onTestFinished }) => {
+    if (!isAround) {
+      onTestFinished(() => end(task), TIMEOUT_MS);
+      await begin(task);
+    }
+    hasReachedBeforeEach = true;
+  });
+}
+
+function hasAroundEach(task: Task): boolean {
+  return !!task.tasks && (!!getHooks(task).aroundEach?.length || task.tasks.some(hasAroundEach));
+}
+
+function begin(task: Task): Promise<void> {
+  hasReachedBeforeEach = false;
+  const isRunning = () => task.result?.state === "run" && task.result.hooks?.beforeEach !== "run";
+  return file.begin(tests.get(task) as Test, () => hasReachedBeforeEach && isRunning());
+}
+
+function end(task: Task): Promise<void> {
+  return file.end(tests.get(task) as Test, outcomeOf(task));
+}
 
 /** A failed `afterAll` cancels all later hooks, including ours. */
 function deletingOnFailure(hook: Hook): Hook {
@@ -69,5 +101,5 @@ function plan(parent: Task, suite: Suite): void {
 
 function outcomeOf({ result, fails = false }: Task): Outcome {
   if (result?.pending || result?.state === "skip") return "skipped";
-  return (result?.state === "fail") === fails ? "passed" : "failed";
+  return (result?.state === "pass") !== fails ? "passed" : "failed";
 }

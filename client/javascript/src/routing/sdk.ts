@@ -20,7 +20,8 @@ interface Command {
 
 interface Client {
   config?: { serviceId?: string; credentials?: () => Promise<object> };
-  send(this: Client, command: Command, ...rest: unknown[]): unknown;
+  /** With a callback, it returns nothing. */
+  send(this: Client, command: Command, ...rest: unknown[]): Promise<unknown> | undefined;
 }
 
 // Each package may have its own copy of the base class.
@@ -37,12 +38,12 @@ const placeholder = async () => PLACEHOLDER;
 export function patchSdk(testFile: string): void {
   const load = createRequire(testFile);
   for (const [name, client] of Object.entries(CLIENTS)) {
+    let prototype: object | undefined;
     try {
-      load.resolve(name);
+      prototype = load(name)[client]?.prototype;
     } catch {
-      continue;
+      continue; // it is not installed, or Jest cannot load its build for browsers in jsdom
     }
-    const prototype = load(name)[client]?.prototype;
     const base: Client | undefined = prototype && Object.getPrototypeOf(prototype);
     if (base?.send) patch(base, "send", routed); // a mock of the SDK has none
   }
@@ -64,7 +65,8 @@ function routed(send: Client["send"]): Client["send"] {
     try {
       // With options, a client does not use the middleware that it has cached for an earlier command.
       const [options, callback] = typeof rest[0] === "function" ? [{}, rest[0]] : [rest[0] ?? {}, rest[1]];
-      return send.call(this, command, options, callback);
+      const response = send.call(this, command, options, callback);
+      return response && !file.running ? file.sandbox.trackSetup(response) : response;
     } finally {
       stack.remove(MIDDLEWARE);
     }

@@ -9,6 +9,8 @@ import type { TestFile } from "../test-file.js";
 interface Shared {
   /** The running test file. It stays after its end, so that a late request does not reach AWS. */
   file?: TestFile;
+  /** The last server that this package has chosen, with the variables from before that. */
+  started?: { url: string; folder: string; replaced: Record<string, string | null> };
   /** `http.request`, before this package or a mocking library replaced it. */
   request: typeof http.request;
 }

@@ -20,7 +20,7 @@ export interface Order {
   folder: string;
 }
 
-/** The variables that `trinamo run` has changed (null: removed) and its warnings, or else why it has not started. */
+/** The variables that `trinamo run` has changed (null: removed) and its warnings, or else why it is not running. */
 export type Result = { variables: Record<string, string | null>; output: string } | { output: string };
 
 const POLL_MS = 100;
@@ -34,8 +34,8 @@ const [program, ...flags] = command;
 const server = spawn(program, [...flags, "--", process.execPath, "-e", COMMAND], { windowsHide: true });
 let output = "";
 
-server.stderr.on("data", (text) => {
-  output = (output + text).slice(-OUTPUT_MAX);
+createInterface(server.stderr).on("line", (line) => {
+  if (!line.startsWith("trinamo: created table ")) output = `${output}${line}\n`.slice(-OUTPUT_MAX);
 });
 createInterface(server.stdout).on("line", (line) => {
   if (line.startsWith(MARK)) publish({ variables: changes(JSON.parse(line.slice(MARK.length))), output });
@@ -44,7 +44,7 @@ server.on("error", (error) => {
   output += error.message;
 });
 server.on("close", (status, signal) => {
-  publish({ output: output || `it ended with ${signal ?? `status ${status}`}` });
+  publish({ output: output && !signal ? output : `${output}it ended with ${signal ?? `status ${status}`}` });
   setTimeout(end, FAILURE_KEPT_MS);
 });
 setInterval(() => isRunning(runner) || end(), POLL_MS);

@@ -28,6 +28,11 @@ export function isRunning(pid: number): boolean {
   return !/\) Z [^)]*$/.test(readIfPresent(`/proc/${pid}/stat`) ?? "");
 }
 
+/** Returns when a process has started, in clock ticks since the boot. Only Linux tells. */
+export function startTime(pid: number): string | undefined {
+  return readIfPresent(`/proc/${pid}/stat`)?.split(") ").at(-1)?.split(" ")[19];
+}
+
 export function readIfPresent(path: string): string | undefined {
   try {
     return readFileSync(path, "utf8");

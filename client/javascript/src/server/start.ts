@@ -9,9 +9,10 @@ import { createHash } from "node:crypto";
 import { lstatSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir, uptime } from "node:os";
 import { join } from "node:path";
+import { shared } from "../routing/shared.js";
 import type { Settings } from "../settings.js";
 import type { Order, Result } from "./keeper.js";
-import { findProgram, isRunning, readIfPresent } from "./processes.js";
+import { findProgram, isRunning, readIfPresent, startTime } from "./processes.js";
 
 const POLL_MS = 10;
 const START_MAX_S = 300; // uvx may have to download Python and the server first
@@ -19,10 +20,32 @@ const INSTALL =
   "Install the server with `pip install path/to/trinamo`, so that `trinamo` is on the PATH. " +
   'Or install uv, and name the source of the server in package.json: {"trinamo": {"from": "path/to/trinamo"}}.';
 
-/** Starts the server of the process `runner` unless it is running, and sets the variables of `trinamo run`. */
-export function startServer(settings: Settings, runner: number): void {
+/** Sets the variables of `trinamo run`, unless the user has given a server. */
+export function useServer(settings: Settings, runner: number): void {
+  const { started } = shared;
+  if (started && started.url === process.env.TRINAMO_URL) {
+    if (started.folder === settings.folder) return;
+    setVariables(started.replaced); // Vitest has reused the worker for another package of a monorepo
+  }
+  if (!process.env.TRINAMO_URL) {
+    const variables = startServer(settings, runner);
+    const replaced = Object.fromEntries(Object.keys(variables).map((name) => [name, process.env[name] ?? null]));
+    shared.started = { url: variables.TRINAMO_URL ?? "", folder: settings.folder, replaced };
+    setVariables(variables);
+  } else if (process.env.TRINAMO_TABLES === "0" && settings.init?.length) {
+    throw new Error(
+      `trinamo: ${join(settings.folder, "package.json")} names templates, but \`trinamo run\` has no tables. ` +
+        "Start it in that folder, or give it the templates with --init.",
+    );
+  }
+}
+
+/** Starts the server of the process `runner` unless it is running. Returns the variables of `trinamo run`. */
+function startServer(settings: Settings, runner: number): Record<string, string | null> {
   const command = commandOf(settings);
-  const digest = createHash("sha256").update(JSON.stringify(settings)).digest("hex").slice(0, 16);
+  // A restarted container has the same process ids, and may still have the folder of a killed keeper.
+  const identity = JSON.stringify([settings, startTime(runner)]);
+  const digest = createHash("sha256").update(identity).digest("hex").slice(0, 16);
   const folder = join(tmpdir(), `trinamo-${runner}-${digest}`);
   const deadline = uptime() + START_MAX_S; // fake timers replace the other clocks
   let isStarter = false;
@@ -36,9 +59,8 @@ export function startServer(settings: Settings, runner: number): void {
     if (text !== undefined) {
       const result: Result = JSON.parse(text);
       if (!("variables" in result)) throw failure(command, result.output.trim());
-      if (isStarter) process.stderr.write(result.output.replace(/^trinamo: created table .*\n/gm, ""));
-      setVariables(result.variables);
-      return;
+      if (isStarter) process.stderr.write(result.output);
+      return result.variables;
     }
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, POLL_MS);
   }
@@ -63,7 +85,7 @@ function commandOf({ init = [], parameters = {}, flags = [], from }: Settings): 
 
 function failure(command: Order["command"], reason: string): Error {
   const advice = command.includes("--from") ? `\n${INSTALL}` : "";
-  return new Error(`trinamo: the server did not start (${command.join(" ")}):\n${reason}${advice}`);
+  return new Error(`trinamo: the server is not running (${command.join(" ")}):\n${reason}${advice}`);
 }
 
 /** Returns whether this worker has created the folder. */

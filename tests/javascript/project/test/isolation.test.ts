@@ -3,6 +3,13 @@ import { add, db, ids } from "../src/notes";
 
 const has = async (...expected: string[]) => expect(await ids()).toEqual(["file", "init", ...expected].sort());
 
+// Nothing awaits these requests, as when a library creates its tables at import.
+const init = { TableName: "notes", Key: { id: "init" } };
+void (async () => {
+  for (let count = 0; count < 10; count++) await db.get(init);
+  await db.put({ TableName: "notes", Item: { id: "init", text: "at import" } });
+})();
+
 beforeAll(() => add("file"));
 afterEach(() => add("afterEach"));
 afterAll(() => has());
@@ -10,7 +17,7 @@ afterAll(() => has());
 test("the setup is not counted", async () => {
   expect((await usage()).requests).toBe(0);
   await add("first");
-  await db.delete({ TableName: "notes", Key: { id: "init" } });
+  await db.delete(init);
   expect(await usage(ids)).toMatchObject({ requests: 3, scans: 3, writeUnits: 0 });
   expect((await usage()).writeUnits).toBe(2);
 });
@@ -64,4 +71,7 @@ describe("concurrent", () => {
   });
 });
 
-test("at the end", () => has());
+test("at the end", async () => {
+  await has();
+  expect((await db.get(init)).Item?.text).toBe("at import");
+});

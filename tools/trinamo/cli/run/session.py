@@ -62,6 +62,7 @@ class Session:
         url = f"http://{_address(service.listener)}"
         inherited = variables_of_tables(server.environments, server.tables, os.environ) | os.environ
         environment = environment_of(inherited, url, region_of(os.environ, server.tables), server.config.auth)
+        environment["TRINAMO_TABLES"] = str(len(server.tables))
         if server.control_token:
             environment["TRINAMO_CONTROL_TOKEN"] = server.control_token
         for listener in service.call_listeners:
