@@ -3,6 +3,7 @@
 import functools
 import gzip
 import json
+import re
 import shlex
 import shutil
 from collections.abc import Iterator
@@ -140,7 +141,7 @@ def test_the_examples_of_dev_start_clusters(
     Path("template.yaml").write_text(
         json.dumps({"Parameters": {"Stage": {"Type": "String"}}, "Resources": resources})
     )
-    with running(*shlex.split(line)[2:], "--port", "0") as dev:
+    with running(*shlex.split(re.sub(r" --port \d+", "", line))[2:]) as dev:
         assert dev.call("ListTables", {}) == {"TableNames": ["orders-test"] if "--init" in line else []}
         dev.stop(said="trinamo: created table orders-test in us-east-1\n" if "--init" in line else "")
 

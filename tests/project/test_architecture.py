@@ -17,7 +17,8 @@ ROOT = Path(__file__).resolve().parents[2]
 SOURCE_ROOTS = ("runtime", "actors", "client", "tools")
 ARCHITECTURE = (ROOT / "ARCHITECTURE.md").read_text()
 CONTRIBUTING = (ROOT / "CONTRIBUTING.md").read_text()
-PLANTED = list((ROOT / "tests/sim/planted").glob("*.py"))  # CONTRIBUTING.md says how to add a planted bug
+# CONTRIBUTING.md says how to add a planted bug, and a fixture for a new format.
+IN_TESTS = [*(ROOT / "tests/sim/planted").glob("*.py"), ROOT / "tests/migration/make_fixtures.py"]
 
 NAME = re.compile(r"[A-Za-z_]\w*(\.[A-Za-z_]\w*)*")
 PATH = re.compile(r"[\w.-][\w./-]*/[\w.-]*|\w+\.(?:py|md|json|toml)")  # URLs begin with a slash
@@ -96,7 +97,7 @@ def exists(name: str) -> bool:
     return (
         name in modules()
         or name in OPERATIONS
-        or any(name in defined_in(path) for path in (*sources().values(), *PLANTED))
+        or any(name in defined_in(path) for path in (*sources().values(), *IN_TESTS))
     )
 
 
@@ -140,7 +141,7 @@ def test_the_tables_of_the_design_pages_say_so_too() -> None:
     rows = [
         row
         for page in sorted((ROOT / "docs/design").glob("*.md"))
-        for table in page.read_text().split("| what | where |\n")[1:]
+        for table in page.read_text().split("| Topic | Where |\n")[1:]
         for row in table.split("\n\n", 1)[0].splitlines()
     ]
     assert len(rows) >= 20
