@@ -42,7 +42,7 @@ def test_help_of_every_command(capsys):
     from trinamo.cli.main import run, trinamo
     for name in trinamo.list_commands(None):
         assert run([name, "--help"]) == 0
-    assert "The number of nodes of a new cluster. [default: 3]" in " ".join(capsys.readouterr().out.split())
+    assert "The number of nodes in a new cluster. [default: 3]" in " ".join(capsys.readouterr().out.split())
     assert run(["no-such-command"]) == 2
 
 def test_logging(capsys):
