@@ -136,3 +136,14 @@ def test_every_fault_is_described() -> None:
     table = (DOCS / "faults.md").read_text().split("| Verb |", 1)[1].split("\n\n", 1)[0]
     described = {verb for row in table.splitlines() for verb in re.findall(r"`(\w+)`", row.split("|")[1])}
     assert described == {*KNOWN, *EVENT_NAMES.values()}
+
+
+def test_every_column_of_a_table_has_a_name() -> None:
+    pages = [*DOCS.parent.glob("*.md"), *DOCS.glob("*.md"), *DOCS.glob("design/*.md")]
+    headers = [
+        (page.name, header)
+        for page in pages
+        for header in re.findall(r"^ *(\|.*\|)\n *\|[-:| ]+\|$", page.read_text(), re.MULTILINE)
+    ]
+    assert len(headers) > 100
+    assert [(name, header) for name, header in headers if re.search(r"\|\s*\|", header)] == []
