@@ -151,7 +151,8 @@ def test_the_examples_of_node_and_run_are_valid_calls(name, tmp_path, monkeypatc
     monkeypatch.chdir(tmp_path)
     Path("template.yaml").touch()
     for line in lines(ALL[name]):
-        ALL[name].make_context(name, shlex.split(line)[2:])
+        # Click keeps the help option of a command's first context, so this one needs the real settings.
+        ALL[name].make_context(name, shlex.split(line)[2:], **trinamo.context_settings)
 
 
 @pytest.mark.parametrize("path", [path for path in ALL if path.startswith("bench")])
@@ -163,7 +164,7 @@ def test_the_examples_of_bench_are_valid_calls(
     monkeypatch.chdir(tmp_path / "here")
     for line in lines(ALL[path]):
         words = shlex.split(line)[1:]
-        ALL[" ".join(words[:2])].make_context(words[1], words[2:])
+        ALL[" ".join(words[:2])].make_context(words[1], words[2:], **trinamo.context_settings)
 
 
 def test_the_help_explains_shell_completion() -> None:

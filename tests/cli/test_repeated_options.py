@@ -46,7 +46,9 @@ def test_init_reads_each_of_its_files_and_a_parameter_with_two_values_is_named(t
     maps = {"Parameters": {"Name": {"Type": "String"}}, "Resources": {"M": resource({"Ref": "Name"})}}
     Project(tmp_path, {"a.json": {"Resources": {"B": resource("books")}}, "b.json": maps})
     words = [f"--init={tmp_path / name}" for name in ("a.json", "b.json")]
-    with dev.make_context("dev", [*words, "--parameter=Name=old", "--parameter=Name=maps"]) as context:
+    with dev.make_context(
+        "dev", [*words, "--parameter=Name=old", "--parameter=Name=maps"], **trinamo.context_settings
+    ) as context:
         server = read_dev_server(**context.params)
     assert {table.name for table in server.tables} == {"books", "maps"}
     assert capsys.readouterr().err == WARNING.format("--parameter Name")
