@@ -96,11 +96,12 @@ async def test_a_table_with_an_index_rests_until_it_is_written(autojump_clock, m
     reconcile_table = Retention.reconcile_table
 
     async def record(loop, table_id, table):
-        visits.append(table_id)
+        if loop is cluster.nodes[0].supervisor.child(Retention):  # other tests leave clusters in threads
+            visits.append(table_id)
         return await reconcile_table(loop, table_id, table)
 
-    monkeypatch.setattr(Retention, "reconcile_table", record)
     async with running(nodes=1) as cluster:
+        monkeypatch.setattr(Retention, "reconcile_table", record)
         await create(cluster)
         await add_index(cluster)
         await trio.sleep(10)
