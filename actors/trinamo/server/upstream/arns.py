@@ -125,15 +125,14 @@ class Arns:
 
     async def _send_parts(self, operation: str, parameters: Tree) -> bytes:
         """Send a batch, a transaction or a statement. An ARN in it must mean the same table as in the guard's DescribeTable."""
+        given = dict.fromkeys(part.name for part in accesses_of(operation, parameters))
         names = {
-            part.name: name
-            for part in accesses_of(operation, parameters)
-            if (found := _AWS.fullmatch(part.name))
-            and (name := await self._theirs("TableName", found)) != part.name
+            table: name
+            for table in given
+            if (found := _AWS.fullmatch(table)) and (name := await self._theirs("TableName", found)) != table
         }
         if not names:
             return await self._send(operation, parameters)
-        given = {part.name for part in accesses_of(operation, parameters)}
         if operation in _KEYED_BY_TABLE and len({names.get(name, name) for name in given}) < len(given):
             raise validation("Trinamo has not forwarded this request, since it names one table in two ways")
         request = with_tables(parameters, lambda table: names.get(table, table))
