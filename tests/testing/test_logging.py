@@ -27,3 +27,31 @@ def test_a_traceback_has_no_local_variables():
     assert "request failed" in output
     assert "KeyError" in output
     assert "secret" not in output
+
+
+ROUTINE = """
+import sys
+
+from trinamo.base.log import Logger
+
+if "configured" in sys.argv:
+    import structlog
+
+    structlog.configure(processors=[structlog.processors.JSONRenderer()])
+log = Logger("supervisor")
+log.info("worker failed")
+log.bind(table="a").info("table not reconciled")
+log.warning("stopped waiting")
+"""
+
+
+@pytest.mark.parametrize(("project", "prints_retries"), [("plain", False), ("configured", True)])
+def test_routine_retries_are_printed_only_if_the_project_configures_logging(project, prints_retries):
+    """They depend on timing, so they would appear at random in the output of a user's tests."""
+    ended = subprocess.run(
+        [sys.executable, "-c", ROUTINE, project], capture_output=True, text=True, check=True
+    )
+    output = ended.stdout + ended.stderr
+    assert "stopped waiting" in output
+    assert ("worker failed" in output) == prints_retries
+    assert ("table not reconciled" in output) == prints_retries

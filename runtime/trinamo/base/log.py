@@ -6,6 +6,7 @@ Its import takes a tenth of a second, and most runs of a cluster log nothing.
 from collections.abc import Callable
 from typing import Any
 
+_WARNING = 30  # logging.WARNING, without the import
 _preparations: list[Callable[[], None]] = []
 
 
@@ -25,7 +26,9 @@ class Logger:
         # The default traceback draws all local variables: keys, and requests so large that it takes minutes.
         *steps, _ = structlog.get_config()["processors"]
         plain = structlog.dev.ConsoleRenderer(colors=False, exception_formatter=structlog.dev.plain_traceback)
-        return getattr(structlog.wrap_logger(None, [*steps, plain], **self._context), method)
+        # Events below a warning are routine retries. They would appear at random in the output of a user's program.
+        warnings = structlog.make_filtering_bound_logger(_WARNING)
+        return getattr(structlog.wrap_logger(None, [*steps, plain], warnings, **self._context), method)
 
 
 def before_first_event(configure: Callable[[], None]) -> None:
