@@ -1,13 +1,23 @@
 """What CDK, Amplify and NoSQL Workbench write beside their tables."""
 
 import json
+from functools import partial
+from types import SimpleNamespace
 
 import boto3
 import pytest
+import trio
 
 from cli.calls import run_in_process
 from templates.declaring import KEYED, Project, resource
 from trinamo.cli.serve.initial import read_init
+from trinamo.gateway.http.keyring import AccountSecret
+from trinamo.server.config import Config
+from trinamo.server.control.live_cluster import everywhere
+from trinamo.server.init.loader import InitialLoader
+from trinamo.server.service.cluster import Cluster
+from trinamo.server.triggers.routes import trigger_routes
+from trinamo.server.triggers.triggers import TriggerSpec
 from trinamo.templates.policy_files import describe_principal
 from trinamo.testing import cluster_in_thread
 
@@ -61,11 +71,56 @@ def test_a_table_is_also_in_the_account_of_its_stack_and_like_reads_the_assembly
 
 
 @pytest.mark.parametrize("name", ["LoansCount0A1B2C3D", "LoansCount", "Count"])
-def test_a_function_of_cdk_has_the_names_that_its_author_wrote(name, tmp_path, capsys):
+def test_a_function_of_cdk_has_the_names_that_its_author_wrote(name, tmp_path):
     Project(tmp_path, ASSEMBLY)
     _, specs = read_init([tmp_path / "cdk.out"], [], [f"{name}=http://127.0.0.1:1/"], [], shared=False)
     assert {spec.table for spec in specs} == {"books"}
-    assert f"triggers receive no changes from table books in account {ACCOUNT}" in capsys.readouterr().err
+
+
+URL = "http://127.0.0.1:1/"
+
+
+def stack_config(tmp_path, functions, triggers, **settings):
+    Project(tmp_path, ASSEMBLY)
+    initial, specs = read_init([tmp_path / "cdk.out"], [], functions, triggers, shared=False)
+    return initial.tables, Config(nodes=1, triggers=tuple(specs), **settings)
+
+
+@pytest.mark.parametrize("option", ["--function", "--trigger"])
+@pytest.mark.parametrize("is_own", [False, True], ids=["default account", "the stack's account by --auth"])
+async def test_a_trigger_gets_each_change_in_the_account_of_a_stack_once(
+    option, is_own, tmp_path, autojump_clock
+):
+    options = ([f"Count={URL}"], []) if option == "--function" else ([], [TriggerSpec("books", URL)])
+    auth = {"auth": {"shop": AccountSecret("secret", account=ACCOUNT)}} if is_own else {}
+    tables, config = stack_config(tmp_path, *options, **auth)
+    cluster, received = Cluster(config), []
+
+    async def receive(handler, deliver):
+        received.extend(deliver.args[0]["Records"])
+
+    cluster.triggers.around = receive
+    async with trio.open_nursery() as nursery:
+        await nursery.start(cluster.run)
+        loader = InitialLoader(
+            cluster.layers.engine, cluster.clock, "us-east-1", account=cluster.account, in_stack_accounts=True
+        )
+        await loader.load(tables)
+        await cluster.triggers.catch_up()
+        accounts = sorted({cluster.account, ACCOUNT})
+        for account in accounts:
+            put = {"TableName": "books", "Item": {"isbn": {"S": account}}}
+            await cluster.ask("PutItem", put, "eu-west-3", account=account)
+        await cluster.triggers.catch_up()
+        [route] = trigger_routes(cluster.account, partial(everywhere, cluster, "show"))
+        for account in accounts:  # a confined key sees only the triggers of its own tables
+            shown = (await route.handler(SimpleNamespace(confined_to=account)))["triggers"]
+            assert sum(each["records"] for each in shown) == 1
+        nursery.cancel_scope.cancel()
+    found = [
+        (each["eventSourceARN"].split(":")[4], each["dynamodb"]["Keys"]["isbn"]["S"]) for each in received
+    ]
+    assert sorted(found) == [(account, account) for account in accounts]
 
 
 def test_amplify_has_values_beside_its_template_and_parameters_come_first(tmp_path):

@@ -34,7 +34,7 @@ from trinamo.server.sandboxes.sandboxes import Sandboxes
 from trinamo.server.service.engine import ServiceEngine
 from trinamo.server.triggers.checkpoints import Checkpoints
 from trinamo.server.triggers.shard_reader import RemoteStreams, TriggerContext
-from trinamo.server.triggers.triggers import Triggers
+from trinamo.server.triggers.triggers import Triggers, TriggerSpec
 from trinamo.world import Clock, Random, SystemClock, seeded_random, system_random
 
 
@@ -130,11 +130,19 @@ class Cluster:
         """Start the engine and run until cancelled. Reports `started` when it can serve requests."""
         async with self.engine.open(), trio.open_nursery() as nursery:
             nursery.start_soon(keep_running, "fault injector", self.injector.run, self.clock)
-            nursery.start_soon(self.triggers.run, self.config.triggers)
+            nursery.start_soon(self.triggers.run, self._initial_triggers())
             await self.engine.start(nursery)
             nursery.start_soon(keep_running, "sandboxes", self.sandboxes.run, self.clock)
             task_status.started()
             await trio.sleep_forever()  # even if no node is alive, since one may be restarted
+
+    def _initial_triggers(self) -> list[TriggerSpec]:
+        """Leave out the trigger for a stack's account if that account has no separate table. It would repeat each record."""
+        return [
+            each
+            for each in self.config.triggers
+            if each.account is None or (each.account != self.account and not self.config.is_remote)
+        ]
 
     async def add_node(self) -> str:
         return await self.require_nodes().add_node()
@@ -173,12 +181,13 @@ class Cluster:
         parameters: dict[str, Any],
         region: str | None = None,
         *,
+        account: str | None = None,
         background: bool = False,
     ) -> dict[str, Any]:
-        """Perform an operation of the API for `account`, past the layers. Parameters and result are JSON trees.
+        """Perform an operation of the API, by default for `self.account`, past the layers. Parameters and result are JSON trees.
 
         A request in the `background` is no usage. Raises `ApiError`.
         """
         body: dict[str, Any] = orjson.loads(orjson.dumps(parameters))  # a copy: operations change it
-        sender = self.account, region or self.config.region
+        sender = account or self.account, region or self.config.region
         return await call(self.layers.engine, operation, body, sender, background=background)

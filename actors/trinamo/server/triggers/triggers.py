@@ -8,7 +8,7 @@
 Triggers of the command line belong to the cluster and stay when it is reset. Triggers that were added later are removed.
 """
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
@@ -53,6 +53,8 @@ class TriggerSpec:
     on_failure: str | None = None
     name: str | None = None
     region: str | None = None
+    account: str | None = None
+    """The account of the table, if a stack names one."""
 
 
 class Triggers:
@@ -63,6 +65,7 @@ class Triggers:
         self._nursery: trio.Nursery | None = None
         self._all: list[Trigger] = []
         self._permanent: set[str] = set()  # names of the triggers of the command line
+        self._of_stacks: dict[str, dict[str, str]] = {}  # what `show` adds, by the name of the trigger
         self.around: Around | None = None
         """Makes the calls of all functions, for chaos."""
 
@@ -74,13 +77,13 @@ class Triggers:
         """Whether all triggers only wait for new records."""
         return all(trigger.is_idle for trigger in self._all)
 
-    async def run(self, specs: tuple[TriggerSpec, ...] = ()) -> None:
+    async def run(self, specs: Sequence[TriggerSpec] = ()) -> None:
         """Run the triggers of `specs` and those that are added later, until cancelled."""
         async with trio.open_nursery() as nursery:
             self._nursery = nursery
             for spec in specs:
                 trigger = self.add(
-                    spec.table, spec.url, spec.mapping, spec.on_failure, spec.name, spec.region
+                    spec.table, spec.url, spec.mapping, spec.on_failure, spec.name, spec.region, spec.account
                 )
                 self._permanent.add(trigger.name)
             await trio.sleep_forever()
@@ -93,15 +96,18 @@ class Triggers:
         on_failure: Handler | None = None,
         name: str | None = None,
         region: str | None = None,
+        account: str | None = None,
     ) -> Trigger:
         """Start a trigger. Raises `BadMapping` if there is one with the same name."""
         name = name or f"{table}-{name_of(handler)}"
         if any(trigger.name == name for trigger in self._all):
             raise BadMapping(f"a trigger named {name} already exists; choose another name")
         destination = None if on_failure is None else function_of(on_failure)
-        context = attrs.evolve(self._context, ask=partial(self._context.ask, region=region))
+        context = attrs.evolve(self._context, ask=partial(self._context.ask, region=region, account=account))
         trigger = Trigger(name, table, mapping, self._function_of(handler), destination, context)
         self._all.append(trigger)
+        if account is not None:
+            self._of_stacks[name] = {"account": account}
         assert self._nursery is not None
         if mapping.ignored:
             _log.warning(
@@ -148,7 +154,7 @@ class Triggers:
 
     def show(self) -> list[dict[str, Any]]:
         """Return all triggers as JSON."""
-        return [trigger.show() for trigger in self._all]
+        return [trigger.show() | self._of_stacks.get(trigger.name, {}) for trigger in self._all]
 
 
 # The command line

@@ -38,14 +38,8 @@ def read_init(
             initial.notes.append(
                 f"{trigger.source}: {name} receives changes from {trigger.table} only with --function {name}=URL"
             )
-    initial.notes.extend(
-        f"{table.source}: triggers receive no changes from table {table.name} in account {table.account};"
-        " with --shared, all accounts have the same tables"
-        for table in initial.tables
-        if table.account is not None and any(spec.table == table.name for spec in specs)
-    )
     tell(dict.fromkeys(initial.notes))
-    return initial, specs
+    return initial, [*specs, *_in_stack_accounts(specs, initial.tables)]
 
 
 def _in_all_regions(triggers: Sequence[TriggerSpec], tables: Sequence[InitialTable]) -> Iterator[TriggerSpec]:
@@ -57,6 +51,20 @@ def _in_all_regions(triggers: Sequence[TriggerSpec], tables: Sequence[InitialTab
                 yield attrs.evolve(
                     spec, name=f"{spec.table}-{name_of(spec.url)}-{table.region}", region=table.region
                 )
+
+
+def _in_stack_accounts(specs: Sequence[TriggerSpec], tables: Sequence[InitialTable]) -> Iterator[TriggerSpec]:
+    """Yield a copy of each trigger whose table is also created in the account of its stack."""
+    for spec in specs:
+        accounts = {
+            table.account
+            for table in tables
+            if table.name == spec.table
+            and (table.is_in_default_region if spec.region is None else table.region == spec.region)
+        }
+        name = spec.name or f"{spec.table}-{name_of(spec.url)}"
+        for account in sorted(filter(None, accounts)):
+            yield attrs.evolve(spec, name=f"{name}-{account}", account=account)
 
 
 def _of_templates(initial: Initial, urls: dict[str, str]) -> Iterator[TriggerSpec]:
