@@ -1,9 +1,10 @@
 """A stand-in for ScyllaDB's Alternator: a Trinamo behind a layer that adds Alternator's differences.
 
-It follows Alternator's source and documentation (2026.4.0-dev), and was not compared with a running server. It has the
-default configuration, so it checks no signatures and no grants. Vector search, which is Alternator's own API, is missing.
+It follows Alternator's source and documentation (2026.4.0-dev), and was not compared with a running server. Its messages are
+its own, since clients must go by the name of an error. It has no TLS, and its vector search is exact and has no filters.
 """
 
+import math
 import re
 import threading
 from contextlib import asynccontextmanager, contextmanager, suppress
@@ -14,6 +15,9 @@ import trio
 
 from cluster.clusters import running
 from trinamo.model.requests.errors import ApiError
+from trinamo.model.values.sizes import item_size
+from upstream import alternator_vectors as vectors
+from upstream.alternator_roles import authenticate, authorize
 from upstream.alternator_streams import DELAY_S, Streams, invalid, not_found
 from upstream.relay import Relay
 
@@ -26,9 +30,26 @@ IGNORED = (
     "ResourcePolicy",
 )
 INDEXES = {"GlobalSecondaryIndexes": 221, "LocalSecondaryIndexes": 220}  # the longest names, with the table's
-OF_INDEX = ("IndexName", "KeySchema", "Projection", "IndexStatus", "Backfilling")
+OF_INDEX = ("IndexName", "KeySchema", "Projection", "IndexStatus")
 TAG = re.compile(r"[A-Za-z0-9\s+=._:/-]*")
-OWN_TAGS = ("system:write_isolation", "system:initial_tablets")
+ISOLATION = "system:write_isolation"
+OWN_TAGS = (ISOLATION, "system:initial_tablets")
+FORBIDDING = ("f", "forbid", "forbid_rmw")
+ISOLATIONS = (
+    *FORBIDDING,
+    "a",
+    "always",
+    "always_use_lwt",
+    "o",
+    "only_rmw_uses_lwt",
+    "u",
+    "unsafe",
+    "unsafe_rmw",
+)
+READING_UPDATE = re.compile(
+    r"[.\[]|[=+(-]\s*[#\w]+\b(?!\s*\()|\(.*,\s*[#\w]+\s*\)|\b(ADD|DELETE)\s", re.IGNORECASE
+)
+"""Matches an UpdateExpression with a nested path, an attribute as an operand, ADD or DELETE."""
 EXPIRY_S = 86_400
 
 
@@ -37,30 +58,66 @@ def arn_of(name):
 
 
 class Alternator(Relay):
-    """`ask` performs an operation as Alternator does. Its time is that of Trio, so a test can use a virtual clock."""
+    """`ask` performs an operation as Alternator does. Its time is that of Trio, so a test can use a virtual clock.
 
-    def __init__(self, engine, url, delay_s=DELAY_S, shards=8):
+    With `roles`, a `Role` by its name, requests over HTTP need a signature and grants. A test may change all settings at any time.
+    """
+
+    def __init__(self, engine, url, delay_s=DELAY_S, shards=8, roles=None, write_isolation="always_use_lwt"):
         super().__init__(engine, url)
-        self._inner = engine.ask
         self.ask = self._perform
         self.streams = Streams(delay_s, shards)
+        self.roles, self.write_isolation = roles, write_isolation
+        self.overloaded_for = 0  # so many further requests over HTTP are shed
+        self._vectors = {}  # the vector indexes of each table
         self._expiry = {}  # the TTL attribute of each table
         self._writing = trio.Lock()
 
-    async def _perform(self, operation, request):
+    async def _exchange(self, first_line, headers, body):
+        method, path, _ = first_line.split()
+        if (method, path) != ("POST", "/"):
+            pages = {"/": f"healthy: {headers['host']}".encode(), "/localnodes": b'["127.0.0.1"]'}
+            page = pages.get(path.partition("?")[0]) if method == "GET" else None
+            return (404, b'{"message": "Not found", "code": 404}') if page is None else (200, page)
+        operation = headers.get("x-amz-target", "").partition(".")[2]
         try:
-            method = getattr(self, f"_{operation}", None) or getattr(self.streams, operation, None)
-            if method is None:
-                raise ApiError("UnknownOperationException", f"Unsupported operation {operation}")
-            names = [request.get("TableName", ""), *request.get("RequestItems", ())]
-            if any(":" in name or len(name) > 192 for name in names):
-                raise invalid("TableName must be 3 to 192 letters, digits and _.-")
-            asked = request.get("ReturnConsumedCapacity", "TOTAL")
-            if operation in WITH_CAPACITY and asked != "TOTAL":
-                raise invalid(f"{asked} consumed capacity is not supported")
-            response = await method(deepcopy(request))
+            if self.overloaded_for > 0:
+                self.overloaded_for -= 1
+                raise ApiError("RequestLimitExceeded", "too many requests are in flight")
+            if self.roles is not None:
+                name = authenticate(self.roles, headers, body)
+                authorize(name, self.roles[name], operation, orjson.loads(body), self.streams)
+            if operation == "DescribeEndpoints":
+                endpoint = {"Address": headers["host"], "CachePeriodInMinutes": 1440}
+                return 200, orjson.dumps({"Endpoints": [endpoint]})
+            return 200, orjson.dumps(await self._respond(operation, body))
         except ApiError as error:
-            raise _Error(error.code, error.message, status=error.status, members=error.members) from None
+            kind = f"com.amazonaws.dynamodb.v20120810#{error.code}"
+            return error.status, orjson.dumps(
+                {"__type": kind, "message": error.message, **(error.members or {})}
+            )
+
+    async def _inner(self, operation, request):
+        """Ask the Trinamo. Its errors keep their names, and lose DynamoDB's wording."""
+        try:
+            return await self.engine.ask(operation, request)
+        except ApiError as error:
+            message = (error.message or error.code).upper()
+            raise ApiError(error.code, message, status=error.status, members=error.members) from None
+
+    async def _perform(self, operation, request):
+        method = getattr(self, f"_{operation}", None) or getattr(self.streams, operation, None)
+        if method is None:
+            raise ApiError("UnknownOperationException", f"Unsupported operation {operation}")
+        names = [request.get("TableName", ""), *request.get("RequestItems", ())]
+        if any(":" in name or len(name) > 192 for name in names):
+            raise invalid("TableName must be 3 to 192 letters, digits and _.-")
+        asked = request.get("ReturnConsumedCapacity", "TOTAL")
+        if operation in WITH_CAPACITY and asked == "INDEXES":
+            raise invalid("INDEXES consumed capacity is not supported")
+        if operation in WITH_CAPACITY and asked != "TOTAL":
+            raise invalid(f"Unknown consumed capacity {asked}")
+        response = await method(deepcopy(request))
         if isinstance(response.get("ConsumedCapacity"), dict):
             response["ConsumedCapacity"] = {"CapacityUnits": response["ConsumedCapacity"]["CapacityUnits"]}
         return response
@@ -75,8 +132,10 @@ class Alternator(Relay):
             for index in request.get(kind, ()):
                 _prepare_index(request["TableName"], index, size_max)
         stream = request.pop("StreamSpecification", None)
+        searched = [vectors.described(each) for each in request.pop("VectorIndexes", ())]
         kept = {name: value for name, value in request.items() if name not in IGNORED}
         created = (await self._inner("CreateTable", kept))["TableDescription"]
+        self._vectors[created["TableName"]] = searched
         self.streams.create(created, stream)
         return {"TableDescription": self._described(created)}
 
@@ -96,6 +155,8 @@ class Alternator(Relay):
                 _prepare_index(name, updates[0]["Create"], INDEXES["GlobalSecondaryIndexes"])
             members = "TableName", "AttributeDefinitions", "GlobalSecondaryIndexUpdates"
             await self._inner("UpdateTable", {each: request[each] for each in members if each in request})
+        for update in request.get("VectorIndexUpdates", ()):
+            self._vectors[name] = vectors.updated(self._vectors[name], update)
         if "StreamSpecification" in request:
             self.streams.change(name, request["StreamSpecification"])
         return {"TableDescription": (await self._DescribeTable({"TableName": name}))["Table"]}
@@ -123,12 +184,12 @@ class Alternator(Relay):
             described[kind] = [
                 {each: index[each] for each in OF_INDEX if each in index}
                 | {"IndexArn": f"{arn_of(name)}/index/{index['IndexName']}"}
+                | ({"Backfilling": True} if index.get("IndexStatus") == "CREATING" else {})
                 for index in table[kind]
             ]
+        if self._vectors.get(name):
+            described["VectorIndexes"] = self._vectors[name]
         return described | self.streams.described(name)
-
-    async def _DescribeEndpoints(self, _):
-        return {"Endpoints": [{"Address": self.url.removeprefix("http://"), "CachePeriodInMinutes": 1440}]}
 
     async def _DescribeContinuousBackups(self, request):
         await self._inner("DescribeTable", request)
@@ -183,7 +244,14 @@ class Alternator(Relay):
         return await self._inner("BatchGetItem", request)
 
     async def _Query(self, request):
-        return await self._inner("Query", request | {"ReturnConsumedCapacity": "NONE"})
+        if "VectorSearch" not in request:
+            return await self._inner("Query", request | {"ReturnConsumedCapacity": "NONE"})
+        name = request["TableName"]
+        items = (await self._inner("Scan", {"TableName": name}))["Items"]
+        found = vectors.nearest(self._vectors[name], request, items)
+        if request.get("Select") != "ALL_ATTRIBUTES":
+            found = [self.streams.key_of(name, item) for item in found]
+        return {"Items": found, "Count": len(found), "ScannedCount": len(found)}
 
     async def _Scan(self, request):
         """The partitions come in another order: the second half of them is first."""
@@ -205,6 +273,22 @@ class Alternator(Relay):
         return rest | {name: first[name] + rest[name] for name in first}
 
     async def _write(self, operation, request):
+        reads = _reads_its_item(request)
+        if reads and await self._isolation_of(request["TableName"]) in FORBIDDING:
+            raise invalid("the write isolation 'forbid_rmw' rejects a write that must read its item")
+        size = item_size(request.get("Item", {}))
+        response = await self._write_and_record(operation, request)
+        if (
+            "ConsumedCapacity" in response and not reads and operation != "UpdateItem"
+        ):  # the old item is unknown
+            response["ConsumedCapacity"] = {"CapacityUnits": float(max(1, math.ceil(size / 1024)))}
+        return response
+
+    async def _isolation_of(self, name):
+        tags = (await self._ListTagsOfResource({"ResourceArn": arn_of(name)}))["Tags"]
+        return next((tag["Value"] for tag in tags if tag["Key"] == ISOLATION), self.write_isolation)
+
+    async def _write_and_record(self, operation, request):
         name = request["TableName"]
         if not self.streams.is_enabled(name):
             return await self._inner(operation, request)
@@ -245,10 +329,15 @@ class Alternator(Relay):
         )
 
 
-class _Error(ApiError):
-    def body(self):
-        kind = f"com.amazonaws.dynamodb.v20120810#{self.code}"
-        return orjson.dumps({"__type": kind, "message": self.message or self.code, **(self.members or {})})
+def _reads_its_item(write):
+    legacy = write.get("AttributeUpdates", {}).values()
+    return bool(
+        write.get("ConditionExpression")
+        or write.get("Expected")
+        or write.get("ReturnValues", "NONE") not in ("NONE", "UPDATED_NEW")
+        or READING_UPDATE.search(write.get("UpdateExpression", ""))
+        or any(each.get("Action", "PUT") != "PUT" and "Value" in each for each in legacy)
+    )
 
 
 def _check_tags(tags):
@@ -256,10 +345,13 @@ def _check_tags(tags):
         is_reserved = tag["Key"].startswith("system:") and tag["Key"] not in OWN_TAGS
         if is_reserved or not TAG.fullmatch(tag["Key"] + tag["Value"]):
             raise invalid("a tag has an invalid character or a reserved key")
+        if tag["Key"] == ISOLATION and tag["Value"] not in ISOLATIONS:
+            raise invalid(f"{tag['Value']} is no write isolation")
 
 
 def _prepare_index(table, index, size_max):
-    if len(index["KeySchema"]) > 2 or len(table + index["IndexName"]) > size_max:
+    roles = [each["KeyType"] for each in index["KeySchema"]]
+    if len(roles) > len(set(roles)) or len(table + index["IndexName"]) > size_max:
         raise invalid("the key or the name of an index is too long")
     index["Projection"] = {"ProjectionType": "ALL"}
 

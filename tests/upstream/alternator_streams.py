@@ -46,6 +46,7 @@ class Streams:
 
     def __init__(self, delay_s, shards):
         self.delay_s = delay_s
+        self.increased_compatibility = False
         self.shards = [f"H{number:04}" for number in range(shards)]  # the same for all tables
         self._logs = {}
         self._numbers = itertools.count(1)
@@ -84,9 +85,12 @@ class Streams:
         return {"StreamSpecification": setting, "LatestStreamArn": log.arn, "LatestStreamLabel": log.label}
 
     def add(self, name, operation, key, old, new):
-        """Record a write, even one that has changed nothing. A PutItem is always an INSERT."""
+        """Record a write. By default, one that has changed nothing is recorded too, and a PutItem is always an INSERT."""
+        if self.increased_compatibility and old == new:
+            return
         log, number = self._logs[name], next(self._numbers)
-        kind = "REMOVE" if new is None else "INSERT" if operation == "PutItem" or old is None else "MODIFY"
+        is_insert = old is None or (operation == "PutItem" and not self.increased_compatibility)
+        kind = "REMOVE" if new is None else "INSERT" if is_insert else "MODIFY"
         change = {"Keys": key, "SequenceNumber": str(number), "StreamViewType": log.view}
         change["ApproximateCreationDateTime"] = int(time.time())
         images = {"OldImage": old, "NewImage": new}
@@ -95,6 +99,9 @@ class Streams:
         record |= {"eventSource": "scylladb:alternator", "awsRegion": "datacenter1"}
         shard = self.shards[zlib.crc32(orjson.dumps(key[log.key[0]])) % len(self.shards)]
         log.records.append((trio.current_time(), shard, record))
+
+    def table_of(self, iterator):
+        return self._find("id", iterator[1:].partition(":")[0]).name
 
     def _find(self, member, value):
         for log in self._logs.values():

@@ -83,15 +83,17 @@ class Relay:
     async def serve(self, stream):
         with suppress(Hangup, trio.BrokenResourceError):
             while (message := await _receive(stream)) is not None:
-                _, headers, body = message
                 try:
-                    response = await self._respond(headers["x-amz-target"].partition(".")[2], body)
-                    status, body = 200, orjson.dumps(response)
+                    status, body = await self._exchange(*message)
                 except ApiError as error:
                     status, body = error.status, error.body()
                 await stream.send_all(
                     b"HTTP/1.1 %d X\r\nContent-Length: %d\r\n\r\n%b" % (status, len(body), body)
                 )
+
+    async def _exchange(self, first_line, headers, body):
+        """Return the status and the body of the response. Raises `ApiError`."""
+        return 200, orjson.dumps(await self._respond(headers["x-amz-target"].partition(".")[2], body))
 
     async def _respond(self, operation, body):
         request = orjson.loads(body)
@@ -112,7 +114,7 @@ async def _receive(stream):
         if ended:
             first, *lines = head.decode().split("\r\n")
             headers = {name.lower(): value for name, value in (line.split(": ", 1) for line in lines)}
-            if len(body) >= int(headers["content-length"]):
+            if len(body) >= int(headers.get("content-length", 0)):
                 return first, headers, body
     return None
 
