@@ -2,6 +2,7 @@
 
 import json
 import math
+import os
 import re
 import shutil
 import signal
@@ -85,13 +86,14 @@ def test_run_reports_usage_advice_and_a_policy_with_the_arns_of_aws(scylla, tmp_
 
 
 @contextmanager
-def following(scylla, engine, folder):
+def following(scylla, engine, folder, wait_s=3600):
     """Yield a copy from the stand-in that has finished its scan. The stream then holds back all further changes."""
     scylla.request("CreateTable", table("parcels", **STREAM))
     scylla.request("BatchWriteItem", puts("parcels", 5))
     words = command("copy", scylla.url, engine.url, "--follow")
+    settings = os.environ | {"TRINAMO_STREAM_DELAY": str(wait_s)}
     with subprocess.Popen(
-        words, cwd=folder, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True
+        words, cwd=folder, env=settings, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True
     ) as copy:
         try:
             assert "following the source" in copy.stderr.readline()
@@ -110,6 +112,14 @@ def test_a_copy_that_follows_ends_when_the_late_changes_have_made_it_equal(scyll
         result = json.loads(copy.communicate(timeout=120)[0])
     assert (copy.returncode, result["items"], result["differing"]) == (0, 6, 0)
     assert list(tmp_path.iterdir()) == []
+
+
+def test_a_script_gets_the_status_1_and_the_keys_if_the_tables_stay_different(scylla, engine, tmp_path):
+    with following(scylla, engine, tmp_path, wait_s=0) as copy:
+        complaints, result = copy.stderr.read(), json.loads(copy.stdout.read())
+        assert (copy.wait(), result["differing"]) == (1, 1)
+    assert re.search(r"differs at the key .*last.*\n.*the target differs .* --repair", complaints)
+    assert len(list(tmp_path.iterdir())) == 1  # the state file, for that repair
 
 
 def test_a_copy_that_is_not_verified_ends_when_the_user_says_so(scylla, engine, tmp_path):

@@ -1,5 +1,6 @@
 """Copies between a Trinamo and the stand-in for Alternator, in both directions and in virtual time."""
 
+import itertools
 from contextlib import asynccontextmanager
 
 import pytest
@@ -8,7 +9,7 @@ import trio
 from trinamo.client import connect
 from trinamo.copying.definitions import find_table
 from trinamo.copying.items import Pace
-from trinamo.copying.table_copy import CopyPlan, TableCopy
+from trinamo.copying.table_copy import LATE_S, CopyPlan, TableCopy
 from upstream.alternator import alternator
 from upstream.engines import key, puts, table
 from upstream.relay import relayed
@@ -118,19 +119,59 @@ async def test_a_copy_follows_late_changes_until_it_is_verified(autojump_clock):
         await trio.sleep(6)  # so the second verification comes before the last change
         await sides.source.ask("PutItem", {**PARCELS, "Item": key("last")})
         await copy.follow(lambda: True)
-        assert (await copy.verify(repair=False)).differing == 2
-        with trio.fail_after(60):
-            assert (await copy.follow_until_equal(repair=False)).differing == 0
+        verdict = await copy.verify(repair=False)
+        assert verdict.differing == 2
+        with trio.fail_after(LATE_S - 1):  # it does not wait for the limit
+            assert (await copy.follow_late_changes(verdict, LATE_S, repair=False)).differing == 0
         assert await sides.target.ids("parcels") == ["i1", "last"]
 
 
-async def test_tables_that_stay_different_are_not_scanned_again_without_a_change(autojump_clock):
+@pytest.mark.parametrize(
+    ("late", "scans"), [(0, 0), (1, 4)]
+)  # a verification is two passes over two segments
+async def test_tables_that_can_never_match_are_given_up_and_only_scanned_again_after_a_change(
+    autojump_clock, late, scans
+):
     async with copying("from", **STREAM) as sides:
         copy = await sides.open(follow=True)
         await sides.target.ask("PutItem", {**PARCELS, "Item": key("stray")})
-        await sides.source.ask("PutItem", {**PARCELS, "Item": key("late")})
+        await sides.source.ask("BatchWriteItem", puts("parcels", late))
+        verdict, began = await copy.verify(repair=False), trio.current_time()
         sides.source.clear()
-        with trio.move_on_after(25) as following:
-            await copy.follow_until_equal(repair=False)
-        assert following.cancelled_caught
-        assert sides.source.count("Scan") == 4  # one verification: two passes over two segments
+        with trio.fail_after(20):
+            verdict = await copy.follow_late_changes(verdict, 15, repair=False)
+        assert trio.current_time() - began >= 15
+        assert (verdict.differing, verdict.examples) == (1, [key("stray")])
+        assert sides.source.count("Scan") == scans
+
+
+async def test_a_writer_that_never_stops_does_not_keep_a_stopped_copy_alive(autojump_clock):
+    async def write():
+        for number in itertools.count():
+            await sides.source.ask("PutItem", {**PARCELS, "Item": key(str(number))})
+            await trio.sleep(1.5)
+
+    async with copying("from", **STREAM) as sides, trio.open_nursery() as nursery:
+        copy = await sides.open(follow=True)
+        nursery.start_soon(write)
+        await trio.sleep(1)
+        with trio.fail_after(20):
+            verdict = await copy.follow_late_changes(await copy.verify(repair=False), 15, repair=False)
+        assert verdict.differing > 1
+        nursery.cancel_scope.cancel()
+
+
+async def test_a_change_that_comes_during_a_long_verification_is_still_applied(autojump_clock):
+    async def scan_slowly(request):
+        page = await sides.source.ask("Scan", request)
+        await trio.sleep(8)
+        return page
+
+    async with copying("from", **STREAM) as sides:
+        copy = await sides.open(follow=True)
+        await sides.source.ask("PutItem", {**PARCELS, "Item": key("early")})
+        await trio.sleep(8)
+        await sides.source.ask("PutItem", {**PARCELS, "Item": key("last")})
+        verdict = await copy.verify(repair=False)
+        sides.source.on("Scan", scan_slowly, times=2)  # the limit passes meanwhile
+        assert (await copy.follow_late_changes(verdict, 11, repair=False)).differing == 0

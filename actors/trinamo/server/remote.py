@@ -1,7 +1,9 @@
 """The settings of another DynamoDB endpoint: that of `--upstream` or of `--compare`."""
 
+import os
 import re
 from collections.abc import Callable
+from contextlib import suppress
 from pathlib import Path
 from typing import Final
 from urllib.parse import urlsplit
@@ -12,6 +14,8 @@ from trinamo.model.requests.signing import Credentials
 
 _AWS: Final = re.compile(r"aws://[a-z]+(-[a-z]+)+-[0-9]+/?")
 _FORMS: Final = "http(s)://HOST[:PORT] or aws://REGION"
+DELAY_VARIABLE: Final = "TRINAMO_STREAM_DELAY"
+_DELAY_MAX_S: Final = 3_600.0
 
 
 @attrs.frozen(kw_only=True)
@@ -58,6 +62,18 @@ class Remote:
         parts = urlsplit(self.target)
         is_here = self.is_loopback or parts.hostname in ("0.0.0.0", "::")
         return is_here and (parts.port or (443 if parts.scheme == "https" else 80)) == port
+
+
+def configured_stream_delay_s() -> float | None:
+    """Return how late the user says that another engine's streams are. Raises `ValueError`."""
+    if not (given := os.environ.get(DELAY_VARIABLE)):
+        return None
+    with suppress(ValueError):
+        if 0 <= float(given) <= _DELAY_MAX_S:
+            return float(given)
+    raise ValueError(
+        f"{DELAY_VARIABLE} must be a number of seconds from 0 to {_DELAY_MAX_S:.0f}, not {given!r}"
+    )
 
 
 def _is_url(target: str) -> bool:

@@ -1,6 +1,6 @@
 """The copy of one table.
 
-    open → scan → follow, if asked → verify → follow late changes and verify again, while the tables differ
+    open → scan → follow, if asked → verify → if the tables differ, follow late changes for a limited time and verify again
 
 1. Only a table that is missing, is empty, or is known from the progress is written to.
 2. The position in the stream is taken before the scan begins, and the follower begins when the scan has ended. So the last
@@ -28,7 +28,7 @@ from trinamo.copying.verification import Verdict, Verification
 
 POLL_S: Final = 0.25  # AWS allows five GetRecords a second for each shard
 QUIET_MIN_S: Final = 2.0
-QUIET_MAX_S: Final = 300.0
+LATE_S: Final = 30.0  # three times the default delay of Alternator's streams
 _AGAIN: Final = "delete the table in the target, and copy it again"
 
 
@@ -148,27 +148,29 @@ class TableCopy:
             if was_stopped and not changes:
                 return
 
-    async def follow_until_equal(self, *, repair: bool) -> Verdict:
-        """Follow the stream and verify again, until the tables are equal. Call it after a verification has failed.
+    async def follow_late_changes(self, verdict: Verdict, wait_s: float, *, repair: bool) -> Verdict:
+        """After a failed verification, follow the stream until the tables are equal or `wait_s` is over. Return the last verdict.
 
         An empty stream does not prove that all changes have come: Alternator publishes them 10 seconds late. A verification
         scans both tables, so it is repeated only after further changes, and after a quiet time that doubles.
         """
-        assert self.progress.checkpoint is not None
         now, quiet_s = self.source.caller.environment.monotonic, QUIET_MIN_S
-        changes, quiet_at = self.progress.changes, math.inf
+        changes, quiet_at, until = self.progress.changes, math.inf, now() + wait_s
+        is_over = False
 
-        def is_quiet() -> bool:
-            nonlocal changes, quiet_at
+        def is_due() -> bool:
+            nonlocal changes, quiet_at, is_over
             if changes != self.progress.changes:
                 changes, quiet_at = self.progress.changes, now() + quiet_s
-            return now() >= quiet_at
+            is_over = now() >= until  # only a round that begins after that time sees all late changes
+            return is_over or now() >= quiet_at
 
-        while True:
-            await self.follow(is_quiet)
-            if not (verdict := await self.verify(repair=repair)).differing:
-                return verdict
-            quiet_s, quiet_at = min(2 * quiet_s, QUIET_MAX_S), math.inf
+        while verdict.differing and not is_over:
+            await self.follow(is_due)
+            if quiet_at != math.inf:
+                verdict = await self.verify(repair=repair)
+            quiet_s, quiet_at = 2 * quiet_s, math.inf
+        return verdict
 
     async def verify(self, *, repair: bool, on_items: Callable[[int], None] = lambda _: None) -> Verdict:
         """Compare the tables. After a repair the result is that of a second comparison."""

@@ -6,11 +6,11 @@ run leaves its tables there, and they are nobody's from then on. If it crashes, 
 
 import os
 from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager, suppress
+from contextlib import asynccontextmanager
 from typing import Any, Final
 
 from trinamo.base.log import Logger
-from trinamo.server.remote import Remote
+from trinamo.server.remote import Remote, configured_stream_delay_s
 from trinamo.server.upstream.answers import Send
 from trinamo.server.upstream.forwarder import Forwarder, RemoteFailed, open_forwarder
 from trinamo.server.upstream.names import Tree
@@ -20,11 +20,9 @@ from trinamo.server.upstream.record import Record, default_directory
 from trinamo.server.upstream.removal import Patience, Removal, describe_new
 from trinamo.world import Clock, system_random
 
-DELAY_VARIABLE: Final = "TRINAMO_STREAM_DELAY"
 ALTERNATOR_DELAY_S: Final = (
     11.0  # its default `alternator_streams_time_window_s`, and a second for the clocks
 )
-_DELAY_MAX_S: Final = 3_600.0
 _RUN_BITS: Final = 48
 _NAME_SIZE_MAX: Final = 255  # DynamoDB: of a table
 
@@ -40,7 +38,10 @@ class RemoteEngine:
         self._record = record
         self._clock = clock
         self._ownership = Ownership(remote, forwarder, record, clock)
-        self._stream_delay_s = _configured_delay_s()
+        try:
+            self._stream_delay_s = configured_stream_delay_s()
+        except ValueError as error:
+            raise RemoteFailed(str(error)) from None
         self._resets = 0
         self._prefix = ""
         self.send: Send = self._ownership.send
@@ -108,18 +109,6 @@ class RemoteEngine:
             self._resets += 1
             self._prefix = f"{prefix_of(self._record)}{self._resets}-"
             self.send = Prefix(self._ownership.send, self._prefix).send
-
-
-def _configured_delay_s() -> float | None:
-    """Raises `RemoteFailed`."""
-    if not (given := os.environ.get(DELAY_VARIABLE)):
-        return None
-    with suppress(ValueError):
-        if 0 <= float(given) <= _DELAY_MAX_S:
-            return float(given)
-    raise RemoteFailed(
-        f"{DELAY_VARIABLE} must be a number of seconds from 0 to {_DELAY_MAX_S:.0f}, not {given!r}"
-    )
 
 
 def _is_active(description: Tree) -> bool:

@@ -25,15 +25,16 @@ from trinamo.client.retries import Policy
 from trinamo.copying.definitions import Table, find_table
 from trinamo.copying.items import Pace
 from trinamo.copying.progress import CopyFailed, Progress, locked, read_progress, write_progress
-from trinamo.copying.table_copy import CopyPlan, TableCopy, check_target
+from trinamo.copying.table_copy import LATE_S, CopyPlan, TableCopy, check_target
 from trinamo.copying.verification import Verdict
+from trinamo.server.remote import DELAY_VARIABLE, configured_stream_delay_s
 
 SAVE_S: Final = 1.0
 FOLLOWING: Final = "trinamo: following the source; stop its writers, then press Ctrl-C to finish and verify"
 STILL_FOLLOWING: Final = (
     "trinamo: {name} is not verified yet (differing items: {count:,}). The source's stream may be late, by 10 seconds on"
-    " Alternator, so the copy goes on until the tables are equal. If they stay different, press Ctrl-C, and run the same"
-    " command with --repair"
+    " Alternator, so the copy follows it for up to {seconds:g} more seconds"
+    f" ({DELAY_VARIABLE} sets that time)"
 )
 _RETRIES: Final = Policy(tries_max=30, pause_s=0.05)
 """About a minute, so that a copy outlasts a restart of either side."""
@@ -111,11 +112,17 @@ class Copier:
     state: Path | None
     as_json: bool
     _progress: Progress = attrs.Factory(dict)
+    _late_s: float = LATE_S
     _following: bool = False
     _stopped: bool = False
 
     def run(self) -> None:
         """Raises `click.ClickException`, and `click.Abort` after a signal."""
+        try:
+            if self.follow and (delay_s := configured_stream_delay_s()) is not None:
+                self._late_s = delay_s
+        except ValueError as error:
+            raise click.UsageError(str(error)) from None
         try:
             trio.run(self._run)
         except BaseExceptionGroup as group:
@@ -188,36 +195,39 @@ class Copier:
         async with trio.open_nursery() as nursery:  # without --follow, this ends an earlier run that had it
             for copy in copies:
                 nursery.start_soon(copy.follow, lambda: self._stopped or not self.follow)
-        differing = [copy for copy in copies if not await self._verify(copy)]
-        if differing and not self.follow:
-            names = ", ".join(copy.target.name for copy in differing)
+        verdicts = {copy.target.name: await self._verify(copy) for copy in copies}
+        async with trio.open_nursery() as nursery:
+            for copy in copies:
+                if self.follow and verdicts[copy.target.name].differing:
+                    nursery.start_soon(self._follow_late_changes, copy, verdicts)
+        if names := ", ".join(name for name, verdict in verdicts.items() if verdict.differing):
             raise CopyFailed(
                 f"the target differs from the source in {names}. If either side received writes during the copy, stop"
                 " the writers. Then run the same command with --repair to fix the target"
             )
-        async with trio.open_nursery() as nursery:
-            for copy in differing:
-                nursery.start_soon(self._follow_until_equal, copy)
         for name in sources:
             del self._progress[name]
 
-    async def _verify(self, copy: TableCopy) -> bool:
+    async def _verify(self, copy: TableCopy) -> Verdict:
         name = copy.target.name
         with progress(f"verify {name}", 2 * copy.progress.items or None, unit="items") as advance:
             verdict = await copy.verify(repair=self.repair, on_items=advance)
-        for key in verdict.examples:
-            warn(f"{name} differs at the key {display_item(key)}")
         if verdict.differing and self.follow:
-            click.echo(printable(STILL_FOLLOWING.format(name=name, count=verdict.differing)), err=True)
+            line = STILL_FOLLOWING.format(name=name, count=verdict.differing, seconds=self._late_s)
+            click.echo(printable(line), err=True)
         else:
             self._report(copy, verdict)
-        return not verdict.differing
+        return verdict
 
-    async def _follow_until_equal(self, copy: TableCopy) -> None:
-        self._report(copy, await copy.follow_until_equal(repair=self.repair))
+    async def _follow_late_changes(self, copy: TableCopy, verdicts: dict[str, Verdict]) -> None:
+        name = copy.target.name
+        verdicts[name] = await copy.follow_late_changes(verdicts[name], self._late_s, repair=self.repair)
+        self._report(copy, verdicts[name])
 
     def _report(self, copy: TableCopy, verdict: Verdict) -> None:
         name = copy.target.name
+        for key in verdict.examples:
+            warn(f"{name} differs at the key {display_item(key)}")
         changes = {} if copy.progress.checkpoint is None else {"changes": copy.progress.changes}
         if is_interactive(self.as_json):
             result = f"{verdict.differing:,} differ" if verdict.differing else "equal to the source"
