@@ -93,18 +93,21 @@ class Skipped:
         _log.warning("trigger may have missed records", trigger=trigger, shard=shard)
 
 
-@attrs.define
+@attrs.define(eq=False)
 class ReadFailures:
     """Counts the requests for a stream that have failed in a row. They are retried without limit."""
 
     trigger: str
+    on_lasting: Callable[["ReadFailures"], None]
+    """Is called after each failure from the `FAILURES_BEFORE_WARNING`th on."""
     count: int = 0
+    last: ApiError | None = None
 
     def record(self, error: ApiError) -> None:
-        self.count += 1
+        self.count, self.last = self.count + 1, error
         _log.info("trigger waits", trigger=self.trigger, reason=str(error))
-        if self.count == FAILURES_BEFORE_WARNING:
-            _log.warning("trigger cannot read the stream", trigger=self.trigger, reason=str(error))
+        if self.count >= FAILURES_BEFORE_WARNING:
+            self.on_lasting(self)
 
 
 class Pause:
@@ -139,6 +142,7 @@ class ShardReader:
         deliver: Callable[[list[Record], str, str], Awaitable[None]],
         progress: Progress,
         skipped: Skipped,
+        failures: ReadFailures,
         shards: Callable[[], int] = lambda: 1,
     ) -> None:
         self._shards = shards  # returns how many the trigger reads
@@ -159,7 +163,7 @@ class ShardReader:
         self._ended = False
         self._read_all = False  # whether the last answer had no records
         self._skipped = skipped
-        self._failures = ReadFailures(trigger)
+        self.failures = failures
         self.is_idle = False
         """Whether the last read found no records, and all earlier ones are delivered."""
         self.idle_since = -1
@@ -268,13 +272,13 @@ class ShardReader:
                     self._skipped.record_gap(self._trigger, self.shard_id)
                 self._at, self._latest = None, False  # continue with the oldest record that is left
             else:
-                self._failures.record(error)
+                self.failures.record(error)
                 await self._wait()
 
     @property
     def _had_read_all(self) -> bool:
         """Whether a position that is gone now has only met a jump of the clock, while nothing was left to read."""
-        return self._read_all and not self._failures.count
+        return self._read_all and not self.failures.count
 
     async def _end_early(self) -> None:
         """The shard is gone before its end was read. If its stream is still there, it has expired."""
@@ -302,10 +306,10 @@ class ShardReader:
             elif error.code in _ITERATOR_INVALID:
                 self._iterator = None
             else:
-                self._failures.record(error)
+                self.failures.record(error)
                 await self._wait()
             return None
-        self._failures.count = 0
+        self.failures.count = 0
         self._iterator = answer.get("NextShardIterator")
         self._ended = self._iterator is None
         records: list[Record] = answer.get("Records") or []

@@ -15,11 +15,13 @@ import attrs
 import trio
 
 from trinamo.actor import keep_running
+from trinamo.base.log import Logger
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.triggers.checkpoints import FINISHED
 from trinamo.server.triggers.functions import Function
 from trinamo.server.triggers.invoker import DiscardedRecords, Invoker, Statistics
 from trinamo.server.triggers.shard_reader import (
+    FAILURES_BEFORE_WARNING,
     WAIT_S,
     Pause,
     Progress,
@@ -31,6 +33,9 @@ from trinamo.server.triggers.shard_reader import (
 from trinamo.triggers import EventSourceMapping, StartingPosition
 
 _NOT_FOUND: Final = "ResourceNotFoundException"
+_DENIED: Final = ("AccessDeniedException", "UnrecognizedClientException", "ExpiredTokenException")
+
+_log = Logger("trinamo.node")
 
 
 class Trigger:
@@ -51,7 +56,7 @@ class Trigger:
         self._context = context
         self._progress = Progress()
         self._skipped = Skipped()
-        self._failures = ReadFailures(name)
+        self._failures = ReadFailures(name, self._on_lasting_failure)
         self._invoker = Invoker(name, mapping, function, on_failure, context, self._progress.notify)
         self._scope = trio.CancelScope()
         self._positioned = trio.Event()
@@ -104,7 +109,8 @@ class Trigger:
         """Return when all changes written before this call have been processed or discarded.
 
         If the function raises an exception in every call for the same records, and these are retried without limit, the
-        exception is raised here. So is the error of a URL that cannot be reached.
+        exception is raised here. So is the error of a URL that cannot be reached, and that of an upstream that keeps
+        denying access to the stream.
         """
         clock, remote = self._context.clock, self._context.remote
         began = clock.monotonic()
@@ -118,6 +124,7 @@ class Trigger:
         """Return when every shard has been read to its present end, by reads that began after this call."""
         self._progress.generation += 1
         generation = self._progress.generation
+        earlier = {each: each.count + 1 for each in self._read_failures()}  # one request may be under way
         self._pause.end()
         for reader in self._readers.values():
             reader.wake()
@@ -125,6 +132,26 @@ class Trigger:
             for exception in self._invoker.stuck.values():
                 raise exception
             await self._progress.changed.wait()
+            if self._context.remote is not None:
+                self._raise_denial(earlier)
+
+    def _raise_denial(self, earlier: dict[ReadFailures, int]) -> None:
+        """Raise the error of requests that are denied again and again, and more often than `earlier`."""
+        for each in self._read_failures():
+            lasts = each.count >= FAILURES_BEFORE_WARNING and each.count > earlier.get(each, 0)
+            if lasts and each.last is not None and each.last.code in _DENIED:
+                raise each.last
+
+    def _read_failures(self) -> list[ReadFailures]:
+        return [self._failures, *(reader.failures for reader in self._readers.values())]
+
+    def _on_lasting_failure(self, failures: ReadFailures) -> None:
+        """Warn once for all shards, since Alternator has hundreds."""
+        if failures.count == FAILURES_BEFORE_WARNING and not any(
+            each is not failures and each.count >= FAILURES_BEFORE_WARNING for each in self._read_failures()
+        ):
+            _log.warning("trigger cannot read the stream", trigger=self.name, reason=str(failures.last))
+        self._progress.notify()
 
     def _was_idle_since(self, generation: int) -> bool:
         return self._idle_since >= generation and all(
@@ -292,6 +319,7 @@ class Trigger:
             deliver=self._invoker.deliver,
             progress=self._progress,
             skipped=self._skipped,
+            failures=ReadFailures(self.name, self._on_lasting_failure),
             shards=lambda: self._open_shards,
         )
         self._readers[shard_id] = reader
