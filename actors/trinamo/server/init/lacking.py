@@ -8,7 +8,7 @@ from trinamo.access.schemas import TableSchema
 OPTIONAL: Final = ("SSESpecification", "Tags", "VectorIndexes")
 """The fields of CreateTable that are left out if another engine rejects the table. Nothing that guards a table is among them."""
 
-_DESCRIBED: Final = ("DeletionProtectionEnabled", "OnDemandThroughput", "WarmThroughput")
+_DESCRIBED: Final = ("DeletionProtectionEnabled", "OnDemandThroughput", "WarmThroughput", "VectorIndexes")
 
 
 def omissions(present: Sequence[str]) -> Iterator[Sequence[str]]:

@@ -2,7 +2,8 @@
 
 1. A table that already exists is not changed and gets no items, to keep the user's changes since
    the first start. So if a start is killed while it writes items, the remaining ones are never written.
-2. Tables and items are written with the operations of the API, and have the same errors. They are never throttled.
+2. Tables and items are written with the operations of the API, and have the same errors. Only another engine
+   throttles them, and they are then sent again.
 3. A table can do without a replica, or a setting of one. So if that is refused, it only gets a line on stderr.
 4. So does a setting that another engine lacks, whether that engine rejects or ignores it.
 """
@@ -16,7 +17,7 @@ import attrs
 from trinamo.base.text import printable
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.http.protocol import DEFAULT_REGION, Handle
-from trinamo.model.requests.errors import ApiError
+from trinamo.model.requests.errors import ApiError, is_safe_to_retry
 from trinamo.model.requests.limits import BATCH_WRITES_MAX
 from trinamo.model.requests.operations import AUTO_SCALING, service_of
 from trinamo.model.values.validation import read_attributes
@@ -28,8 +29,10 @@ from trinamo.world import Clock
 TABLE_WAIT_S: Final = 30.0  # the maximum time for a table to become ACTIVE, and for its unprocessed items
 ITEM_COPY_S: Final = 0.005
 POLL_INTERVAL_S: Final = 0.02
+THROTTLED_PAUSE_S: Final = 0.5
 
 _EXISTS: Final = "ResourceInUseException"
+_DENIED: Final = "AccessDeniedException"
 _REPEATABLE: Final = ("CreateTable", "DescribeTable", "BatchWriteItem")
 _UNKNOWN: Final = "UnknownOperationException"
 
@@ -157,6 +160,9 @@ class InitialLoader:
         try:
             request = await self._send_creation(table)
         except ApiError as error:
+            # The user of another engine may be allowed to use a table, but not to create it.
+            if error.code == _DENIED and self.is_remote and await self._describe(table.name):
+                return False
             if error.code != _EXISTS:
                 raise
             if not is_new:
@@ -208,7 +214,10 @@ class InitialLoader:
     async def _wait_until_active(self, table: InitialTable) -> dict[str, Any]:
         """Return the description of a table. A replica has more time for each item that it must get."""
         deadline = self.clock.monotonic() + TABLE_WAIT_S + len(table.items) * ITEM_COPY_S
-        while (described := await self._describe(table.name)).get("TableStatus") != "ACTIVE":
+        while (
+            not (described := await self._describe(table.name))
+            or described.get("TableStatus", "ACTIVE") != "ACTIVE"
+        ):
             await self._pause(deadline, table, "did not become ACTIVE")
         return described
 
@@ -252,6 +261,14 @@ class InitialLoader:
             if isinstance(document := parameters.get(name), str):
                 parameters[name] = document.replace(f":{DEFAULT_ACCOUNT}:", f":{self.account}:")
         sender = self.account, self.region
+        deadline = self.clock.monotonic() + TABLE_WAIT_S
+        while self.is_remote and self.clock.monotonic() < deadline:
+            try:
+                return await call(self.perform, operation, _copy_of(operation, parameters), sender)
+            except ApiError as error:
+                if error.status >= 500 or not is_safe_to_retry(error):
+                    raise
+            await self.clock.sleep_until(self.clock.monotonic() + THROTTLED_PAUSE_S)
         for _ in range(self.retries if operation in _REPEATABLE else 0):
             try:
                 return await call(self.perform, operation, _copy_of(operation, parameters), sender)
