@@ -109,6 +109,7 @@ class Editor {
   async #create(Item) {
     const { TableName, KeySchema } = this.table;
     const ExpressionAttributeNames = { "#key": KeySchema[0].AttributeName };
+    const exists = new Error("An item with this key already exists.");
     try {
       await call("PutItem", {
         TableName,
@@ -117,9 +118,9 @@ class Editor {
         ExpressionAttributeNames,
       });
     } catch (error) {
-      throw error.code === "ConditionalCheckFailedException"
-        ? new Error("An item with this key already exists.")
-        : error;
+      if (!forbidsConditions(error)) throw error.code === "ConditionalCheckFailedException" ? exists : error;
+      if ((await call("GetItem", { TableName, Key: keyOf(Item, KeySchema), ConsistentRead: true })).Item) throw exists;
+      await call("PutItem", { TableName, Item });
     }
   }
 
@@ -138,6 +139,7 @@ class Editor {
       ...unchanged(this.old),
       ...returns,
     }).catch((error) => {
+      if (forbidsConditions(error)) return call("PutItem", { TableName, Item }).then(() => ({ Attributes: stored }));
       throw error.code === "ConditionalCheckFailedException" ? this.#showConflict(error.body.Item) : error;
     });
     const lost = differing(this.old, replaced).map((name) => `${name}: ${preview(attributeOf(replaced, name))}`);
@@ -188,6 +190,9 @@ class Editor {
 
 const differing = (a, b) =>
   Object.keys({ ...a, ...b }).filter((name) => !same(attributeOf(a, name), attributeOf(b, name)));
+
+// Alternator's write isolation `forbid_rmw` rejects all conditions. A read before the write is then the only check.
+const forbidsConditions = (error) => error.code === "ValidationException" && error.message.includes("forbid_rmw");
 
 // The condition that an item still has these attributes.
 function unchanged(item) {

@@ -112,6 +112,8 @@ def update(
     CHANGES is a DynamoDB update expression (SET, REMOVE, ADD, DELETE) with literal values instead of placeholders. Write a
     set as <<1, 2>>.
     """
+    from trinamo.cli.common.service import ServiceError
+
     expressions = RequestExpressions()
     key_item = _read(key, dynamodb_json)
     request = {
@@ -119,10 +121,21 @@ def update(
         "Key": key_item,
         "UpdateExpression": parse_expression(expressions, changes, UPDATE),
         **_conditions(expressions, condition),
-        "ReturnValues": "ALL_NEW",
+        **expressions.members(),
     }
-    answer = target.open().call("UpdateItem", {**request, **expressions.members()}, repeatable=False)
-    _show(answer["Attributes"], key_item, as_json or dynamodb_json, dynamodb_json)
+    service = target.open()
+    try:
+        found = service.call("UpdateItem", request | {"ReturnValues": "ALL_NEW"}, repeatable=False)[
+            "Attributes"
+        ]
+    except ServiceError as error:
+        if error.code != "ValidationException" or "forbid_rmw" not in error.message:
+            raise
+        # This write isolation of Alternator returns no item from a write.
+        service.call("UpdateItem", request, repeatable=False)
+        read = {"TableName": table, "Key": key_item, "ConsistentRead": True}
+        found = service.call("GetItem", read).get("Item", key_item)
+    _show(found, key_item, as_json or dynamodb_json, dynamodb_json)
 
 
 @item.command(
