@@ -225,8 +225,9 @@ async def _copy_tags(source: Table, target: Table, warn: Warn, *, is_new: bool) 
     Policies and bills may depend on the tags of a table that existed before. So no value is replaced, and new keys are named.
     """
     tags, problems = await _tags(source, warn), list[str]()
-    own = await _tags(target, problems.append) if tags and not is_new else {}
-    if problems:
+    own = await _tags(target, problems.append) if tags else {}
+    is_new = is_new and not own  # another may have created it first
+    if problems and not is_new:
         return ["tags (the target's own tags cannot be read, so none is written)"]
     for key in sorted(tags.keys() & own.keys()):
         if own[key] != tags[key]:
