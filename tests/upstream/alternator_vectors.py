@@ -5,6 +5,14 @@ import math
 from upstream.alternator_streams import invalid
 
 KEYS_ONLY = {"ProjectionType": "KEYS_ONLY"}
+NEAR = {"IndexName": "near", "VectorAttribute": {"AttributeName": "spot", "Dimensions": 1}}
+NEAR_ON_AWS = NEAR | {
+    "VectorAttribute": {"AttributeName": "spot"},
+    "Dimensions": 1,
+    "DistanceFunction": "EUCLIDEAN",
+    "Projection": KEYS_ONLY,
+}
+"""One index in both forms, for tests."""
 
 
 def described(index):

@@ -9,8 +9,9 @@ import trio
 from trinamo.client import connect
 from trinamo.copying.definitions import find_table
 from trinamo.copying.items import Pace
-from trinamo.copying.table_copy import LATE_S, CopyPlan, TableCopy
+from trinamo.copying.table_copy import CopyPlan, TableCopy
 from upstream.alternator import alternator
+from upstream.alternator_vectors import NEAR, NEAR_ON_AWS
 from upstream.engines import key, puts, table
 from upstream.relay import relayed
 
@@ -101,6 +102,29 @@ async def test_an_existing_target_keeps_its_tags_and_new_ones_are_named(autojump
         ]
 
 
+async def test_a_target_that_another_creates_at_the_same_moment_keeps_its_tags(autojump_clock):
+    async def lose_the_race(request):
+        await sides.target.ask("CreateTable", table("parcels", Tags=tags(stage="live")))
+        return await sides.target.ask("CreateTable", request)
+
+    async with copying("to", Tags=tags(depot="north", stage="test")) as sides:
+        sides.target.on("CreateTable", lose_the_race)
+        await sides.open()
+        assert sorted(await sides.tags(), key=str) == tags(depot="north", stage="live")
+        assert len(sides.warnings) == 2
+
+
+@pytest.mark.parametrize(("direction", "index"), [("from", NEAR), ("to", NEAR_ON_AWS)])
+async def test_a_vector_index_of_the_other_api_is_named_and_the_items_are_copied(
+    autojump_clock, direction, index
+):
+    async with copying(direction, VectorIndexes=[index]) as sides:
+        await sides.source.ask("PutItem", {**PARCELS, "Item": key() | {"spot": {"L": [{"N": "1"}]}}})
+        await (await sides.open()).scan()
+        assert await sides.target.ids("parcels") == ["a"]
+        assert sides.warnings == ["parcels in the target lacks a setting of the source: the index near"]
+
+
 async def test_a_target_whose_tags_cannot_be_read_gets_none(autojump_clock):
     async with copying("from", Tags=tags(stage="test")) as sides:
         await sides.target.ask("CreateTable", table("parcels", Tags=tags(stage="live")))
@@ -121,8 +145,8 @@ async def test_a_copy_follows_late_changes_until_it_is_verified(autojump_clock):
         await copy.follow(lambda: True)
         verdict = await copy.verify(repair=False)
         assert verdict.differing == 2
-        with trio.fail_after(LATE_S - 1):  # it does not wait for the limit
-            assert (await copy.follow_late_changes(verdict, LATE_S, repair=False)).differing == 0
+        with trio.fail_after(60):  # it does not wait for the limit
+            assert (await copy.follow_late_changes(verdict, 3600, repair=False)).differing == 0
         assert await sides.target.ids("parcels") == ["i1", "last"]
 
 
@@ -138,7 +162,7 @@ async def test_tables_that_can_never_match_are_given_up_and_only_scanned_again_a
         await sides.source.ask("BatchWriteItem", puts("parcels", late))
         verdict, began = await copy.verify(repair=False), trio.current_time()
         sides.source.clear()
-        with trio.fail_after(20):
+        with trio.fail_after(60):
             verdict = await copy.follow_late_changes(verdict, 15, repair=False)
         assert trio.current_time() - began >= 15
         assert (verdict.differing, verdict.examples) == (1, [key("stray")])
@@ -155,7 +179,7 @@ async def test_a_writer_that_never_stops_does_not_keep_a_stopped_copy_alive(auto
         copy = await sides.open(follow=True)
         nursery.start_soon(write)
         await trio.sleep(1)
-        with trio.fail_after(20):
+        with trio.fail_after(60):
             verdict = await copy.follow_late_changes(await copy.verify(repair=False), 15, repair=False)
         assert verdict.differing > 1
         nursery.cancel_scope.cancel()

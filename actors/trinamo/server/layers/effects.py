@@ -17,6 +17,8 @@ Tree = dict[str, Any]
 
 def limited(parameters: Tree, count: int) -> Tree:
     """Return a read whose page ends after at most `count` items. An invalid Limit stays, so that the engine rejects it."""
+    if "VectorSearch" in parameters:  # Alternator's has no next page, so a lower Limit would lose items
+        return parameters
     limit = parameters.get("Limit")
     is_longer = limit is None or (type(limit) is int and limit > count)
     return {**parameters, "Limit": count} if is_longer else parameters

@@ -1,18 +1,23 @@
 """The responses and errors of another engine."""
 
+import os
 from collections.abc import Awaitable, Callable
 from http import HTTPStatus
 from typing import Any, Final
 
 import orjson
 
+from trinamo.client.aws.credentials import LOCAL_CREDENTIALS
 from trinamo.client.errors import error_of
 from trinamo.model.requests.errors import ApiError
+from trinamo.model.requests.signing import Credentials
 
 Send = Callable[[str, dict[str, Any]], Awaitable[bytes]]
 """Performs an operation and returns the body of its answer. Raises `ApiError`."""
 
 NOT_FOUND: Final = "ResourceNotFoundException"
+_UNAUTHENTICATED: Final = ("UnrecognizedClientException", "InvalidSignatureException")
+_VARIABLES: Final = "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
 _STATUSES: Final = frozenset(status.value for status in HTTPStatus if status >= 400)
 
 
@@ -31,6 +36,15 @@ class ForwardedError(ApiError):
 
 class NoAnswer(ApiError):
     """The engine has not answered."""
+
+
+def credentials_hint(code: str, signer: Credentials | None, alternative: str = "") -> str:
+    """Return what to append to an error, if it rejects placeholder keys or the keys of the environment."""
+    if code not in _UNAUTHENTICATED or signer is None:
+        return ""
+    if signer is LOCAL_CREDENTIALS:
+        return f" (no credentials were given: set {_VARIABLES}{alternative})"
+    return f" (check {_VARIABLES}{alternative})" if signer.key == os.environ.get("AWS_ACCESS_KEY_ID") else ""
 
 
 def tree_of(answer: bytes) -> dict[str, Any]:

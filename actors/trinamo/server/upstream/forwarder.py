@@ -20,9 +20,10 @@ from trinamo.client.network.transport import Lost, Unsent
 from trinamo.model.requests.errors import ApiError, serialization
 from trinamo.model.requests.signing import Credentials
 from trinamo.server.remote import Remote
-from trinamo.server.upstream.answers import ForwardedError, NoAnswer, tree_of
+from trinamo.server.upstream.answers import ForwardedError, NoAnswer, credentials_hint, tree_of
 from trinamo.server.upstream.arns import Arns
 from trinamo.server.upstream.environment import ForwardingEnvironment, TrioScheduler
+from trinamo.usage.charges import THROTTLING_CODES
 
 CHECK_S: Final = 10.0
 
@@ -81,8 +82,9 @@ class Forwarder:
         except NoAnswer as error:
             return f"{self._remote.target} cannot be used: {str(error.message).partition(': ')[2]}"
         except ApiError as error:
-            if error.code not in ("AccessDeniedException", "ThrottlingException"):
-                return f"{self._remote.target} rejects requests: {' '.join(str(error).split())[:300]}"
+            if error.code != "AccessDeniedException" and error.code not in THROTTLING_CODES:
+                reason = " ".join(str(error).split())[:300] + credentials_hint(error.code, self.signer)
+                return f"{self._remote.target} rejects requests: {reason}"
         return None
 
     @property

@@ -12,13 +12,14 @@ from trinamo.server.upstream.forwarder import Forwarder
 from trinamo.server.upstream.names import Tree
 from trinamo.server.upstream.ownership import describe, owns, prefix_of
 from trinamo.server.upstream.record import Record
+from trinamo.usage.charges import THROTTLING_CODES
 from trinamo.world import Clock
 
 WAIT_MAX_S: Final = 120.0  # for one table: DynamoDB deletes none that it is still creating or updating
 PAUSE_MIN_S: Final = 0.01
 PAUSE_MAX_S: Final = 1.0
 _BUSY: Final = frozenset(
-    {"ResourceInUseException", "BackupInUseException", "LimitExceededException", "ThrottlingException"}
+    {"ResourceInUseException", "BackupInUseException", "LimitExceededException", *THROTTLING_CODES}
 )
 
 _log = Logger("trinamo.upstream")

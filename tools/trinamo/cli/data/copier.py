@@ -17,10 +17,11 @@ import trio
 from trinamo.base.text import printable
 from trinamo.cli.common.output import is_interactive, print_json, progress, warn
 from trinamo.cli.common.values import display_item
+from trinamo.client.aws.http import HttpTransport
 from trinamo.client.client import Client
 from trinamo.client.connection import over_http
 from trinamo.client.environment import SystemEnvironment
-from trinamo.client.errors import ClientError, Throttled
+from trinamo.client.errors import ClientError, NotAuthorized, Throttled
 from trinamo.client.retries import Policy
 from trinamo.copying.definitions import Table, find_table
 from trinamo.copying.items import Pace
@@ -28,6 +29,7 @@ from trinamo.copying.progress import CopyFailed, Progress, locked, read_progress
 from trinamo.copying.table_copy import LATE_S, CopyPlan, TableCopy, check_target
 from trinamo.copying.verification import Verdict
 from trinamo.server.remote import DELAY_VARIABLE, configured_stream_delay_s
+from trinamo.server.upstream.answers import credentials_hint
 
 SAVE_S: Final = 1.0
 FOLLOWING: Final = "trinamo: following the source; stop its writers, then press Ctrl-C to finish and verify"
@@ -48,6 +50,7 @@ class _Side(Client):
     side = ""
     place = ""
     """Names the tables that it reaches."""
+    http: HttpTransport
     _has_warned = False
 
     async def call(self, operation: str, parameters: Mapping[str, Any]) -> dict[str, Any]:
@@ -56,6 +59,10 @@ class _Side(Client):
             try:
                 return await super().call(operation, parameters)
             except ClientError as error:
+                if isinstance(error, NotAuthorized) and (
+                    hint := credentials_hint(error.code, self.http.signer, f", or give --{self.side}-profile")
+                ):
+                    raise CopyFailed(f"{operation} at the {self.side}: {error}{hint}") from None
                 if not isinstance(error, Throttled) or self.environment.monotonic() >= until:
                     error.add_note(f"{operation} at the {self.side}")
                     raise
@@ -93,7 +100,7 @@ class Endpoint:
         except (ValueError, ClientError) as error:
             raise click.UsageError(f"the {side}: {error}") from None
         client = _Side(transport, environment, _RETRIES)
-        destination = transport.destination
+        client.http, destination = transport, transport.destination
         client.side, client.place = side, f"{destination.url.rstrip('/')} in {destination.region}"
         return client
 
