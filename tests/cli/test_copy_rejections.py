@@ -172,7 +172,9 @@ async def test_tags_on_later_pages_are_copied(autojump_clock):
             at = int(request.get("NextToken", 0))
             return {"Tags": [TAGS[at]]} | ({"NextToken": str(at + 1)} if at + 1 < len(TAGS) else {})
 
-        copier.relay.on("ListTagsOfResource", one_tag)
+        copier.relay.on(
+            "ListTagsOfResource", one_tag, chosen=lambda request: request["ResourceArn"].endswith("/orders")
+        )
         await copier.open()
         arn = (await copier.described())["TableArn"]
         assert (await copier.relay.ask("ListTagsOfResource", {"ResourceArn": arn}))["Tags"] == TAGS

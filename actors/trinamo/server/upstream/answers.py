@@ -16,7 +16,6 @@ Send = Callable[[str, dict[str, Any]], Awaitable[bytes]]
 """Performs an operation and returns the body of its answer. Raises `ApiError`."""
 
 NOT_FOUND: Final = "ResourceNotFoundException"
-_UNAUTHENTICATED: Final = ("UnrecognizedClientException", "InvalidSignatureException")
 _VARIABLES: Final = "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
 _STATUSES: Final = frozenset(status.value for status in HTTPStatus if status >= 400)
 
@@ -40,7 +39,7 @@ class NoAnswer(ApiError):
 
 def credentials_hint(code: str, signer: Credentials | None, alternative: str = "") -> str:
     """Return what to append to an error, if it rejects placeholder keys or the keys of the environment."""
-    if code not in _UNAUTHENTICATED or signer is None:
+    if code != "UnrecognizedClientException" or signer is None:
         return ""
     if signer is LOCAL_CREDENTIALS:
         return f" (no credentials were given: set {_VARIABLES}{alternative})"
