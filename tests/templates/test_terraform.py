@@ -369,3 +369,39 @@ def test_functions_give_what_terraform_gives(call, expected, tmp_path):
     text = table("books", '"books"') + f'resource "aws_dynamodb_table_item" "it" {{\n{item}\n}}\n'
     [books] = Project(tmp_path, {"main.tf": text}).read().tables
     assert books.items == [{"result": expected}]
+
+
+def test_lists_in_lists_are_flattened_as_in_terraform_0_11(tmp_path):
+    module = """
+        locals {
+          attributes = [{ name = "isbn", type = "S" }, ["${list(map("name", "year", "type", "N"))}"]]
+          included   = ["title", "author"]
+          indexes    = [{ name = "years", hash_key = "year", projection_type = "INCLUDE", non_key_attributes = ["${local.included}"] }]
+        }
+        resource "aws_dynamodb_table" "books" {
+          name                   = "books"
+          hash_key               = "isbn"
+          billing_mode           = "PAY_PER_REQUEST"
+          attribute              = ["${local.attributes}"]
+          global_secondary_index = ["${local.indexes}"]
+          local_secondary_index  = ["${list()}"]
+        }
+    """
+    [books] = Project(tmp_path, {"main.tf": module}).read().tables
+    assert [each["AttributeName"] for each in books.creation["AttributeDefinitions"]] == ["isbn", "year"]
+    [index] = books.creation["GlobalSecondaryIndexes"]
+    assert sorted(index["Projection"]["NonKeyAttributes"]) == ["author", "title"]
+
+
+@pytest.mark.parametrize(
+    "outside", ["local.names[0 - 1]", "slice(local.names, 0, 3)[0]", "slice(local.names, -1, 2)[0]"]
+)
+def test_an_index_outside_a_list_is_an_error_that_try_catches(outside, tmp_path):
+    module = f"""
+        locals {{ names = ["first", "last"] }}
+        resource "aws_dynamodb_table" "books" {{
+          name = try({outside}, "none-${{slice(local.names, 1, 2)[0]}}")
+          KEYS
+        }}
+    """
+    assert Project(tmp_path, {"main.tf": module}).names() == ["none-last"]

@@ -168,7 +168,7 @@ class Scope:
             key = self._value(parts(step)[0]) if step.data == "braces_index" else step.children[1]
         if isinstance(value, Mapping):
             return known(value[text(key)])
-        if not isinstance(value, list) or step.data == "get_attr":
+        if not isinstance(value, list) or step.data == "get_attr" or number(key) < 0:
             raise KeyError(key)
         return known(value[int(number(key))])
 

@@ -16,7 +16,7 @@ from itertools import islice
 from typing import Any, Final
 
 from trinamo.templates.reading import STEPS_MAX
-from trinamo.templates.terraform.values import Set, boolean, known, number, pairs, text
+from trinamo.templates.terraform.values import Set, boolean, flatten, known, number, pairs, text
 
 _RANGE_MAX: Final = 1024  # Terraform's
 
@@ -36,12 +36,10 @@ def _substring(subject: Any, offset: Any, length: Any) -> str:
     return rest if number(length) < 0 else rest[: int(number(length))]
 
 
-def _flatten(value: Any) -> Iterator[Any]:
-    if isinstance(known(value), list):
-        for each in value:
-            yield from _flatten(each)
-    else:
-        yield value
+def _slice(values: list[Any], start: Any, end: Any) -> list[Any]:
+    if not 0 <= number(start) <= number(end) <= len(values):
+        raise ValueError("the indexes are outside the list")
+    return values[int(number(start)) : int(number(end))]
 
 
 def _first(values: Iterator[Any]) -> Any:
@@ -91,7 +89,7 @@ FUNCTIONS: Final[dict[str, Callable[..., Any]]] = {
     "dirname": posixpath.dirname,
     "element": lambda values, index: values[int(number(index)) % len(values)],
     "endswith": str.endswith,
-    "flatten": lambda values: _bounded(_flatten(values)),
+    "flatten": lambda values: _bounded(flatten(values)),
     "floor": lambda value: math.floor(number(value)),
     "index": lambda values, value: [known(each) for each in values].index(value),
     "jsondecode": json.loads,
@@ -113,7 +111,7 @@ FUNCTIONS: Final[dict[str, Callable[..., Any]]] = {
     "setunion": lambda *sets: Set(each for values in sets for each in values),
     "sha1": _digest("sha1"),
     "sha256": _digest("sha256"),
-    "slice": lambda values, start, end: values[int(number(start)) : int(number(end))],
+    "slice": _slice,
     "sort": lambda values: sorted(map(text, values)),
     "split": lambda separator, value: text(value).split(separator) if separator else list(text(value)),
     "startswith": str.startswith,

@@ -21,7 +21,7 @@ from trinamo.templates.settings import (
     typed,
     without_refused,
 )
-from trinamo.templates.terraform.values import known
+from trinamo.templates.terraform.values import flatten, known
 
 Arguments = Mapping[str, Any]
 
@@ -179,9 +179,11 @@ def is_on(block: Arguments, name: str) -> bool:
 
 
 def blocks_of(block: Arguments, name: str) -> list[Any]:
-    """Return the blocks of one kind. In Terraform's JSON a single block is an object, and several are a list."""
-    found = _get(block, name) or []
-    return [known(each) for each in found] if isinstance(found, list) else [found]
+    """Return the blocks of one kind. In Terraform's JSON a single block is an object, and several are a list.
+
+    Terraform 0.11 flattens lists, and its users write `["${var.indexes}"]` for a list.
+    """
+    return list(flatten(_get(block, name) or []))
 
 
 def first_block(block: Arguments, name: str) -> Arguments:
@@ -197,7 +199,7 @@ def keys_of(keyed: Arguments) -> list[Request]:
 
 def index_request(name: str, index: Arguments, keys: list[Request]) -> Request:
     projection = {"ProjectionType": needed(index, "projection_type")}
-    if names := _get(index, "non_key_attributes"):
+    if names := blocks_of(index, "non_key_attributes"):
         projection["NonKeyAttributes"] = [known(each) for each in names]
     return {"IndexName": name, "KeySchema": keys, "Projection": projection}
 

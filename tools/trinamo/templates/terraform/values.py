@@ -1,7 +1,7 @@
 """Terraform's values in Python. An element that is not known here is the `Unresolved` that says why, raised when it is used."""
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, Final
 
 from trinamo.server.init.source import Unresolved
@@ -56,6 +56,15 @@ def boolean(value: Any) -> bool:
     if not isinstance(known(value), bool) and value not in ("true", "false"):
         raise TypeError("true or false is needed")
     return value in (True, "true")
+
+
+def flatten(value: Any) -> Iterator[Any]:
+    """Yield the elements of a list and of the lists in it. Any other value is its own only element."""
+    if isinstance(known(value), list):
+        for each in value:
+            yield from flatten(each)
+    else:
+        yield value
 
 
 def pairs(collection: Any) -> list[tuple[Any, Any]]:
