@@ -108,3 +108,31 @@ def test_the_account_that_gets_no_table_is_named(tmp_path):
         "B.template.json:3: table books is taken from A.template.json:3, and is not created in account 222222222222",
         "C.template.json:3: table books is taken from A.template.json:3",
     ]
+
+
+BOOKS = "Resources:\n  Books:\n    Type: AWS::DynamoDB::Table\n    Properties:\n      TableName: NAME\n"
+HCL = 'locals {}\n\nresource "aws_dynamodb_table" "books" {\n  name = NAME\n  KEYS\n}\n'
+
+
+@pytest.mark.parametrize(
+    ("name", "content", "cause"),
+    [
+        (
+            "a.yaml",
+            BOOKS.replace("NAME", "{{ shelf }}"),
+            "a.yaml:5: {{ shelf }} belongs to a template engine",
+        ),
+        ("a.yaml", "Resources:\n{{#if maps}}\n\n  # maps\n  Maps: 1", "a.yaml:2: {{#if maps}} belongs to"),
+        ("a.yaml.j2", "{% for a in shelves %}\n" + BOOKS, "a.yaml.j2:1: {% for a in shelves %} belongs to"),
+        ("a.json", '{"Resources": {\n<% if (maps) { %>\n}}', "a.json:2: <% if (maps) { %> belongs to"),
+        ("a.tf", HCL.replace("NAME", "{{ shelf }}"), "a.tf:4: {{ shelf }} belongs to"),
+        ("a.yaml", f"# a\n<<<<<<< HEAD\n{BOOKS}=======\n>>>>>>> b", "a.yaml:2: this is an unresolved merge"),
+        ("a.tf", HCL.replace("NAME", "1\n<<<<<<< HEAD"), "a.tf:5: this is an unresolved merge conflict"),
+        ("a.yaml", f"{BOOKS}---\n{BOOKS}", "a.yaml:6: a second YAML document starts here"),
+        # These placeholders are not the cause.
+        ("a.yaml", "A: '{{ shelf }}'\nB: 1\nC: [}", "a.yaml:3: this is not YAML"),
+        ("a.yaml", "A: '{{resolve:ssm:shelf}}'\nC: [}", "a.yaml:2: this is not YAML"),
+    ],
+)
+def test_a_file_that_is_not_finished_is_called_so(name, content, cause, tmp_path):
+    assert Project(tmp_path, {name: content}).refusal().startswith(cause)

@@ -13,6 +13,7 @@ import orjson
 
 from trinamo.base.text import decode_text
 from trinamo.server.init.source import Source, Unbounded, UnknownFormat
+from trinamo.templates.syntax_errors import syntax_error
 
 DEPTH_MAX: Final = 100  # an item has 32 levels, which are 64 in DynamoDB's JSON
 ALIASED_MAX: Final = 100_000
@@ -61,7 +62,7 @@ def parse(source: Source, *, yaml_1_2: bool = False) -> Any:
     try:
         return _parse_json(source, source.text)
     except orjson.JSONDecodeError as error:
-        failure = ValueError(f"{source.name}:{error.lineno}: this is not JSON: {error}")
+        failure = functools.partial(syntax_error, source, error.lineno, f"this is not JSON: {error}")
     if suffix in _PROGRAMS or (suffix not in (".yaml", ".yml") and _EXPORT.search(source.text)):
         return _parse_program(source)
     if source.text.lstrip().startswith(("{", "[", "//", "/*")):
@@ -69,12 +70,12 @@ def parse(source: Source, *, yaml_1_2: bool = False) -> Any:
             return _parse_json(source, _as_json(source.text))
         except orjson.JSONDecodeError:
             if suffix not in (".yaml", ".yml"):
-                raise failure from None
+                raise failure() from None
     try:
         return _parse_yaml(source, yaml_1_2)
     except ValueError as error:
         if suffix == ".json" and not isinstance(error, Unbounded):  # some such files do have YAML
-            raise failure from None
+            raise failure() from None
         raise
 
 
@@ -156,9 +157,15 @@ def _parse_yaml(source: Source, yaml_1_2: bool) -> Any:
         reason = getattr(error, "problem", None) or " ".join(str(error).split())
         if "nesting depth" in reason:  # libyaml looks ahead of its events
             raise too_deep(f"{source.name}{line}") from None
-        if mark is not None and re.match(r" *\t", "".join(source.text.split("\n")[mark.line :][:1])):
+        if mark is None:
+            raise ValueError(f"{source.name}: this is not YAML: {reason}") from error
+        if "another document" in reason:
+            raise ValueError(
+                f"{source.name}{line}: a second YAML document starts here: give each in a file of its own"
+            ) from error
+        if re.match(r" *\t", "".join(source.text.split("\n")[mark.line :][:1])):
             reason = "it is indented with a tab"
-        raise ValueError(f"{source.name}{line}: this is not YAML: {reason}") from error
+        raise syntax_error(source, mark.line + 1, f"this is not YAML: {reason}") from error
 
 
 def _check_yaml(source: Source) -> None:

@@ -11,6 +11,7 @@ import attrs
 
 from trinamo.server.init.source import Source
 from trinamo.templates.reading import Reading
+from trinamo.templates.syntax_errors import syntax_error
 
 Tree = Any
 """A node of lark's parse tree, with the rule's name in `data`."""
@@ -78,15 +79,11 @@ def _parse(text: str, source: Source) -> Tree:
     try:
         return hcl2.parses_to_tree(_BREAK_IN_INTERPOLATION.sub(r"${(\1)}", text))
     except UnexpectedInput as error:
-        place = (
-            f"{source.name}:{error.line + (source.line or 1) - 1}"
-            if text is source.text and error.line > 0
-            else source
-        )
         found = str(getattr(error, "token", None) or getattr(error, "char", "")).strip()[:20]
-        raise ValueError(
-            f"{place}: this is not valid Terraform syntax: unexpected {repr(found) if found else 'end'}"
-        ) from None
+        reason = f"this is not valid Terraform syntax: unexpected {repr(found) if found else 'end'}"
+        if text is source.text and error.line > 0:
+            raise syntax_error(source, error.line, reason) from None
+        raise ValueError(f"{source}: {reason}") from None
 
 
 def parts(tree: Tree) -> list[Tree]:
