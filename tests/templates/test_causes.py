@@ -136,3 +136,45 @@ HCL = 'locals {}\n\nresource "aws_dynamodb_table" "books" {\n  name = NAME\n  KE
 )
 def test_a_file_that_is_not_finished_is_called_so(name, content, cause, tmp_path):
     assert Project(tmp_path, {name: content}).refusal().startswith(cause)
+
+
+@pytest.mark.parametrize("macro", ["Defaults", {"Name": "Defaults"}, [{"Name": "Defaults"}]])
+def test_a_macro_in_a_table_is_named_in_each_of_its_forms(macro, tmp_path):
+    stack = {"Resources": {"Books": resource("books", **{"Fn::Transform": macro})}}
+    assert "the macro Defaults only runs on AWS" in Project(tmp_path, {"a.json": stack}).refusal()
+
+
+@pytest.mark.parametrize(
+    "name", [{"Fn::Sub": "${Covers}-index"}, {"Fn::Join": ["-", [{"Ref": "Covers"}, "index"]]}]
+)
+def test_a_logical_id_in_the_name_of_a_table_gets_a_note(name, tmp_path):
+    resources = {
+        "Covers": {"Type": "AWS::S3::Bucket"},
+        "Books": {"Type": "AWS::DynamoDB::Table", "Properties": KEYED},
+        "Index": resource(name),
+        "Copy": resource({"Fn::Sub": "${Books}-copy"}, Tags=[{"Key": "bucket", "Value": {"Ref": "Covers"}}]),
+    }
+    project = Project(tmp_path, {"a.json": {"Resources": resources}})
+    assert project.names() == ["Books", "Covers-index", "Books-copy"]
+    [note] = project.read().notes
+    assert "has the logical ID Covers" in note
+    assert project.names(Covers="art")[1] == "art-index"
+    assert project.read(Covers="art").notes == []
+
+
+def test_a_parameter_that_cloudformation_would_reject_gets_a_note(tmp_path):
+    stack = {
+        "Parameters": {"Size": {"Type": "Number", "AllowedValues": [1, 2]}},
+        "Resources": {"Books": resource({"Fn::Sub": "books-${Size}"})},
+    }
+    project = Project(tmp_path, {"a.json": stack})
+    assert project.read(Size="2").notes == []
+    assert project.read(Size="3").notes == [
+        "a.json:5: 3 is used for the parameter Size, which allows only 1, 2"
+    ]
+
+
+def test_an_attribute_in_the_name_of_a_table_gets_only_its_own_note(tmp_path):
+    resources = {"Jobs": {"Type": "AWS::SQS::Queue"}, "Done": resource({"Fn::GetAtt": ["Jobs", "QueueName"]})}
+    [note] = Project(tmp_path, {"a.json": {"Resources": resources}}).read().notes
+    assert "--parameter Jobs.QueueName=" in note

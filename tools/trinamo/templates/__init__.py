@@ -6,6 +6,7 @@ each format adds what it finds to a `Reading`. Errors name the file and the line
 It may import every package.
 """
 
+from collections import Counter
 from collections.abc import Callable, Mapping
 from copy import deepcopy
 from os import PathLike
@@ -14,7 +15,8 @@ from typing import Any
 
 from trinamo.gateway.http.protocol import DEFAULT_REGION
 from trinamo.server.init.source import Source, Unbounded, UnknownFormat
-from trinamo.templates.directories import is_of_tool, parts_of
+from trinamo.templates.cloudformation import exports_about_tables
+from trinamo.templates.directories import Part, is_of_tool, parts_of
 from trinamo.templates.documents import too_deep
 from trinamo.templates.formats import read_file, read_tree
 from trinamo.templates.reading import (
@@ -75,16 +77,16 @@ def guarded(name: str, read: Callable[[], None]) -> None:
 
 def _read_directory(whole: Reading, directory: Path) -> None:
     """Read each part by itself. A file that another one includes only counts there, where it gets its parameters."""
+    parts = parts_of(directory)
+    results = [_read_part(Reading(whole.given), part) for part in parts]
+    exports = _exports(directory, [reading for reading, _ in results])
     outcomes: list[tuple[Path, Declaration | ValueError]] = []
-    for path, read in parts_of(directory):
-        reading = Reading(whole.given)
-        try:
-            guarded(str(path), lambda: read(reading))  # noqa: B023 - called at once
-            outcomes.append((path, reading.found))
-        except Unbounded:
-            raise
-        except ValueError as error:
-            outcomes.append((path, error))
+    for (path, read), result in zip(parts, results, strict=True):
+        again = result[0].imported & exports.keys()
+        reading, outcome = (
+            _read_part(Reading(whole.given, exports=exports), (path, read)) if again else result
+        )
+        outcomes.append((path, outcome))
         whole.included |= reading.included - {path.resolve()}
         whole.opened |= reading.opened | {path.resolve()}
     # If no table remains, the first reason is the error, and a file of another kind is not its cause.
@@ -106,6 +108,27 @@ def _read_directory(whole: Reading, directory: Path) -> None:
         for each in (path.iterdir() if path.is_dir() else [path])
     }
     whole.found.notes += unread_files(directory, whole.opened | whole.included | read_too)
+
+
+def _read_part(reading: Reading, part: Part) -> tuple[Reading, Declaration | ValueError]:
+    path, read = part
+    try:
+        guarded(str(path), lambda: read(reading))
+    except Unbounded:
+        raise
+    except ValueError as error:
+        return reading, error
+    return reading, reading.found
+
+
+def _exports(directory: Path, readings: list[Reading]) -> dict[str, str]:
+    """Return the exports of all stacks, if one of them imports any. An export with several values is not known."""
+    found: set[tuple[str, str]] = set()
+    if any(reading.imported for reading in readings):
+        stacks = (stack for reading in readings for stack in reading.found.stacks)
+        guarded(str(directory), lambda: found.update(*map(exports_about_tables, stacks)))
+    counts = Counter(name for name, _ in found)
+    return {name: value for name, value in found if counts[name] == 1}
 
 
 def _drop_repeated(found: Declaration, earlier: Declaration) -> None:

@@ -120,7 +120,7 @@ def _of_template(template: Declared, wanted: str | None, parameters: Mapping[str
         for stack in found.stacks if len(found.stacks) > 1 else ():
             exports |= stack.exports()
         for stack in found.stacks:
-            stack.imports = exports
+            stack.reading.exports = exports
         choices = [each for stack in found.stacks for each in _choices_in(stack)]
         choices += [each for find in found.roles for each in find()]
         described.update(_chosen(name, wanted, choices).read())

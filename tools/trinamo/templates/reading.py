@@ -156,6 +156,10 @@ class Reading:
     included: set[Path] = attrs.field(factory=set)
     opened: set[Path] = attrs.field(factory=set)
     """The files that were read as parts of a module or a dump."""
+    exports: Mapping[str, str] = attrs.field(factory=dict)
+    """The exports of other stacks, as far as they are known."""
+    imported: set[str] = attrs.field(factory=set)
+    """The other exports that were asked for."""
     _documents: dict[Path, tuple[Source, Any]] = attrs.field(factory=dict)
     _entered: set[Hashable] = attrs.field(factory=set)
     _ledger: Ledger = attrs.field(factory=Ledger)

@@ -34,7 +34,7 @@ from trinamo.templates.settings import (
     table_of_stream,
 )
 
-__all__ = ["Node", "Template", "read_stack", "variables_of"]
+__all__ = ["Node", "Template", "exports_about_tables", "read_stack", "variables_of"]
 
 
 _FUNCTIONS: Final = ("AWS::Lambda::Function", "AWS::Serverless::Function")
@@ -77,6 +77,22 @@ def read_stack(template: Template) -> None:
             reading.note(
                 f"{template.source.at('Transform')}: the macro {macro} only runs on AWS; it is left out"
             )
+
+
+def exports_about_tables(template: Template) -> list[tuple[str, str]]:
+    """Return the exports of a stack that need no resource of another service, whose real name only AWS knows."""
+    reading, found = template.reading, []
+    notes = list(reading.found.notes)
+    with reading.optional("the outputs"):
+        for _, member in template.root["Outputs"].entries():
+            with reading.optional("this export"):
+                output = member()
+                used = _words(output["Value"].value) & template.resources.keys()
+                is_known = all(template.resources[name]()["Type"].value in TABLES for name in used)
+                if output["Export"].value is not None and is_known and _exists(output):
+                    found.append((output["Export"]["Name"].text(), output["Value"].text()))
+    reading.found.notes[:] = notes  # a stack that needs a missing export says so itself
+    return found
 
 
 def _read_resource(logical_id: str, kind: str, resource: Node) -> None:

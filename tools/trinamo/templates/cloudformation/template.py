@@ -18,7 +18,7 @@ from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.http.protocol import DEFAULT_REGION
 from trinamo.model.requests.arns import aws_domain, aws_partition, make_arn
 from trinamo.server.init.source import Source, Unresolved
-from trinamo.templates.accounting import Watched, has_value
+from trinamo.templates.accounting import Watched, has_value, shortened
 from trinamo.templates.reading import Reading, advice, members, table_arn, text_of
 
 SIMPLE_TABLE: Final = "AWS::Serverless::SimpleTable"
@@ -163,10 +163,16 @@ class Node:
                 raise ValueError(f"{self.source}: Fn::ForEach needs an identifier, a list and an object")
 
     def _included(self) -> "Node":
-        name = self["Name"].text()
-        if name != "AWS::Include":
-            raise Unresolved(f"{self.source}: the macro {name} only runs on AWS: give the processed template")
-        source, tree = self.template.include(self["Parameters"]["Location"])
+        macros = self.elements() if _is_list(self.value) else [self]
+        for macro in macros:
+            name = macro.value if isinstance(macro.value, str) else macro["Name"].text()
+            if name != "AWS::Include":
+                raise Unresolved(
+                    f"{self.source}: the macro {name} only runs on AWS: give the processed template"
+                )
+        if len(macros) != 1:
+            raise ValueError(f"{self.source}: Trinamo reads exactly one AWS::Include in an object")
+        source, tree = self.template.include(macros[0]["Parameters"]["Location"])
         return Node(self.template, tree, source, self.loops)
 
     def _call(self, name: str) -> Any:
@@ -203,9 +209,10 @@ class Node:
                 return template.reading.join(source, "", [orjson.dumps(value).decode()])
             case "Fn::Base64", str(text):
                 return template.reading.join(source, "", [base64.b64encode(text.encode()).decode()])
-            case "Fn::ImportValue", str(export) if export in template.imports:
-                return template.reading.given.parameters.get(export, template.imports[export])
+            case "Fn::ImportValue", str(export) if export in template.reading.exports:
+                return template.reading.given.parameters.get(export, template.reading.exports[export])
             case "Fn::ImportValue", str(export):
+                template.reading.imported.add(export)
                 return template.reading.require(export, source, f"the export {export} is only known on AWS")
         raise ValueError(
             f"{source}: {name} with this argument is not supported here: write the value instead"
@@ -279,10 +286,9 @@ class Template:
     invented_names: dict[str, "Template"] = attrs.field(factory=dict)  # of all stacks, with their owners
     functions: Callable[[], dict[str, Callable[[], dict[str, Any]]]] = dict
     """Returns the functions that are no resources, each with what reads its role."""
-    imports: Mapping[str, str] = attrs.field(factory=dict)
-    """The exports of other stacks, as far as they are known."""
     values: Mapping[str, Any] = attrs.field(factory=dict)
     """The values of parameters in a file beside the template. Those that the user gives come first."""
+    _stand_ins: list[str] = attrs.field(factory=list, init=False)  # the logical ids that `Ref` has returned
     _nested: dict[str, "Template"] = attrs.field(factory=dict, init=False)
     _conditions: dict[str, bool] = attrs.field(factory=dict, init=False)
 
@@ -352,8 +358,15 @@ class Template:
     def table_name(self, logical_id: str) -> str:
         """Return the name of a table. Without one, CloudFormation invents a name; here it is the logical id."""
         node = self.resources[logical_id]()["Properties"]["TableName"]
+        before = len(self._stand_ins)
         with self.reading.evaluating((self, "name", logical_id), node.source, f"the name of {logical_id}"):
             name = node.evaluate()
+        while self._stand_ins[before:]:
+            other = self._stand_ins.pop()
+            self.reading.note(
+                f"{node.source}: this table name has the logical ID {other} in place of a name on AWS; "
+                f"or {advice(other)}"
+            )
         if name is not None:
             return text_of(name, node.source)
         owner = self.invented_names.setdefault(logical_id, self)
@@ -372,7 +385,10 @@ class Template:
             return self._pseudo_parameter(name, source)
         if name not in self.resources:
             raise ValueError(f"{source}: there is no parameter or resource {name}")
-        return self.table_name(name) if self.resources[name]()["Type"].value in TABLES else name
+        if self.resources[name]()["Type"].value in TABLES:
+            return self.table_name(name)
+        self._stand_ins.append(name)
+        return name
 
     def _pseudo_parameter(self, name: str, source: Source) -> Any:
         if name == "AWS::StackName":
@@ -411,7 +427,18 @@ class Template:
             value = self.reading.require(name, source, f"the parameter {name} has no default")
         if "List" in kind and not isinstance(value, list):
             return [each.strip() for each in text_of(value, source).split(",")]
+        if value == self.reading.given.parameters.get(name):
+            self._check_allowed(name, value, declared["AllowedValues"])
         return value
+
+    def _check_allowed(self, name: str, value: str, allowed: Node) -> None:
+        """Note a value that CloudFormation would reject. With a misspelled one, conditions take the wrong branch."""
+        with self.reading.optional("AllowedValues"):
+            choices = [each.text() for each in allowed.elements()]
+            if choices and value not in choices:
+                self.reading.note(
+                    f"{allowed.source}: {value} is used for the parameter {name}, which allows only {shortened(choices)}"
+                )
 
     def _is_of_parent(self, name: str) -> bool:
         """Return whether an outer stack has a parameter of this name, so that a given value is meant for that one."""
@@ -429,7 +456,9 @@ class Template:
             with self.reading.evaluating((self, logical_id, attribute), source, f"{logical_id}.{attribute}"):
                 output = self.nested(logical_id).root["Outputs"][attribute.removeprefix("Outputs.")]
                 return output["Value"].text()
+        before = len(self._stand_ins)
         name = str(self.refer(logical_id, source))
+        del self._stand_ins[before:]  # an attribute has a note of its own
         if attribute == "Arn":
             return _arn(kind, name, self.region)
         if attribute == "StreamArn" and kind in TABLES:

@@ -1,0 +1,55 @@
+"""The stacks of a directory import each other's exports."""
+
+import pytest
+
+from templates.declaring import Project, resource, triggers_of
+
+STREAM = {"Fn::GetAtt": ["Books", "StreamArn"]}
+
+
+def exporting(value, table="books", **output):
+    books = resource(table, StreamSpecification={"StreamViewType": "KEYS_ONLY"})
+    outputs = {
+        "Unknown": {"Value": {"Ref": "Missing"}, "Export": {"Name": {"Fn::Sub": "${AWS::StackName}"}}},
+        "Private": {"Value": "private"},
+        "Shared": {"Value": value, "Export": {"Name": "shared"}, **output},
+    }
+    return {
+        "Conditions": {"Never": {"Fn::Equals": [1, 2]}},
+        "Resources": {"Books": books, "Covers": {"Type": "AWS::S3::Bucket"}},
+        "Outputs": outputs,
+    }
+
+
+IMPORT = {"Fn::ImportValue": "shared"}
+MAPPING = {"FunctionName": "count", "StartingPosition": "LATEST", "EventSourceArn": IMPORT}
+COUNTER = {"Resources": {"Mapping": {"Type": "AWS::Lambda::EventSourceMapping", "Properties": MAPPING}}}
+COPY = {"Resources": {"Copy": resource({"Fn::Join": ["-", [IMPORT, "copy"]]})}}
+
+
+def test_a_function_of_cdk_reads_the_stream_of_another_stack(tmp_path):
+    stacks = {"Api.template.json": COUNTER, "Data.template.json": exporting(STREAM)}
+    manifest = {"artifacts": {name: {"properties": {"templateFile": name}} for name in stacks}}
+    initial = Project(tmp_path, {"manifest.json": manifest, **stacks}).read(".")
+    assert [(table, names) for table, names, _ in triggers_of(initial)] == [("books", ("count",))]
+    assert initial.notes == []
+
+
+def test_a_table_is_named_after_an_export_unless_a_parameter_replaces_it(tmp_path):
+    project = Project(tmp_path, {"a.json": COPY, "b.json": exporting({"Ref": "Books"})})
+    assert project.names(".") == ["books-copy", "books"]
+    assert project.names(".", shared="maps") == ["maps-copy", "books"]
+
+
+@pytest.mark.parametrize(
+    "others",
+    [
+        [exporting({"Ref": "Covers"})],
+        [exporting({"Ref": "Books"}, Condition="Never")],
+        [exporting({"Ref": "Books"}), exporting({"Ref": "Books"}, "maps")],
+    ],
+    ids=["of another service", "not created", "ambiguous"],
+)
+def test_an_export_is_not_guessed(others, tmp_path):
+    files = {"a.json": COPY} | {f"b{number}.json": each for number, each in enumerate(others)}
+    assert "the export shared is only known on AWS" in Project(tmp_path, files).refusal(".")
