@@ -1,0 +1,149 @@
+"""Benchmarks of whole programs: applications, clients and test suites."""
+
+from functools import partial
+from pathlib import Path
+from typing import Final
+
+import click
+from rich.console import Console
+
+from trinamo.bench import report
+from trinamo.bench.benchmarks import chaos as chaos_benchmark
+from trinamo.bench.benchmarks import program, suites
+from trinamo.bench.benchmarks import trading as trading_benchmark
+from trinamo.bench.benchmarks import vitest as vitest_benchmark
+from trinamo.bench.commands.measuring import ITEMS_MAX, measuring
+from trinamo.bench.harness import options, systems
+from trinamo.bench.harness.selection import SystemSelection
+from trinamo.bench.harness.systems import PEERS, TRINAMO
+from trinamo.cli.common.examples import examples
+from trinamo.sim.live import LIVE, play
+
+
+@click.command(epilog=examples("trinamo bench trading --trades 5000"))
+@options.number("--trades", 1, ITEMS_MAX, 50_000, "The number of trades.")
+@options.connections(16)
+@options.selected_systems
+@options.as_json
+def trading(trades: int, connections: int, selection: SystemSelection, as_json: bool) -> None:
+    """Measure an application: a table of trades, an index by ticker, and a stream consumer that keeps totals.
+
+    The totals of the consumer and of the index must be exactly those that Python computes from the trades.
+    """
+    found: list[trading_benchmark.Trading] = []
+    with measuring() as progress, selection.running() as (running, skipped):
+        for system in running:
+            progress(f"trading, {system.name}")
+            found.append(trading_benchmark.trade(system, trades, connections))
+    if as_json:
+        click.echo(report.tradings_as_json(found, skipped))
+    else:
+        report.show_tradings(found, skipped, Console())
+    if any(
+        each.system == TRINAMO and not (each.index_exact and each.stream_exact is not False) for each in found
+    ):
+        raise click.ClickException("the totals are wrong")
+
+
+@click.command(epilog=examples("trinamo bench client --operations 200 --rounds 1"))
+@options.number("--operations", 2, 1_000_000, 1_000, "The number of operations in each round.")
+@options.rounds
+@options.as_json
+def client(operations: int, rounds_: int, as_json: bool) -> None:
+    """Compare trinamo.client, boto3 and aiobotocore with the same program of puts and gets.
+
+    "In process" means that the cluster runs in the event loop of the client. All others use a cluster in another process.
+    """
+    with measuring() as progress:
+        rows, skipped = program.measure(operations, rounds_, progress)
+    if as_json:
+        click.echo(report.program_as_json(rows, skipped))
+    else:
+        report.show_program(rows, skipped, Console())
+
+
+@click.command(
+    epilog=examples("trinamo bench workload --seconds 1", "trinamo bench workload queue --seconds 1")
+)
+@click.argument("name", type=click.Choice(LIVE), default="register")
+@options.seconds(5.0)
+@options.number("--clients", 1, options.CONNECTIONS_MAX, 16, "The number of concurrent clients.")
+@options.as_json
+def workload(name: str, seconds: float, clients: int, as_json: bool) -> None:
+    """Run a workload of the simulator at full speed, over HTTP with trinamo.client, and check all its answers."""
+    import trio
+
+    with measuring() as progress, systems.trinamo() as system:
+        progress(f"workload {name}")
+        url = f"http://{system.host}:{system.port}"
+        metrics, errors = trio.run(partial(play, url, name, seconds, clients=clients, think_s=1e-6))
+    if as_json:
+        click.echo(report.workload_as_json(name, seconds, metrics, errors))
+    else:
+        report.show_workload(name, seconds, metrics, Console())
+    if errors:
+        raise click.ClickException("; ".join(errors))
+
+
+@click.command(
+    epilog=examples("trinamo bench testing", "trinamo bench testing --rounds 1 --also ../other-worktree")
+)
+@options.also
+@options.peers(PEERS)
+@options.cache
+@options.rounds
+@options.as_json
+def testing(also: tuple[Path, ...], peers: tuple[str, ...], cache: Path, rounds_: int, as_json: bool) -> None:
+    """Measure what tests wait for, beside moto if it is installed: calls of boto3, resets, starts and runs of pytest.
+
+    Other peers run only the suites, and of another checkout only the start of `trinamo dev` is measured.
+    """
+    with measuring() as progress:
+        found = suites.measure(peers, also, cache, rounds_, progress)
+    if as_json:
+        click.echo(report.suites_as_json(found))
+    else:
+        report.show_suites(found, Console())
+
+
+@click.command(epilog=examples("trinamo bench vitest client/javascript --files 1 --rounds 1"))
+@click.argument("package", type=click.Path(path_type=Path, exists=True, file_okay=False))
+@click.option(
+    "--files",
+    callback=options.integers(1, vitest_benchmark.TESTS),
+    default="1,10",
+    show_default=True,
+    help="The numbers of test files to spread the tests over.",
+)
+@options.cache
+@options.rounds
+def vitest(package: Path, files: tuple[int, ...], cache: Path, rounds_: int) -> None:
+    """Time a Vitest suite of 150 tests with three tables, beside vitest-dynamodb-lite.
+
+    PACKAGE is the folder client/javascript of a checkout. This installs it with npm, together with Vitest and the peer.
+    """
+    with measuring() as progress:
+        rows = vitest_benchmark.measure(package, files, cache, rounds_, progress)
+    click.echo(f"files  {TRINAMO}  {vitest_benchmark.PEER}  ratio")
+    for row in rows:
+        click.echo(
+            f"{row.files:5} {row.trinamo_s:6.2f} s {row.peer_s:19.2f} s {row.trinamo_s / row.peer_s:6.2f}"
+        )
+
+
+@click.command(
+    epilog=examples("trinamo bench chaos docs/examples", "trinamo bench chaos . --rounds 1 -- -k orders")
+)
+@click.argument("folder", type=click.Path(path_type=Path, exists=True, file_okay=False))
+@click.argument("arguments", nargs=-1)
+@options.rounds
+def chaos(folder: Path, arguments: tuple[str, ...], rounds_: int) -> None:
+    """Time pytest in FOLDER, with and without chaos and advice. ARGUMENTS are for pytest."""
+    with measuring() as progress:
+        usual, disturbed = chaos_benchmark.measure(folder, arguments, rounds_, progress)
+    click.echo(f"{usual.tests} tests; {usual.failed} fail in a plain run, and {disturbed.failed} with chaos")
+    for name, before, after in zip(("whole run", "tests alone"), usual, disturbed, strict=False):
+        click.echo(f"{name:12} {before:7.2f} s without, {after:7.2f} s with: {after / before:.1f} times")
+
+
+COMMANDS: Final = (trading, client, workload, testing, vitest, chaos)
