@@ -19,6 +19,24 @@ FAST_BUILDS = {
     "GOFLAGS": "-buildvcs=false -vet=off '-gcflags=all=-N -l -dwarf=false'",
     "JAVA_TOOL_OPTIONS": "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC",
 }
+SKIPPED_IN_GO = """package shop
+import "testing"
+func TestSkipped(t *testing.T) {
+    Total(t.Context(), sandbox(t), "ada")
+    t.Skip()
+}
+"""
+SKIPPED_IN_JAVA = """package shop;
+import org.junit.jupiter.api.*;
+class SkippedTest {
+    @org.junit.jupiter.api.extension.RegisterExtension
+    final Sandbox sandbox = new Sandbox();
+    @Test
+    void aborts() {
+        Assumptions.assumeTrue(new Orders(sandbox.enhanced).total("ada") > 0);
+    }
+}
+"""
 
 
 @pytest.mark.parametrize("page", ["java.md", "go.md"])
@@ -56,6 +74,7 @@ def assert_finds_the_unread_page(project, command, test, path=None, code=None, f
     assert (status, found) == (1, [("short_pages", "error", [test])]), output
     assert "request:  Query {" in output
     assert "chaos examined 2 tests" in output
+    assert "skipped 1 test that reported the outcome skipped" in output
     if path is not None:
         lines = (project / path).read_text().splitlines()
         [number] = [number for number, line in enumerate(lines, 1) if code in line]
@@ -66,9 +85,10 @@ def assert_finds_the_unread_page(project, command, test, path=None, code=None, f
 @needs("go")
 def test_go_test_passes_and_chaos_names_the_test_the_request_and_with_the_header_the_line(tmp_path):
     project, command = shutil.copytree(DOCS / "examples/go", tmp_path / "go"), ["go", "test", "./..."]
+    (project / "skipped_test.go").write_text(SKIPPED_IN_GO)
     status, output, results = run(project, [], command)
     assert (status, results) == (0, []), output
-    assert "the adviser examined 4 requests of 2 tests" in output
+    assert "the adviser examined 5 requests of 3 tests" in output
     # Go's test cache now has a result for this command.
     assert_finds_the_unread_page(project, command, "TestTotalAddsAllOrders", "orders.go", "db.Query(")
     (project / "caller_test.go").unlink()
@@ -82,6 +102,7 @@ def test_go_test_passes_and_chaos_names_the_test_the_request_and_with_the_header
 def test_mvn_test_passes_and_chaos_names_the_test_the_request_and_the_line(tmp_path):
     """Chaos begins only if the undisturbed execution passes."""
     project = shutil.copytree(DOCS / "examples/java", tmp_path / "java")
+    (project / "src/test/java/shop/SkippedTest.java").write_text(SKIPPED_IN_JAVA)
     test, path = "OrdersTest > totalAddsAllOrders()", "src/main/java/shop/Orders.java"
     only = "--chaos-only", "short_pages"  # each execution starts two JVMs
     assert_finds_the_unread_page(project, ["mvn", "-B", "test"], test, path, "table.query(", only)

@@ -21,6 +21,9 @@ func sandbox(t *testing.T) *dynamodb.Client {
 	control(t, "POST", "sandboxes", map[string]any{"name": t.Name()}, &box)
 	t.Cleanup(func() {
 		outcome := map[bool]string{false: "passed", true: "failed"}[t.Failed()]
+		if t.Skipped() && !t.Failed() {
+			outcome = "skipped"
+		}
 		control(t, "DELETE", "sandboxes/"+box.ID, map[string]any{"outcome": outcome}, new(any))
 	})
 	keys := aws.Credentials{AccessKeyID: box.AccessKeyID, SecretAccessKey: box.SecretAccessKey}

@@ -4,6 +4,7 @@ import java.net.URI;
 import java.net.http.*;
 import java.util.Objects;
 import org.junit.jupiter.api.extension.*;
+import org.opentest4j.TestAbortedException;
 import software.amazon.awssdk.auth.credentials.*;
 import software.amazon.awssdk.core.document.Document;
 import software.amazon.awssdk.enhanced.dynamodb.DynamoDbEnhancedClient;
@@ -32,7 +33,8 @@ public class Sandbox implements BeforeEachCallback, AfterEachCallback {
 
     @Override
     public void afterEach(ExtensionContext test) throws Exception {
-        control("DELETE", "sandboxes/" + id + "?outcome=" + (test.getExecutionException().isEmpty() ? "passed" : "failed"), "");
+        var outcome = test.getExecutionException().map(error -> error instanceof TestAbortedException ? "skipped" : "failed");
+        control("DELETE", "sandboxes/" + id + "?outcome=" + outcome.orElse("passed"), "");
         client.close();
     }
 
