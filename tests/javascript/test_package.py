@@ -9,6 +9,7 @@ from javascript.workspace import EXAMPLE, PACKAGE, ROOT, npm
 from toolchains import needs
 
 SHOWN = re.compile(r"<!-- example: (\S+) -->\n```\w+\n(.*?)^```$", re.DOTALL | re.MULTILINE)
+IN_README = re.compile(r"of the JavaScript example, shortened -->\n```text\n(.*?)```", re.DOTALL)
 
 
 @pytest.mark.slow
@@ -27,9 +28,21 @@ def test_the_example_has_no_type_errors(example):
 @needs("node")
 @pytest.mark.parametrize("command", [("vitest", "run"), ("jest",)], ids=["vitest", "jest"])
 def test_the_example_passes_alone_and_under_trinamo_run(example, command):
-    assert "3 passed" in example.run(*command)
-    assert "3 passed" in example.run("trinamo", "run", "--", *command)
+    assert "4 passed" in example.run(*command)
+    assert "4 passed" in example.run("trinamo", "run", "--", *command)
     assert len(example.servers()) == 2
+
+
+@pytest.mark.slow
+@needs("node")
+@pytest.mark.parametrize("command", [("vitest", "run"), ("jest",)], ids=["vitest", "jest"])
+def test_chaos_finds_the_race_of_the_example_as_the_readme_shows(example, command):
+    output = example.run("trinamo", "run", "--chaos", "--chaos-only", "race", "--", *command, status=1)
+    shown = IN_README.search((ROOT / "README.md").read_text())[1]
+    if "jest" in command:
+        shown = shown.replace(".test.mts", ".test.ts")
+    assert [line for line in shown.splitlines() if line not in output.splitlines()] == [], output
+    assert output.count(": confirmed: ") == 1, output
 
 
 @pytest.mark.slow

@@ -32,3 +32,8 @@ export async function reserve(product: string, order: string): Promise<boolean> 
     return error.Item?.orders?.SS?.includes(order) ?? false;
   }
 }
+
+/** This has a bug for chaos to find: of two deliveries at the same time, one can be lost. */
+export async function restock(product: string, units: number): Promise<void> {
+  await setStock(product, (await available(product)) + units);
+}

@@ -1,12 +1,17 @@
 import { beforeAll, expect, test } from "@jest/globals";
 import { faults, usage } from "trinamo";
-import { available, reserve, setStock } from "../src/stock";
+import { available, reserve, restock, setStock } from "../src/stock";
 
 beforeAll(() => setStock("tea", 2));
 
 test("an order reserves one unit", async () => {
   expect(await reserve("tea", "order-1")).toBe(true);
   expect(await available("tea")).toBe(1);
+});
+
+test("a delivery adds to the stock", async () => {
+  await restock("tea", 1);
+  expect(await available("tea")).toBe(3);
 });
 
 test("a retry after a lost response reserves no second unit", async () => {
