@@ -1,4 +1,4 @@
-"""A shop in one table, with customers and their orders. A global index has the orders by status and time.
+"""A shop in one table, with customers and their orders. A GSI has the orders by status and time.
 
     pk                sk                  gpk               gsk
     CUSTOMER#<email>  PROFILE
