@@ -209,6 +209,17 @@ async def test_no_discovery_leads_a_client_past_trinamo(autojump_clock, tmp_path
         assert address not in str(await cluster.request("DescribeEndpoints", {}))
 
 
+async def test_a_name_that_is_too_long_only_with_the_prefix_says_so(autojump_clock, tmp_path):
+    async with alternator() as engine, front(engine.url, tmp_path, temporary=True) as cluster:
+        await cluster.load(table("p" * 160))
+        rejected = await error_of(cluster, "CreateTable", table("p" * 180))
+        assert rejected.code == "ValidationException"
+        assert rejected.message.endswith("(Trinamo adds a prefix of 23 characters to the table name)")
+        assert "prefix" not in (await error_of(cluster, "CreateTable", table("short", KeySchema=[]))).message
+        has_room_for = cluster._cluster.engine._engine.has_room_for  # a comparison skips the others
+        assert (has_room_for("p" * 169), has_room_for("p" * 170)) == (True, False)
+
+
 # -- vector search --------------------------------------------------------------------------------------------
 
 

@@ -15,7 +15,7 @@ from trinamo.server.upstream.answers import Send
 from trinamo.server.upstream.forwarder import Forwarder, RemoteFailed, open_forwarder
 from trinamo.server.upstream.names import Tree
 from trinamo.server.upstream.ownership import Ownership, prefix_of
-from trinamo.server.upstream.prefix import Prefix
+from trinamo.server.upstream.prefix import ALTERNATOR_NAME_SIZE_MAX, Prefix
 from trinamo.server.upstream.record import Record, default_directory
 from trinamo.server.upstream.removal import Patience, Removal, describe_new
 from trinamo.world import Clock, system_random
@@ -64,7 +64,8 @@ class RemoteEngine:
 
     def has_room_for(self, table: str) -> bool:
         """Whether a name that is not too long stays so with the prefix."""
-        return not _NAME_SIZE_MAX - len(self._prefix) < len(table) <= _NAME_SIZE_MAX
+        size_max = ALTERNATOR_NAME_SIZE_MAX if self.forwarder.arns.is_alternator else _NAME_SIZE_MAX
+        return not size_max - len(self._prefix) < len(table) <= size_max
 
     def show(self) -> dict[str, Any]:
         return {

@@ -10,12 +10,13 @@ from typing import Any, Final, NamedTuple
 
 import orjson
 
-from trinamo.model.requests.errors import ApiError
+from trinamo.model.requests.errors import ApiError, validation
 from trinamo.server.upstream.answers import NOT_FOUND, ForwardedError, Send, tree_of
 from trinamo.server.upstream.names import ARN, Tree, with_tables
 
 _NAME: Final = re.compile(r"[a-zA-Z0-9_.-]{3,255}")
 _TOKEN_SIZE_MAX: Final = 36  # DynamoDB: of a ClientRequestToken
+ALTERNATOR_NAME_SIZE_MAX: Final = 192  # of a table; no known engine has a lower limit
 _PAGE_MAX: Final = 100
 _RESTARTS_MAX: Final = 10  # of one listing
 
@@ -74,6 +75,11 @@ class Prefix:
                 return re.sub(rb'(ShardId"\s*:\s*"[^"]*")|' + re.escape(self._encoded), rb"\1", answer)
             return answer.replace(self._encoded, b"")
         except ApiError as error:
+            name = request.get("TableName") or ""
+            is_long = len(name) > ALTERNATOR_NAME_SIZE_MAX >= len(name) - len(self.prefix)
+            if operation == "CreateTable" and error.code == "ValidationException" and is_long:
+                note = f"Trinamo adds a prefix of {len(self.prefix)} characters to the table name"
+                raise validation(f"{str(error.message).replace(self.prefix, '')} ({note})") from None
             if self._encoded not in error.body():
                 raise
             raise ForwardedError(error.status, error.body().replace(self._encoded, b"")) from None
