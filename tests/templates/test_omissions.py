@@ -209,6 +209,13 @@ def test_the_parts_of_a_resource_of_serverless_are_merged_and_an_extension_is_na
     assert [note.partition(" ")[2] for note in initial.notes] == ["the extension of Books is left out"]
 
 
+def test_the_stack_tags_of_serverless_are_named(tmp_path):
+    resources = {"Resources": {"Books": resource("books")}}
+    service = {"service": "shop", "provider": {"stackTags": {"team": "a"}}, "resources": resources}
+    initial = Project(tmp_path, {"s.json": service}).read()
+    assert [note.partition(" ")[2] for note in initial.notes] == ["tables do not get the stackTags"]
+
+
 def test_serverless_prefers_the_environment_file_of_the_stage(tmp_path):
     service = {"service": "s", "resources": {"Resources": {"Books": resource("${env:A}-${env:B}")}}}
     files = {"s.json": service, ".env": "A=all\nB=all", ".env.dev": "A=dev", ".env.test": "B=test"}

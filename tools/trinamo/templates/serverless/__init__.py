@@ -97,6 +97,12 @@ def read_service(reading: Reading, source: Source, tree: Request, resources: Any
     for name in merged["extensions"]:
         if name in template.resources:  # the others are resources that the framework makes
             reading.note(f"{place}: the extension of {name} is left out")
+    if (
+        reading.found.tables
+        and isinstance(provider := tree.get("provider"), dict)
+        and provider.get("stackTags")
+    ):
+        reading.note(f"{source.at('provider', 'stackTags')}: tables do not get the stackTags")
     if reading.given.wants_triggers:
         with reading.optional("a part of the functions"):
             for functions in _objects(
