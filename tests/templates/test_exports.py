@@ -3,6 +3,7 @@
 import pytest
 
 from templates.declaring import Project, resource, triggers_of
+from trinamo.templates.environments import table_variables
 
 STREAM = {"Fn::GetAtt": ["Books", "StreamArn"]}
 
@@ -41,14 +42,34 @@ def test_a_table_is_named_after_an_export_unless_a_parameter_replaces_it(tmp_pat
     assert project.names(".", shared="maps") == ["maps-copy", "books"]
 
 
+def test_a_variable_of_a_function_names_the_table_of_another_stack(tmp_path):
+    function = {
+        "Type": "AWS::Lambda::Function",
+        "Properties": {"Environment": {"Variables": {"TABLE": IMPORT}}},
+    }
+    stacks = {"a.json": {"Resources": {"Count": function}}, "b.json": exporting({"Ref": "Books"})}
+    initial = Project(tmp_path, stacks).read(".")
+    assert table_variables(initial.environments, initial.tables) == {"TABLE": ["books"]}
+
+
+def test_outputs_that_no_table_needs_do_not_reject_a_directory(tmp_path):
+    looping = exporting("a", Condition="Loop") | {
+        "Conditions": {"Loop": {"Fn::Not": [{"Condition": "Loop"}]}}
+    }
+    project = Project(tmp_path, {"a.json": COPY, "b.json": looping})
+    assert project.names(".", shared="maps") == ["maps-copy", "books"]
+
+
 @pytest.mark.parametrize(
     "others",
     [
         [exporting({"Ref": "Covers"})],
         [exporting({"Ref": "Books"}, Condition="Never")],
         [exporting({"Ref": "Books"}), exporting({"Ref": "Books"}, "maps")],
+        [exporting({"Ref": "AWS::StackName"})],
+        [exporting({"Fn::GetAtt": ["Books", "TableId"]})],
     ],
-    ids=["of another service", "not created", "ambiguous"],
+    ids=["of another service", "not created", "ambiguous", "the stack's name", "an attribute"],
 )
 def test_an_export_is_not_guessed(others, tmp_path):
     files = {"a.json": COPY} | {f"b{number}.json": each for number, each in enumerate(others)}

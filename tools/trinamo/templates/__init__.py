@@ -8,6 +8,7 @@ It may import every package.
 
 from collections import Counter
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from copy import deepcopy
 from os import PathLike
 from pathlib import Path
@@ -86,6 +87,7 @@ def _read_directory(whole: Reading, directory: Path) -> None:
         reading, outcome = (
             _read_part(Reading(whole.given, exports=exports), (path, read)) if again else result
         )
+        reading.exports = exports  # the variables of functions are evaluated later
         outcomes.append((path, outcome))
         whole.included |= reading.included - {path.resolve()}
         whole.opened |= reading.opened | {path.resolve()}
@@ -122,11 +124,13 @@ def _read_part(reading: Reading, part: Part) -> tuple[Reading, Declaration | Val
 
 
 def _exports(directory: Path, readings: list[Reading]) -> dict[str, str]:
-    """Return the exports of all stacks, if one of them imports any. An export with several values is not known."""
+    """Return the exports of all stacks. An export with several values is not known."""
     found: set[tuple[str, str]] = set()
-    if any(reading.imported for reading in readings):
-        stacks = (stack for reading in readings for stack in reading.found.stacks)
-        guarded(str(directory), lambda: found.update(*map(exports_about_tables, stacks)))
+    has_several = sum(len(reading.found.stacks) for reading in readings) > 1
+    for reading in readings if has_several else ():
+        with suppress(ValueError):  # a stack that needs a missing export says so itself
+            exported = map(exports_about_tables, reading.found.stacks)
+            guarded(str(directory), lambda: found.update(*exported))  # noqa: B023 - called at once
     counts = Counter(name for name, _ in found)
     return {name: value for name, value in found if counts[name] == 1}
 

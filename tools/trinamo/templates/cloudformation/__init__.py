@@ -80,18 +80,22 @@ def read_stack(template: Template) -> None:
 
 
 def exports_about_tables(template: Template) -> list[tuple[str, str]]:
-    """Return the exports of a stack that need no resource of another service, whose real name only AWS knows."""
+    """Return the exports of a stack that need no name that only AWS knows, such as that of another service's resource."""
     reading, found = template.reading, []
     notes = list(reading.found.notes)
-    with reading.optional("the outputs"):
+    try:
         for _, member in template.root["Outputs"].entries():
-            with reading.optional("this export"):
+            with suppress(ValueError):
                 output = member()
                 used = _words(output["Value"].value) & template.resources.keys()
                 is_known = all(template.resources[name]()["Type"].value in TABLES for name in used)
                 if output["Export"].value is not None and is_known and _exists(output):
-                    found.append((output["Export"]["Name"].text(), output["Value"].text()))
-    reading.found.notes[:] = notes  # a stack that needs a missing export says so itself
+                    reading.found.notes.clear()
+                    value = output["Value"].text()
+                    if set(reading.found.notes) <= set(notes):  # a new note is about a stand-in
+                        found.append((output["Export"]["Name"].text(), value))
+    finally:
+        reading.found.notes[:] = notes
     return found
 
 
