@@ -81,7 +81,12 @@ class _Source:
 
 
 def _item(struct: Any) -> Item:
-    return {_known(name): _value(value, name) for name, value in struct.items()}
+    item: Item = {}
+    for name, written in struct.items():
+        value = _value(written, name)
+        if item.setdefault(_known(name), value) != value:
+            raise ValueError(f"a struct has two different values for {name}")
+    return item
 
 
 def _known(symbol: str | None) -> str:

@@ -22,8 +22,7 @@ from trinamo.model.values.items import Item
 
 RECORD_SIZE_MAX: Final = 4 << 20  # the JSON of the largest item is shorter
 _NOT_BLANK: Final = re.compile(r"\S")
-_ENDS_WITH_CR: Final = re.compile(rb'(?:"[^"]*+"|[^"\r\n]++)*+\r++[^\n]')
-_DECODER: Final = json.JSONDecoder()
+_DECODER: Final = json.JSONDecoder(object_pairs_hook=list)  # it keeps the fields that have the same name
 
 
 class BadRecord(NamedTuple):
@@ -96,7 +95,7 @@ def _json_values(file: IO[bytes]) -> Iterator[Any]:
     """Yield the values of JSON lines. A line may have several, and is then of any length."""
     decoder, rest = codecs.getincrementaldecoder("utf-8")(), ""
     for line in _lines(file):
-        if not rest:
+        if not rest and line.count(b'"Item"') < 2:
             try:
                 value = orjson.loads(line)
             except orjson.JSONDecodeError:
@@ -108,13 +107,15 @@ def _json_values(file: IO[bytes]) -> Iterator[Any]:
         text, at, rest = rest + decoder.decode(line, final=not is_cut), 0, ""
         while found := _NOT_BLANK.search(text, at):
             try:
-                at = _DECODER.raw_decode(text, found.start())[1]
+                fields, at = _DECODER.raw_decode(text, found.start())
                 value = orjson.loads(text[found.start() : at])  # it refuses NaN and lone surrogates
             except (ValueError, RecursionError) as error:
                 rest = text[found.start() :]
                 if is_cut and len(rest) <= RECORD_SIZE_MAX:
                     break
                 raise InvalidFile(f"This is not a line of JSON: {getattr(error, 'msg', error)}") from None
+            if isinstance(value, dict) and sum(name == "Item" for name, _ in fields) > 1:
+                raise InvalidFile("A record has the top level field 'Item' twice")
             yield () if value is None else value
         yield None
     if rest:
@@ -154,12 +155,10 @@ def _csv_records(file: IO[bytes], format_: InputFormat) -> Iterator[Record | Non
 
 
 def _csv_lines(file: IO[bytes]) -> Iterator[bytes]:
-    """Yield the lines without a byte order mark. If the first ends with CR alone, as Excel for Mac saves it, any line may."""
+    """Yield the lines without a byte order mark. A line may end with CR alone, as Excel for Mac saves it."""
     head, file = peek(file)
     if head.startswith(codecs.BOM_UTF8):
         file.read(len(codecs.BOM_UTF8))
-    if not _ENDS_WITH_CR.match(head):
-        return _lines(file)
     text = io.TextIOWrapper(file, "latin-1", newline="")  # this encoding keeps all bytes
     return (line.encode("latin-1") for line in iter(partial(text.readline, RECORD_SIZE_MAX), ""))
 
