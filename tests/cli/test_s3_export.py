@@ -132,10 +132,10 @@ def test_damaged_files_are_found_before_anything_is_imported(export: Path, tmp_p
     content = last.read_bytes()
     last.write_bytes(gzip.compress(b'{"Item": {"id": {"N": "6"}}}\n'))
     with pytest.raises(FileError, match="is damaged: its MD5 differs from the manifest's"):
-        export_files(tmp_path)
+        export_files(export)
     last.unlink()
     with pytest.raises(FileError, match="is listed in the manifest, but missing"):
-        export_files(tmp_path)
+        export_files(export)
     last.write_bytes(content)
     assert len(read(tmp_path)) == 7
     (export / "manifest-summary.json").write_text("{}")

@@ -150,7 +150,8 @@ class _Columns:
             short = len(row) < self._named and not any(self._header.types)
             if short or any(row[len(names) :]):
                 raise InvalidFile(f"{where}: {len(row)} cells, but {len(names)} columns")
-        if len(row) > 1 and tuple(row) == names:
+        first = row[0].removeprefix("\ufeff")  # if files were joined, each may have had a byte order mark
+        if (first, *row[1:]) == names:
             self._warn("header", f"{where}: this row repeats the header, and was imported as an item")
         self._rows += 1
         item: Item = {}

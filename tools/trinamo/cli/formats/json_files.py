@@ -20,7 +20,7 @@ import orjson
 from trinamo.cli.common.values import Item, printable_json, to_plain_json
 from trinamo.cli.formats.changes import Change, ReadOptions, choose_table, listed
 from trinamo.cli.formats.files import decoded
-from trinamo.cli.formats.json_records import change_of, has_key
+from trinamo.cli.formats.json_records import change_of, has_key, other_data
 from trinamo.cli.formats.json_stream import JsonStream, TooLarge
 from trinamo.formats.errors import FileError, InvalidFile
 from trinamo.formats.lines import LINE_FORMATS
@@ -30,11 +30,6 @@ _PLAIN_ITEM_SIZE_MAX: Final = 4 << 20
 """A longer object is no item. In DynamoDB JSON no such limit is needed, because an array is never an attribute."""
 _TABLES_MAX: Final = 10_000
 _BY_TABLE: Final = ("RequestItems", "Responses")
-_NEVER_ITEMS: Final = (
-    *("LastEvaluatedKey", "ConsumedCapacity", "ResponseMetadata", "$metadata", "@metadata"),
-    *("UnprocessedKeys", "ModelMetadata"),
-)
-"""The objects that responses and models have beside their items."""
 _OBJECTS: Final = re.compile(r"\[\s*[{\]]")
 _TABLES: Final = re.compile(
     r'\{\s*"[^"]{3,}"\s*:\s*\['
@@ -53,7 +48,7 @@ _Record = tuple[_Table | None, Any, str]
 
 def read_json(file: IO[bytes], name: str, options: ReadOptions) -> Iterator[Change]:
     """Yield the changes in a JSON file. Raises `FileError`."""
-    walk = _Walk(JsonStream(decoded(file, name, options), name), options)
+    walk = _Walk(JsonStream(decoded(file, name, options), name, options.warn), options)
     try:
         for value, where in _of_one_table(walk, options):
             yield change_of(value, where, options)
@@ -170,14 +165,10 @@ class _Walk:
         if not (known or guessed):
             yield None, rest, where
             return
-        if known:
-            rest = {
-                name: each
-                for name, each in rest.items()
-                if each and isinstance(each, dict | list) and name not in _NEVER_ITEMS
-            }
-        if rest:
-            self._options.warn(f"{where}: only arrays of objects are read as items; skipped {listed(rest)}")
+        if skipped := other_data(rest) if known else list(rest):
+            self._options.warn(
+                f"{where}: only arrays of objects are read as items; skipped {listed(skipped)}"
+            )
 
     def _model(self, table: _Table) -> Iterator[_Record]:
         """Read a table of NoSQL Workbench, or one of its facets."""
@@ -185,6 +176,8 @@ class _Walk:
 
         stream = self.stream
         for name in stream.members():
+            if name == "TableData" and stream.peek() == "{":
+                raise InvalidFile(f"{stream.where()}: TableData must be an array of items")
             if name == "TableData" and stream.peek() == "[":
                 for _, item, where in self._value(table, ""):
                     yield table, item if self._options.plain else typed_item(item), where

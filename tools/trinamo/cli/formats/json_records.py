@@ -4,14 +4,21 @@ The object is an item, or wraps one: `Item` as in exports and GetItem, `NewImage
 exports, `PutRequest` or `DeleteRequest` as in BatchWriteItem.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from typing import Any, Final
 
 from trinamo.cli.common.values import TYPES, Item, NotPlainJson, check_item, to_item
-from trinamo.cli.formats.changes import Change, ReadOptions, delete, put
+from trinamo.cli.formats.changes import Change, ReadOptions, delete, listed, put
 from trinamo.formats.errors import InvalidFile
 
 _OTHER_SPELLINGS: Final = {code.lower(): code for code in TYPES} | {"nullvalue": "NULL"}
+_NEVER_ITEMS: Final = (
+    *("LastEvaluatedKey", "ConsumedCapacity", "ResponseMetadata", "$metadata", "@metadata"),
+    *("UnprocessedKeys", "ModelMetadata"),
+)
+"""The objects that responses and models have beside their items."""
+_OF_CHANGES: Final = ("Keys", "OldImage", "Metadata")
+"""The objects that the record of an incremental export has beside its item."""
 _NOT_ITEMS: Final = {
     (
         "Table",
@@ -30,6 +37,15 @@ def has_key(value: dict[str, Any], options: ReadOptions) -> bool:
     return isinstance(held, str)
 
 
+def other_data(members: dict[str, Any], known: Collection[str] = ()) -> list[str]:
+    """Return the names of the members beside items that may have items too."""
+    return [
+        name
+        for name, each in members.items()
+        if each and isinstance(each, dict | list) and name not in _NEVER_ITEMS and name not in known
+    ]
+
+
 def change_of(value: Any, where: str, options: ReadOptions) -> Change:
     """Return the change that a JSON value stands for. Raises `InvalidFile`."""
     if not isinstance(value, dict):
@@ -46,16 +62,18 @@ def change_of(value: Any, where: str, options: ReadOptions) -> Change:
 def _unwrapped(value: dict[str, Any], where: str, options: ReadOptions) -> Change:
     change: Callable[[Item, str], Change]
     match value:
-        case {"PutRequest": {"Item": held}} | {"Item": held} | {"NewImage": held}:
-            change = put
+        case {"PutRequest": {"Item": held}}:
+            change, wrapper = put, "PutRequest"
+        case {"Item": held} | {"NewImage": held}:
+            change, wrapper = put, "Item" if "Item" in value else "NewImage"
         case {"DeleteRequest": {"Key": held}}:
-            change = delete
+            change, wrapper = delete, "DeleteRequest"
         case {"Keys": held} if not options.plain:
-            change = delete
+            change, wrapper = delete, "Keys"
         case _:
-            change, held = put, value
+            change, wrapper, held = put, None, value
     try:
-        return change(_item(held, options), where)
+        item = _item(held, options)
     except NotPlainJson as error:
         if "eventName" in value and isinstance(value.get("dynamodb"), dict):
             raise InvalidFile(f"{where}: this is a stream record, not an item") from None
@@ -66,6 +84,9 @@ def _unwrapped(value: dict[str, Any], where: str, options: ReadOptions) -> Chang
             return put(_item(value, options), where)  # one of its attributes has the name of a wrapper
         except NotPlainJson:
             raise error from None
+    if wrapper and len(value) > 1 and (skipped := other_data(value, (wrapper, *_OF_CHANGES))):
+        options.warn(f"{where}: read {wrapper}, and skipped {listed(skipped)}")
+    return change(item, where)
 
 
 def _item(value: Any, options: ReadOptions) -> Item:

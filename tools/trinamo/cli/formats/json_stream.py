@@ -5,14 +5,14 @@ Python's parser reads the values. This module only steps through the arrays and 
 
 import json
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any, Final
 
 from trinamo.cli.common.values import Digits, NotPlainJson, reject_constant
+from trinamo.cli.formats.changes import listed
 from trinamo.formats.errors import InvalidFile
 from trinamo.formats.streams import LINE_SIZE_MAX, PIECE_SIZE, SEPARATORS_MAX
 
-_DECODER: Final = json.JSONDecoder(parse_int=Digits, parse_float=Digits, parse_constant=reject_constant)
 _NOT_BLANK: Final = re.compile(r"[^ \t\r\n]")
 _TOKEN_MAX: Final = 16  # so near the end of the buffer, a word, number or escape may only be cut off
 _ADVICE: Final = {
@@ -28,10 +28,23 @@ class TooLarge(Exception):
 
 
 class JsonStream:
-    """A position in a JSON text. Numbers are `Digits`. All methods raise `InvalidFile`."""
+    """A position in a JSON text. Numbers are `Digits`. All methods raise `InvalidFile`.
 
-    def __init__(self, pieces: Iterator[str], name: str) -> None:
+    `warn` is told of each value that was consumed, and in which an object repeats a name.
+    """
+
+    def __init__(
+        self, pieces: Iterator[str], name: str, warn: Callable[[str], None] = lambda message: None
+    ) -> None:
         self.name = name
+        self._warn = warn
+        self._repeated: dict[str, None] = {}  # in the value that `look` returned
+        self._decoder = json.JSONDecoder(
+            parse_int=Digits,
+            parse_float=Digits,
+            parse_constant=reject_constant,
+            object_pairs_hook=self._object,
+        )
         self._pieces = pieces
         self._text = ""
         self._at = 0
@@ -71,8 +84,9 @@ class JsonStream:
         """Return the next value and its length, without consuming it. Raises `TooLarge`."""
         self.peek()
         while True:
+            self._repeated.clear()
             try:
-                value, end = _DECODER.raw_decode(self._text, self._at)
+                value, end = self._decoder.raw_decode(self._text, self._at)
             except json.JSONDecodeError as error:
                 cut = error.pos + _TOKEN_MAX > len(self._text) or error.msg.startswith("Unterminated")
                 if cut and len(self._text) - self._at > size_max:
@@ -93,6 +107,10 @@ class JsonStream:
 
     def skip(self, length: int) -> None:
         """Consume the value that `look` returned."""
+        if self._repeated:
+            self._warn(
+                f"{self.where()}: an object repeats {listed(self._repeated)}; only the last value was read"
+            )
         self._at += length
 
     def value(self, size_max: int = LINE_SIZE_MAX) -> Any:
@@ -126,6 +144,12 @@ class JsonStream:
             name = self.value()
             self._expect(":")
             yield name
+
+    def _object(self, pairs: list[tuple[str, Any]]) -> dict[str, Any]:
+        found = dict(pairs)
+        if len(found) < len(pairs):
+            self._repeated |= dict.fromkeys(name for name, value in pairs if value != found[name])
+        return found
 
     def _entries(self, opening: str, closing: str) -> Iterator[int]:
         self._expect(opening)

@@ -22,6 +22,7 @@ from trinamo.formats.export_layout import FILES, ROOT, SUMMARY, ExportLayout, Gz
 
 _FILE_BYTES_MAX: Final = 32 << 20  # of uncompressed lines; then the next file begins
 MANIFESTS: Final = (FILES, SUMMARY)
+_CHECKSUMS: Final = (".md5", ".checksum")
 
 
 @attrs.frozen
@@ -36,14 +37,8 @@ class DataFile:
 # Reading.
 
 
-def export_files(path: Path, *, below_prefixes: bool = False) -> list[DataFile] | None:
-    """Return the data files of the export at or below `path`, after checking them, or None if there is no export.
-
-    With `below_prefixes`, `path` may be a whole bucket. Raises `FileError` if a file is missing or damaged.
-    """
-    export = _find_export(path, below_prefixes)
-    if export is None:
-        return None
+def export_files(export: Path) -> list[DataFile]:
+    """Return the data files of the export in a folder, after checking them. Raises `FileError` if one is missing or damaged."""
     for name in MANIFESTS:
         _check_manifest(export / name)
     summary = _load(export / SUMMARY) if (export / SUMMARY).exists() else {}
@@ -60,7 +55,14 @@ def export_files(path: Path, *, below_prefixes: bool = False) -> list[DataFile] 
     return files
 
 
-def _find_export(path: Path, below_prefixes: bool) -> Path | None:
+def own_files(export: Path) -> list[Path]:
+    """Return the files that an export may have beside its data files."""
+    manifests = [(export / name).with_suffix(each) for name in MANIFESTS for each in (".json", *_CHECKSUMS)]
+    return [*manifests, export / "_started", export.parent / "_started"]
+
+
+def find_export(path: Path, *, below_prefixes: bool = False) -> Path | None:
+    """Return the folder of the export at or below `path`. With `below_prefixes`, `path` may be a whole bucket."""
     if path.name in MANIFESTS:
         return path.parent
     if (path / FILES).exists():
@@ -87,7 +89,7 @@ def _load(path: Path) -> dict[str, Any]:
 
 def _check_manifest(path: Path) -> None:
     # AWS's guide says .checksum, and its exports have .md5. Neither says how the digest is written.
-    for checksum in (path.with_suffix(".md5"), path.with_suffix(".checksum")):
+    for checksum in map(path.with_suffix, _CHECKSUMS):
         if checksum.exists() and path.exists():
             digest = _md5(path)
             if checksum.read_bytes().strip() not in (

@@ -11,7 +11,7 @@ from trinamo.cli.formats.csv_files import Dialect, read_csv
 from trinamo.cli.formats.files import Advance, reading
 from trinamo.cli.formats.ion_files import read_ion
 from trinamo.cli.formats.json_files import read_json
-from trinamo.cli.formats.s3_export import MANIFESTS, DataFile, export_files
+from trinamo.cli.formats.s3_export import MANIFESTS, DataFile, export_files, find_export, own_files
 from trinamo.formats.errors import InvalidFile
 from trinamo.formats.ion_binary import BINARY_ION
 from trinamo.formats.streams import PIECE_SIZE, peek
@@ -99,42 +99,63 @@ def _format_of(head: bytes, name: str, options: ReadOptions) -> str:
 
 
 def find_data(path: Path, options: ReadOptions) -> list[DataFile]:
-    """Return the files of an export, of a table that dynamodump saved, or else of a directory. Raises `FileError`."""
+    """Return the files of an export, of a table that dynamodump saved, or else of a directory.
+
+    Warnings name all other files below `path`. Raises `FileError`.
+    """
     try:
+        directory = path if path.is_dir() else path.parent
         # Files of items in the directory itself are meant, rather than an export somewhere below them.
-        beside = [
-            each.name
-            for each in (sorted(path.iterdir()) if path.is_dir() else ())
-            if ending_of(each.name) in ENDINGS and each.is_file()
-        ]
-        files = export_files(path, below_prefixes=not beside)
-        if files is None:
-            return _files_in(_dumped_table(path, options) or path, options)
-        if skipped := [name for name in beside if name not in MANIFESTS and not name.startswith(_OF_MACOS)]:
-            options.warn(f"{path}: read the export in it, and skipped {listed(skipped)}")
+        has_items = any(_kind_of(each) for each in directory.iterdir())
+        if (export := find_export(path, below_prefixes=not has_items)) is not None:
+            files, known = export_files(export), own_files(export)
+        else:
+            data, known = _dumped_table(path, has_items, options) or (path, [])
+            files = _files_in(data)
+        used = {*known, *(file.path for file in files)}
+        for folder, names in _others(directory, used, {parent for each in used for parent in each.parents}):
+            read = "read the export in it, and " if export is not None and folder == directory else ""
+            options.warn(f"{folder}: {read}skipped {listed(names)}")
         return files
     except OSError as error:
         raise InvalidFile(f"{error.filename}: {error.strerror}") from None
 
 
-def _dumped_table(path: Path, options: ReadOptions) -> Path | None:
+def _kind_of(path: Path) -> str | None:
+    is_data = path.is_file() and not path.name.startswith(_OF_MACOS)
+    return ENDINGS.get(ending_of(path.name)) if is_data else None
+
+
+def _dumped_table(path: Path, has_items: bool, options: ReadOptions) -> tuple[Path, list[Path]] | None:
+    """Return the folder with the items of a dump, and the paths that need no further warning."""
     if (path / _SCHEMA).exists() and (path / "data").is_dir():
-        return path / "data"
+        return path / "data", [path / _SCHEMA]
     names = sorted(each.parent.name for each in path.glob(f"*/{_SCHEMA}") if (each.parent / "data").is_dir())
-    if not names or any(ending_of(each.name) in ENDINGS for each in path.iterdir()):
+    if not names or has_items:
         return None
-    return path / choose_table(names, str(path), options) / "data"
+    chosen = choose_table(names, str(path), options)
+    return path / chosen / "data", [
+        path / chosen / _SCHEMA,
+        *(path / name for name in names if name != chosen),
+    ]
 
 
-def _files_in(directory: Path, options: ReadOptions) -> list[DataFile]:
+def _files_in(directory: Path) -> list[DataFile]:
     """Return the files of one format, JSON if there are any, in the order of their names."""
-    paths = sorted(each for each in directory.iterdir() if not each.name.startswith(_OF_MACOS))
-    kinds = {each: ENDINGS.get(ending_of(each.name)) if each.is_file() else None for each in paths}
+    kinds = {each: _kind_of(each) for each in sorted(directory.iterdir())}
     kind = next((each for each in ("json", "ion", "csv") if each in kinds.values()), None)
     if kind is None:
         raise InvalidFile(
             f"{directory} has neither an export nor files with the extensions {', '.join(ENDINGS)}"
         )
-    if skipped := [each.name for each in paths if kinds[each] != kind]:
-        options.warn(f"{directory}: skipped {listed(skipped)}")
-    return [DataFile(each) for each in paths if kinds[each] == kind]
+    return [DataFile(each) for each in kinds if kinds[each] == kind]
+
+
+def _others(directory: Path, used: set[Path], above: set[Path]) -> Iterator[tuple[Path, list[str]]]:
+    """Yield the names that are not `used` in a directory, and in those of its folders that are `above` something used."""
+    others = sorted(each for each in directory.iterdir() if each not in used)
+    if names := [each.name for each in others if each not in above and not each.name.startswith(_OF_MACOS)]:
+        yield directory, names
+    for folder in others:
+        if folder in above:
+            yield from _others(folder, used, above)
