@@ -167,11 +167,17 @@ def is_batch_write(tree: Request) -> bool:
 def read_batch_write(reading: Reading, source: Source, tree: Request) -> None:
     """Read the items of a BatchWriteItem request."""
     if "RequestItems" in tree:
+        for name in (name for name in tree if name != "RequestItems" and isinstance(tree[name], dict | list)):
+            reading.note(f"{source.at(name)}: {name} is not inside RequestItems; it is left out")
         source, tree = source.at("RequestItems"), tree["RequestItems"]
     for table, writes in tree.items():
         rows = []
         for number, write in enumerate(writes):
             if "PutRequest" not in members(write, source.at(table, number)):
                 raise ValueError(f"{source.at(table, number)}: this is not a PutRequest")
+            if write.get("DeleteRequest"):
+                raise ValueError(
+                    f"{source.at(table, number)}: this has both a PutRequest and a DeleteRequest"
+                )
             rows.append(write["PutRequest"].get("Item"))
         add_items(reading, source.at(table), table, rows)

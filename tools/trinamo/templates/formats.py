@@ -61,8 +61,9 @@ def read_file(reading: Reading, path: Path, region: str | None = None) -> None:
         tree = None
     if reason is not None and not isinstance(tree, dict):
         raise UnknownFormat(f"{path}: {reason}")
+    before = len(reading.found.items)
     read_tree(reading, source, tree, region)
-    reading.found.notes += repeated_keys(source)
+    reading.found.notes += repeated_keys(source, has_items=len(reading.found.items) > before)
 
 
 def read_tree(reading: Reading, source: Source, tree: Any, region: str | None = None) -> None:

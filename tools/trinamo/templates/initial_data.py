@@ -17,6 +17,7 @@ import attrs
 
 from trinamo.base.text import printable
 from trinamo.gateway.http.protocol import DEFAULT_REGION
+from trinamo.model.values.numbers import NumberError, canonical
 from trinamo.server.init.source import Unbounded
 from trinamo.server.init.tables import InitialReplicas, InitialTable
 from trinamo.templates import (
@@ -247,7 +248,10 @@ def _distinct(table: InitialTable, parts: list[DeclaredItems], notes: list[str])
     rows = [row for part in parts for row in part.rows]
     try:
         names = [element["AttributeName"] for element in table.creation["KeySchema"]]
-        by_key: dict[Any, Request] = {repr([row[name] for name in names]): row for row in rows}
+        by_key: dict[Any, Request] = {  # an item without its key stays, and the API has the message
+            repr([_canonical(row.get(name, number)) for name in names]): row
+            for number, row in enumerate(rows)
+        }
     except (KeyError, TypeError):
         return rows  # the API has the message
     if replaced := len(rows) - len(by_key):
@@ -256,3 +260,12 @@ def _distinct(table: InitialTable, parts: list[DeclaredItems], notes: list[str])
             "earlier ones"
         )
     return list(by_key.values())
+
+
+def _canonical(value: Any) -> Any:
+    """Return the value of a key attribute in one spelling: 1 and 1.0 are the same number."""
+    match value:
+        case {"N": str(number)} if len(value) == 1:
+            with suppress(NumberError):  # the API has the message
+                return {"N": canonical(number)}
+    return value

@@ -19,6 +19,8 @@ _OF_TABLES: Final = (".json", ".yaml", ".yml", ".template", ".tf", ".tofu", ".tf
 _TABLE: Final = re.compile(
     rb'AWS::DynamoDB::|::SimpleTable|"aws_dynamodb_table"|/dynamodb-table/|KeySchema|KeyAttributes|"PutRequest"'
 )
+_ITEMS: Final = re.compile(rb'[^"]*+(?:"\w++"[\s\d:,]*+)*?"Items?"[\s:\[{]++"[^"]++"[\s:{]++"[A-Z]{1,4}"')
+"""The beginning of a page of Scan, or of a line of an export."""
 
 
 def unread_files(directory: Path, read: Collection[Path]) -> Iterator[str]:
@@ -36,17 +38,27 @@ def unread_files(directory: Path, read: Collection[Path]) -> Iterator[str]:
     if assembly == directory:
         return
     beside = sorted(path for path in directory.iterdir() if path.is_file())
-    items = [path for path in beside if Path(path.name.lower().removesuffix(".gz")).suffix in _OF_ITEMS]
-    yield from note(items, "`trinamo import` reads such items")
+    below = list(dict.fromkeys([*beside, *islice(_files_below(directory), _FILES_MAX)]))
+    below = [path for path in below if path.resolve() not in read]
+    items = set(filter(_has_items, below))
+    yield from note([path for path in below if path in items], "`trinamo import` reads such items")
     yield from note(list(filter(_has_parameters, beside)), "give such values with --parameter")
-    others = islice(_files_below(directory), _FILES_MAX)
-    yield from note(list(filter(_has_table, others)), "name such a file, or its directory, to have it read")
+    tables = [path for path in below if path not in items and _has_table(path)]
+    yield from note(tables, "name such a file, or its directory, to have it read")
 
 
 def _files_below(directory: Path) -> Iterator[Path]:
     for parent, directories, files in os.walk(directory):
         directories[:] = sorted(each for each in directories if each[0] != "." and each not in _OF_TOOLS)
         yield from (Path(parent, name) for name in sorted(files))
+
+
+def _has_items(path: Path) -> bool:
+    name = path.name.lower()
+    bare = name.removesuffix(".gz").removesuffix(".zst")
+    if bare.endswith(".json"):
+        return bare != name or bool(_ITEMS.match(_beginning(path)))
+    return bare.endswith(_OF_ITEMS)
 
 
 def _has_parameters(path: Path) -> bool:
