@@ -66,9 +66,10 @@ def format_time(seconds: float, precision: str = "milliseconds") -> str:
 
 
 class ExportLayout:
-    """The keys and manifests of the export with this ExportDescription."""
+    """The keys and manifests of the export with this ExportDescription. Its data files may be multipart uploads."""
 
-    def __init__(self, described: Mapping[str, Any]) -> None:
+    def __init__(self, described: Mapping[str, Any], *, is_multipart: bool = False) -> None:
+        self._is_multipart = is_multipart
         self._described = described
         self._id = described["ExportArn"].rpartition("/")[2]
         root = root_below(described.get("S3Prefix"))
@@ -94,10 +95,12 @@ class ExportLayout:
             yield f"{self.folder}/{name}", content
 
     def _line(self, number: int, file: WrittenFile) -> bytes:
+        digest = base64.b64decode(file.md5)
+        of_parts = hashlib.md5(digest, usedforsecurity=False).hexdigest()  # S3: the MD5 of the parts' MD5s
         line = {
             "itemCount": file.items,
             "md5Checksum": file.md5,
-            "etag": base64.b64decode(file.md5).hex(),
+            "etag": f"{of_parts}-1" if self._is_multipart else digest.hex(),
             "dataFileS3Key": self.data_key(number),
         }
         return orjson.dumps(line, option=orjson.OPT_APPEND_NEWLINE)

@@ -7,6 +7,7 @@ accept. No other source of credentials is asked.
 import os
 import tempfile
 from collections.abc import Callable
+from contextlib import suppress
 from functools import partial
 from typing import IO, Any, Final, TypeVar
 
@@ -33,14 +34,17 @@ class ServerStore:
         return f"<{type(self).__name__} {self._url}>"
 
     async def put(self, bucket: Bucket, key: str, content: bytes) -> None:
-        request: dict[str, Any] = {**_named(bucket), "Key": key, "Body": content}
+        request: dict[str, Any] = {**_named(bucket), "Key": key}
         if (
             bucket.encryption == "KMS"
         ):  # AES256 is the default of S3, and some other servers refuse to be told
             request["ServerSideEncryption"] = "aws:kms"
             if bucket.key_id is not None:
                 request["SSEKMSKeyId"] = bucket.key_id
-        await self._call(lambda client: client.put_object(**request))
+        if bucket.is_multipart:
+            await self._call(partial(_upload_one_part, request, content))
+        else:
+            await self._call(lambda client: client.put_object(**request, Body=content))
 
     async def find(self, bucket: Bucket, prefix: str, count_max: int) -> list[Listed]:
         def find(client: Any) -> list[Listed]:
@@ -96,6 +100,18 @@ class ServerStore:
 
 def _named(bucket: Bucket) -> dict[str, str]:
     return {"Bucket": bucket.name} | ({} if bucket.owner is None else {"ExpectedBucketOwner": bucket.owner})
+
+
+def _upload_one_part(request: dict[str, Any], content: bytes, client: Any) -> None:
+    upload = {name: request[name] for name in ("Bucket", "ExpectedBucketOwner", "Key") if name in request}
+    upload["UploadId"] = client.create_multipart_upload(**request)["UploadId"]
+    try:
+        part = {"PartNumber": 1, "ETag": client.upload_part(**upload, PartNumber=1, Body=content)["ETag"]}
+        client.complete_multipart_upload(**upload, MultipartUpload={"Parts": [part]})
+    except Exception:
+        with suppress(Exception):  # the first error is the cause
+            client.abort_multipart_upload(**upload)
+        raise
 
 
 def _download(request: dict[str, str], client: Any, attempts: int = _DOWNLOADS) -> IO[bytes]:

@@ -24,6 +24,8 @@ class Bucket(NamedTuple):
     owner: str | None = None
     encryption: str | None = None
     key_id: str | None = None
+    is_multipart: bool = False
+    """Whether a new object is a multipart upload of one part, which gives it another ETag."""
 
 
 class Listed(NamedTuple):

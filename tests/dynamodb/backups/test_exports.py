@@ -66,7 +66,7 @@ async def test_an_export_is_complete_at_the_next_request(autojump_clock):
         assert await jobs.describe(arn) == done
 
 
-@fact("exports.29", "exports.30", "exports.31", "exports.32", "exports.33", "exports.34")
+@fact("exports.29", "exports.30", "exports.31", "exports.32", "exports.33", "exports.34", "exports.35")
 @pytest.mark.parametrize("prefix", [None, "foo", "foo/"])
 async def test_an_export_has_the_objects_of_dynamodb(autojump_clock, prefix):
     async with with_bucket(partitions=4) as jobs:
@@ -83,7 +83,8 @@ async def test_an_export_has_the_objects_of_dynamodb(autojump_clock, prefix):
         for file, route in zip(jobs.files(done), table.partitions, strict=True):
             content = jobs.objects[file["dataFileS3Key"]]
             inside = [json.loads(line)["Item"] for line in gzip.decompress(content).splitlines()]
-            assert [*file.values()][:3] == [len(inside), md5(content), hashlib.md5(content).hexdigest()]
+            etag = f"{hashlib.md5(hashlib.md5(content).digest()).hexdigest()}-1"
+            assert [*file.values()][:3] == [len(inside), md5(content), etag]
             assert all(Routes(table).of(encode_put_key(table.spec.keys, each)) == route for each in inside)
         summary = jobs.summary(done)
         assert " ".join(summary) == (

@@ -54,13 +54,17 @@ def test_the_folders_of_a_directory_are_buckets_also_for_processes(tmp_path):
         export_and_import(server.url, lambda key: (tmp_path / "bucket" / key).read_bytes())
 
 
-@fact("exports.10", "exports.23", "exports.26")
+@fact("exports.10", "exports.23", "exports.26", "exports.35")
 def test_an_s3_server_has_the_buckets():
     with serving_s3() as (url, s3), serving("--s3", url, "--nodes", "1") as server:
         db = export_and_import(server.url, lambda key: s3.get_object(Bucket="bucket", Key=key)["Body"].read())
         encrypted = export(db, S3SseAlgorithm="KMS", S3SseKmsKeyId="alias/mine")
         stored = s3.head_object(Bucket="bucket", Key=encrypted["ExportManifest"])
         assert (stored["ServerSideEncryption"], stored["SSEKMSKeyId"]) == ("aws:kms", "alias/mine")
+        listing = encrypted["ExportManifest"].replace("summary", "files")
+        file = json.loads(s3.get_object(Bucket="bucket", Key=listing)["Body"].read().splitlines()[0])
+        stored = s3.head_object(Bucket="bucket", Key=file["dataFileS3Key"])
+        assert (stored["ETag"], stored["SSEKMSKeyId"]) == (f'"{file["etag"]}"', "alias/mine")
         arn = call(db, "ExportTableToPointInTime", export_request(S3Bucket="missing"))["ExportDescription"][
             "ExportArn"
         ]
