@@ -103,7 +103,9 @@ def _named(bucket: Bucket) -> dict[str, str]:
 
 
 def _upload_one_part(request: dict[str, Any], content: bytes, client: Any) -> None:
-    upload = {name: request[name] for name in ("Bucket", "ExpectedBucketOwner", "Key") if name in request}
+    upload: dict[str, Any] = {
+        name: request[name] for name in ("Bucket", "ExpectedBucketOwner", "Key") if name in request
+    }
     upload["UploadId"] = client.create_multipart_upload(**request)["UploadId"]
     try:
         part = {"PartNumber": 1, "ETag": client.upload_part(**upload, PartNumber=1, Body=content)["ETag"]}

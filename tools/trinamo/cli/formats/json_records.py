@@ -61,6 +61,7 @@ def change_of(value: Any, where: str, options: ReadOptions) -> Change:
 
 def _unwrapped(value: dict[str, Any], where: str, options: ReadOptions) -> Change:
     change: Callable[[Item, str], Change]
+    wrapper: str | None
     match value:
         case {"PutRequest": {"Item": held}}:
             change, wrapper = put, "PutRequest"
