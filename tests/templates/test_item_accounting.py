@@ -7,6 +7,7 @@ import pytest
 
 from cluster.clusters import running
 from formats.data_files import File, Writer, check_rows, table_of, write_all
+from templates.declaring import KEYED, Project
 from trinamo.server.init.loader import InitialLoader
 from trinamo.templates import Given
 from trinamo.templates.initial_data import read_initial
@@ -75,3 +76,13 @@ async def test_each_item_is_in_the_table_or_named(seeds, tmp_path, autojump_cloc
             print("seed", seed)
             outcomes.add(await check(seed, tmp_path / str(seed), cluster))
     assert outcomes == {True, False}
+
+
+def test_a_delete_beside_a_put_is_named_and_the_put_is_read(tmp_path):
+    item = {"isbn": {"S": "1"}}
+    write = {"PutRequest": {"Item": item}, "DeleteRequest": {"Key": {"isbn": {"S": "2"}}}}
+    files = {"table.json": {"TableName": "books", **KEYED}, "writes.json": {"books": [write]}}
+    initial = Project(tmp_path, files).read(".")
+    assert [list(table.items) for table in initial.tables] == [[item]]
+    [note] = initial.notes
+    assert re.match(r"writes\.json:\d+: .*DeleteRequest.* left out", note)

@@ -176,8 +176,8 @@ def read_batch_write(reading: Reading, source: Source, tree: Request) -> None:
             if "PutRequest" not in members(write, source.at(table, number)):
                 raise ValueError(f"{source.at(table, number)}: this is not a PutRequest")
             if write.get("DeleteRequest"):
-                raise ValueError(
-                    f"{source.at(table, number)}: this has both a PutRequest and a DeleteRequest"
+                reading.note(
+                    f"{source.at(table, number)}: a DeleteRequest is beside the PutRequest; it is left out"
                 )
             rows.append(write["PutRequest"].get("Item"))
         add_items(reading, source.at(table), table, rows)
