@@ -15,11 +15,14 @@ from trinamo.gateway.http.keyring import AccountSecret
 from trinamo.server.config import Config
 from trinamo.server.control.live_cluster import everywhere
 from trinamo.server.init.loader import InitialLoader
+from trinamo.server.remote import Remote
 from trinamo.server.service.cluster import Cluster
 from trinamo.server.triggers.routes import trigger_routes
 from trinamo.server.triggers.triggers import TriggerSpec
 from trinamo.templates.policy_files import describe_principal
 from trinamo.testing import cluster_in_thread
+from trinamo.testing.in_process import serving
+from upstream.relay import relayed
 
 ACCOUNT = "210987654321"
 MAPPING = {
@@ -121,6 +124,16 @@ async def test_a_trigger_gets_each_change_in_the_account_of_a_stack_once(
         (each["eventSourceARN"].split(":")[4], each["dynamodb"]["Keys"]["isbn"]["S"]) for each in received
     ]
     assert sorted(found) == [(account, account) for account in accounts]
+
+
+async def test_an_upstream_has_one_table_for_all_accounts_and_so_one_trigger(tmp_path, autojump_clock):
+    async with relayed() as engine:
+        upstream = Remote(target=engine.url, records=tmp_path)
+        _, config = stack_config(tmp_path, [f"Count={URL}"], [], upstream=upstream)
+        async with serving(config, None) as (cluster, _):
+            shown = cluster._cluster.triggers.show()
+    assert [each["name"] for each in shown] == [each.name for each in config.triggers if not each.account]
+    assert len(shown) < len(config.triggers)
 
 
 def test_amplify_has_values_beside_its_template_and_parameters_come_first(tmp_path):

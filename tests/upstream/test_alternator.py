@@ -301,3 +301,11 @@ async def test_a_trigger_keeps_to_its_rates_while_records_arrive(autojump_clock,
         assert reads_max * (seconds - 1) < engine.count("GetRecords") <= reads_max * seconds + shards
         listings = [each for name, each in engine.received if name == "DescribeStream" and len(each) == 1]
         assert len(listings) <= seconds + 1
+
+
+async def test_an_initial_table_is_not_created_again_after_a_server_error(autojump_clock, tmp_path):
+    """The first request may have taken effect. The table would then count as an old one, and get no items."""
+    async with alternator() as engine, front(engine.url, tmp_path) as cluster:
+        engine.reject("CreateTable", "InternalServerError", status=500, times=1)
+        with pytest.raises(ValueError, match="table parcels: InternalServerError"):
+            await cluster.load(table("parcels"))
