@@ -1,8 +1,7 @@
 """Finds code that drops the unprocessed parts of a batch, or sends them again wrongly.
 
 The parts are dropped if the call stops sending them, and does the same as when the response does not mention them. Code that
-returns them or raises an error does something else. A batch of one stands for the larger batches of production, so its only part is
-held back too, although DynamoDB would then respond with an error.
+returns them or raises an error does something else.
 """
 
 from collections.abc import Iterator, Sequence
@@ -11,12 +10,12 @@ from contextlib import suppress
 import attrs
 import orjson
 
-from trinamo.access.accesses import Access
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.chaos.batches import HOLDS
 from trinamo.server.layers.chaos.behaviours import BATCHES, Behaviour
 from trinamo.server.layers.chaos.engine import Downstream, Tree
+from trinamo.server.layers.chaos.verdicts import attempts_in, held_text, is_held
 from trinamo.server.layers.effects import perform_in_part
 from trinamo.testing.chaos.callers import Abandoned
 from trinamo.testing.chaos.discoveries import Discovery
@@ -37,26 +36,17 @@ class _Hold:
     silent_at: int | None = None
 
     def attempts(self, requests: Sequence[Sent]) -> list[Sent]:
-        """Return the batches that have a held part."""
-        later = requests[self.first :]
-        same = [each for each in later if each.call.operation == later[0].call.operation]
-        return [each for each in same if any(self._is_held(part, requests) for part in each.accesses)]
-
-    def _is_held(self, part: Access, requests: Sequence[Sent]) -> bool:
-        parts = requests[self.first].accesses
-        return any(
-            (each.table, each.attributes) == (part.table, part.attributes) for each in parts[1:] or parts
-        )
+        return attempts_in(requests[self.first :])
 
     async def __call__(self, handle: Handle, request: ApiRequest, sent: Sent) -> bytes | ApiError:
         requests = self.stage.sent
         attempts = self.attempts(requests)
         if sent not in attempts[:HOLDS]:
             return await handle(request)
-        held = {(part.name, part.position) for part in sent.accesses if self._is_held(part, requests)}
+        held = is_held(sent, requests[self.first])
         send = Downstream(handle, request).perform_part
         try:
-            response: Tree = orjson.loads(await perform_in_part(request, lambda *part: part in held, send))
+            response: Tree = orjson.loads(await perform_in_part(request, held, send))
         except ApiError as error:
             return error
         if len(attempts) == self.silent_at:
@@ -91,13 +81,7 @@ def _examine(call: Repeater, kind: Behaviour, sent: Sent) -> Discovery | None:
         text = "lost a part when it sent them again"
     else:
         return None
-    count, member = (
-        len(sent.accesses),
-        "UnprocessedKeys" if kind is Behaviour.UNPROCESSED_KEYS else "UnprocessedItems",
-    )
-    return call.discovery(
-        kind, repeat, sent, f"{count - 1 or 1} of {count} parts came back as {member}, and the call {text}"
-    )
+    return call.discovery(kind, repeat, sent, f"{held_text(sent)}, and the call {text}")
 
 
 def _loses(call: Repeater, kind: Behaviour, repeat: Repeat) -> bool:

@@ -18,16 +18,16 @@ from trinamo.model.requests import errors
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.chaos.behaviours import Behaviour
 from trinamo.server.layers.chaos.reports import SWALLOWED_ERROR
-from trinamo.server.layers.chaos.writes import VERSION, draws_a_number, has_condition, is_relative, outage
+from trinamo.server.layers.chaos.verdicts import NAMES_A_CONFLICT, retry_verdict, written
+from trinamo.server.layers.chaos.writes import has_condition, is_relative, outage
 from trinamo.server.layers.effects import canceled
 from trinamo.testing.chaos.callers import Abandoned
 from trinamo.testing.chaos.discoveries import Discovery
-from trinamo.testing.chaos.repeats import Repeat, Repeater, Scenario, Stage, written
+from trinamo.testing.chaos.repeats import Repeat, Repeater, Scenario, Stage
 from trinamo.testing.chaos.trial import Sent
 
 _PASSES_ON: Final = re.compile(
-    r"TransactionCanceled|Transact\w*Error|conflict|concurren|conten[dt]i|retry|again|busy|unavailable",
-    re.IGNORECASE,
+    rf"TransactionCanceled|Transact\w*Error|{NAMES_A_CONFLICT.pattern}", re.IGNORECASE
 )
 _NAMES_A_CAUSE: Final = re.compile(
     r"already|exist|duplicate|taken|not ?found|insufficient|out ?of", re.IGNORECASE
@@ -91,17 +91,10 @@ def _applied_twice(call: Repeater, lost: Repeat, usual: Repeat) -> Discovery | N
     falls_back = bool(writes.keys() - expected.keys()) and call.same_result(lost, usual)
     if writes[sent.site] < expected[sent.site] and not falls_back:
         return None
-    if all(VERSION.search(path[-1]) for path in call.changed_paths(lost, usual)):
-        return None  # a version that skips a number does no harm
-    again = [each for each in lost.sent[lost.sent.index(sent) + 1 :] if each.place == sent.place]
-    if again and isinstance(again[0].answer, ApiError):
-        text = "the SDK's retry failed on the write's own effect, and the code applied the change again"
-    else:
-        text = "the retry applied the change again"
-    text = f"{lost.trial.disturbances[0].text}; {text}"
-    later = (part for each in lost.sent[lost.sent.index(sent) :] for part in each.accesses)
-    is_harmful = not draws_a_number(sent.accesses[0], later)
-    return call.discovery(Behaviour.LOST_ANSWER, lost, sent, text, confirmed=is_harmful)
+    if (verdict := retry_verdict(sent, lost.sent, call.changed_paths(lost, usual))) is None:
+        return None
+    text = f"{lost.trial.disturbances[0].text}; {verdict.text}"
+    return call.discovery(Behaviour.LOST_ANSWER, lost, sent, text, confirmed=verdict.confirmed)
 
 
 def _tries_again(call: Repeater, sent: Sent) -> bool:

@@ -14,16 +14,11 @@ from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.chaos.engine import Downstream, Tree
 from trinamo.server.layers.chaos.pages import made_up_cursor, page_with, with_cursor
+from trinamo.server.layers.chaos.verdicts import cursor_of
 from trinamo.testing.chaos.repeats import Stage
 from trinamo.testing.chaos.trial import Place, Sent
 
 SAME_PAGE_MAX: Final = 3  # a loop that forgets ExclusiveStartKey would otherwise never end
-
-
-def cursor_of(sent: Sent) -> object:
-    """Return what a request for the next page would start with."""
-    response = sent.response
-    return response.get("NextToken") or response.get("LastEvaluatedKey")
 
 
 def pages_at(place: Place, requests: Sequence[Sent]) -> list[Sent]:

@@ -18,24 +18,30 @@ from typing import Final
 
 import attrs
 
-from trinamo.access.accesses import Action, table_of
-from trinamo.access.operations import Trait, row_of
+from trinamo.access.accesses import table_of
 from trinamo.access.pages import (
-    changed_member,
     fixed_attributes,
     has_cursor,
     has_filter,
     reads_one_item,
     start_of,
 )
-from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.chaos.behaviours import LIMIT_MAX, LOOP_LIMIT_MIN, Behaviour
 from trinamo.server.layers.chaos.engine import Tree
 from trinamo.server.layers.chaos.fillers import Likeness, filler
 from trinamo.server.layers.chaos.pages import items_in
+from trinamo.server.layers.chaos.verdicts import (
+    cursor_of,
+    drains,
+    empty_page_text,
+    has_read_a_page,
+    is_index_lookup,
+    work,
+    wrong_next_page,
+)
 from trinamo.testing.chaos.callers import Abandoned
 from trinamo.testing.chaos.discoveries import Discovery
-from trinamo.testing.chaos.page_layers import LastCursor, Script, cursor_of, pages_at
+from trinamo.testing.chaos.page_layers import LastCursor, Script, pages_at
 from trinamo.testing.chaos.probes import alike, crash_of, differ
 from trinamo.testing.chaos.repeats import Repeat, Repeater, Scenario
 from trinamo.testing.chaos.trial import Sent
@@ -65,12 +71,9 @@ def examine(call: Repeater) -> Iterator[Discovery]:
 
 
 def _may_have_pages(call: Repeater, sent: Sent) -> bool:
-    response = sent.response
-    if Trait.PAGED not in row_of(sent.call.operation).traits or not response:
+    if not has_read_a_page(sent):
         return False
     part = sent.accesses[0]
-    if part.action is not Action.SELECT or not (response.get("ScannedCount") or response.get("Items")):
-        return False
     return not reads_one_item(part, call.stage.wait(call.stage.journal.schema_of, table_of(part)))
 
 
@@ -125,20 +128,9 @@ class _Read:
     def _judge_requests(self, cut: Repeat) -> Discovery | None:
         pages, usual = (pages_at(self._sent.place, each.sent) for each in (cut, self._call.usual))
         for earlier, later in pairwise(pages):
-            before, after = earlier.call.parameters, later.call.parameters
-            if isinstance(later.answer, ApiError) and later.answer.status == 400 and start_of(after):
-                text = f"the request with that cursor was rejected: {later.answer.message}"
-            elif not cursor_of(earlier):
-                continue
-            elif start_of(after) == cursor_of(earlier) and (member := changed_member(before, after)):
-                text = f"the request for the next page had a different {member}"
-            elif (
-                after == before and len(pages) > len(usual) and not cut.sent[cut.sent.index(later) - 1].wrote
-            ):
-                text = "the next request asked for the same page again"
-            else:
-                continue
-            return self._call.discovery(Behaviour.SHORT_PAGES, cut, later, f"a page had a cursor, and {text}")
+            is_extra = len(pages) > len(usual) and not cut.sent[cut.sent.index(later) - 1].wrote
+            if text := wrong_next_page(earlier, later, is_extra=is_extra):
+                return self._call.discovery(Behaviour.SHORT_PAGES, cut, later, text)
         return None
 
     # -- cursors that are ignored -----------------------------------------------------------------------------
@@ -154,20 +146,16 @@ class _Read:
             )
             text = f"a page had no items and a cursor, and the call {crash}"
             return self._found(Behaviour.EMPTY_PAGES, scenario, text) if crash else None
-        why = f"Limit={self._limit} counts items before the filter, so " if self._limit else ""
-        text = (
-            f"{why}a page had no items and a cursor; the call did not read on, and did not pass the cursor on"
-        )
-        # One value of a GSI's key often stands for one item, and then it never has 1 MB.
-        is_lookup = self._sent.call.operation == "Query" and self._sent.accesses[0].index and not self._limit
-        is_certain = not is_lookup or bool(self._items and self._unread_page())
+        text = f"{empty_page_text(self._sent)}; the call did not read on, and did not pass the cursor on"
+        is_certain = not is_index_lookup(self._sent) or bool(self._items and self._unread_page())
         return self._found(Behaviour.EMPTY_PAGES, scenario, text, confirmed=is_certain)
 
     def _unread_page(self) -> Discovery | None:
         call = self._call
         without = Scenario(layer=LastCursor(call.stage, self._sent.place, tells=False))
         without = without if has_cursor(self._sent.response) else Scenario()
-        if self._drains() or not alike(call, self._with_cursor, without) or not self._uses_later_items():
+        is_draining = drains(self._sent, call.usual.sent)
+        if is_draining or not alike(call, self._with_cursor, without) or not self._uses_later_items():
             return None
         text = "the page had a cursor; the call did not read on, and did not pass the cursor on"
         return self._found(Behaviour.SHORT_PAGES, self._with_cursor, text, shows_outcomes=False)
@@ -197,12 +185,6 @@ class _Read:
             [name for name, _ in fields] if all(value in ("None", "False", "") for _, value in fields) else []
         )
 
-    def _drains(self) -> bool:
-        """Whether the call changes the items that it has read, and then reads from the start again."""
-        later = self._call.usual.sent[self._call.usual.sent.index(self._sent) + 1 :]
-        again = [at for at, each in enumerate(later) if each.call.parameters == self._sent.call.parameters]
-        return bool(again) and any(each.wrote for each in later[: again[0]])
-
     def _uses_later_items(self) -> bool:
         """Whether the call loses something if the first page has only fillers. The last filler is the largest."""
         call, is_unclear = self._call, False
@@ -218,13 +200,13 @@ class _Read:
             is_unclear |= one.ending.failed and other.ending.failed
             if len(one.sent) > len(other.sent):  # it reads on until it has found what it needs
                 return False
-            if _work(one) < _work(other) or one.kept < other.kept or differ(call, split, whole):
+            if work(one.sent) < work(other.sent) or one.kept < other.kept or differ(call, split, whole):
                 return True
         if not is_unclear:
             return False
         # Its requests fail for items that do not exist. So it is enough that it sends them.
         longer = self._script([*self._items, *self._fillers(1, Likeness.OTHER_KEY)])
-        return _work(call.repeat(Scenario(layer=longer))) > _work(call.usual)
+        return work(call.repeat(Scenario(layer=longer)).sent) > work(call.usual.sent)
 
     def _ignores_cursor(self, script: Script) -> bool:
         scenario = Scenario(layer=script)
@@ -277,8 +259,3 @@ class _Read:
         found = self._call.discovery(kind, self._call.repeat(scenario), self._sent, text, confirmed=confirmed)
         is_telling = shows_outcomes and found.expected != found.actual
         return found if is_telling else attrs.evolve(found, expected=(), actual=())
-
-
-def _work(repeat: Repeat) -> int:
-    """Count the items and ranges that a repeat has asked for or written."""
-    return sum(len(sent.accesses) for sent in repeat.sent)

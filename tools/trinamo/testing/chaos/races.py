@@ -15,22 +15,28 @@ from typing import Final
 import attrs
 
 from trinamo.access.accesses import Action
-from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.chaos.facts import differing
 from trinamo.server.layers.chaos.reports import RACE, summary_of
-from trinamo.server.layers.chaos.writes import compares_values, only_deletes
+from trinamo.server.layers.chaos.verdicts import (
+    ACCEPTS_RACE,
+    race_verdict,
+    refused_sites,
+    unguarded,
+    unnoticed_writes,
+    written,
+)
+from trinamo.server.layers.chaos.writes import compares_values
 from trinamo.testing.chaos.callers import Abandoned
 from trinamo.testing.chaos.discoveries import Discovery, Step
 from trinamo.testing.chaos.invocations import Invocation
 from trinamo.testing.chaos.outcomes import ending_of
-from trinamo.testing.chaos.repeats import Repeat, Repeater, Scenario, items_of, written
+from trinamo.testing.chaos.repeats import Repeat, Repeater, Scenario, items_of
 from trinamo.testing.chaos.trial import Sent
 
 BOUNDARIES_MAX: Final = 4
 STEPS_MAX: Final = 24
 
 _CRASHES: Final = (AttributeError, IndexError, KeyError, TypeError)
-_ACCEPTING: Final = frozenset({RACE, "read-then-write"})
 _REFUSAL: Final = re.compile(
     r" (False|None|4\d\d|)$|already|duplicate|exist|taken|used|error|fail|conflict|reject|refus|denied|invalid|\bnot?\b",
     re.IGNORECASE,
@@ -82,11 +88,7 @@ def _is_read(sent: Sent) -> bool:
 
 def _has_late_write(raced: Repeat, index: int) -> bool:
     """Whether both callers have written, the first one after its pause, and without giving way to a conflict."""
-    late, second = _of("A", raced)[index:], _of("B", raced)
-    refused = {sent.site for sent in late if isinstance(sent.answer, ApiError)}
-    sites = written(late).keys()
-    # After a conflict, other writes may be clean-up. Only the retry of the refused write is judged.
-    return bool(sites) and bool(written(second)) and (not refused or sites <= refused)
+    return bool(unnoticed_writes(_of("A", raced)[index:]) and written(_of("B", raced)))
 
 
 def _judge(
@@ -108,30 +110,29 @@ def _judge(
     journal, late = call.stage.journal, [sent for sent in first[index:] if sent.wrote]
     theirs = items_of(journal, [sent for sent in second if sent.wrote])
     overwrites = [sent for sent in late if items_of(journal, [sent]) & theirs]
-    unguarded = [sent for sent in late if sent.site not in written(afterwards)]
-    read, write = outdated[-1], (overwrites or unguarded or late)[0]
-    if any(_ACCEPTING & line.accepted for sent in (read, write) for line in sent.place.lines):
+    read, write = outdated[-1], (overwrites or unguarded(late, afterwards) or late)[0]
+    if any(ACCEPTS_RACE & line.accepted for sent in (read, write) for line in sent.place.lines):
+        return None
+    serial = forward, backward
+    verdict = race_verdict(
+        read,
+        late,
+        afterwards,
+        tables_differ=all(call.changed_paths(raced, each) for each in serial),
+        results_differ=not any(call.same(raced, each) for each in serial),
+        refuses=any(_refuses(each, raced) for each in serial),
+        is_same_function=is_same_function,
+    )
+    if verdict is None:
         return None
     # If a condition compares values, the other function may be the one that breaks the protocol.
-    confirmed = is_same_function or (bool(overwrites) and not compares_values(write.accesses))
-    if all(call.changed_paths(raced, serial) for serial in (forward, backward)):
-        text = "the tables end in a state that neither order of the two calls produces"
-    elif not unguarded or _purges(read, late):
-        return None
-    elif not any(call.same(raced, serial) for serial in (forward, backward)):
-        text = "both callers pass a check that only one of them passes in either order"
-        # To delete an item twice is usually harmless, and so is work that is done twice with the same effect.
-        confirmed &= not _only_deletes(late) and any(_refuses(each, raced) for each in (forward, backward))
-    elif is_same_function and not _only_deletes(late):
-        text, confirmed = "both callers pass the check and write, so a change in between would be lost", False
-    else:
-        return None
-    found = call.discovery(RACE, raced, write, text, confirmed=confirmed)
+    is_at_fault = is_same_function or (bool(overwrites) and not compares_values(write.accesses))
+    found = call.discovery(RACE, raced, write, verdict.text, confirmed=verdict.confirmed and is_at_fault)
     related = (line for sent in (read, *second) if sent is read or sent.wrote for line in sent.place.lines)
     expected, actual = call.described(forward, raced)
     return attrs.evolve(
         found,
-        text=f"B ran after A's {read.call.operation} at {read.place.lines[0]}, and {text}",
+        text=f"B ran after A's {read.call.operation} at {read.place.lines[0]}, and {verdict.text}",
         related=tuple(
             dict.fromkeys(each for each in related if not each.in_test and each not in found.lines)
         ),
@@ -148,8 +149,7 @@ def _differ(one: Sent, other: Sent) -> bool:
 
 def _met_unfinished_work(second: Sequence[Sent], *serial: Repeat) -> bool:
     """Whether a condition has stopped the second caller halfway, which happens in no serial order."""
-    usual = {sent.site for repeat in serial for sent in repeat.sent if isinstance(sent.answer, ApiError)}
-    return any(isinstance(sent.answer, ApiError) and sent.site not in usual for sent in second)
+    return bool(refused_sites(second) - refused_sites(sent for each in serial for sent in each.sent))
 
 
 def _is_blind_put(sent: Sent) -> bool:
@@ -158,21 +158,11 @@ def _is_blind_put(sent: Sent) -> bool:
     )
 
 
-def _only_deletes(requests: Sequence[Sent]) -> bool:
-    return all(only_deletes(sent.accesses) for sent in requests)
-
-
 def _refuses(serial: Repeat, raced: Repeat) -> bool:
     """Whether a caller is turned away in serial order. A count of 0 or a flag such as `cached` is no refusal."""
     if any(each.failed or (each.is_empty and not each.facts) for each in serial.endings):
         return True
     return any(_REFUSAL.search(f"{path[-1]} {value}") for path, value in serial.results - raced.results)
-
-
-def _purges(read: Sent, late: Sequence[Sent]) -> bool:
-    """Whether a call deletes a whole range. Unlike a call that takes one job or token, it claims nothing."""
-    is_bulk = len(late) > 1 or late[0].call.operation == "BatchWriteItem"
-    return read.accesses[0].action is Action.SELECT and is_bulk and _only_deletes(late)
 
 
 def _steps(raced: Repeat) -> tuple[Step, ...]:

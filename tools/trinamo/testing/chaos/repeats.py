@@ -6,7 +6,7 @@
 
 import hashlib
 from collections import Counter
-from collections.abc import Awaitable, Callable, Collection, Hashable, Iterator
+from collections.abc import Awaitable, Callable, Collection, Iterator
 from contextlib import suppress
 from functools import partial
 from itertools import count
@@ -282,11 +282,6 @@ def _run_callers(callers: list[Caller], pause_at: int | None) -> tuple[Ending, .
     if not endings:
         raise Abandoned("different")
     return ending, endings[0]
-
-
-def written(requests: Collection[Sent]) -> Counter[Hashable]:
-    """Count the items that each site has written."""
-    return Counter(sent.site for sent in requests if sent.wrote for part in sent.accesses if part.writes)
 
 
 def items_of(journal: Journal, requests: Collection[Sent]) -> set[ItemId]:

@@ -1,8 +1,4 @@
-"""Lets a read miss the latest write: one of the same call, of an earlier call, or of the test itself.
-
-A call that only shows stale data, refuses, or leaves work for the next time has done no harm. Nor has one whose condition
-catches the stale read.
-"""
+"""Lets a read miss the latest write: one of the same call, of an earlier call, or of the test itself."""
 
 from collections.abc import Iterator
 from functools import partial
@@ -10,8 +6,9 @@ from functools import partial
 import attrs
 
 from trinamo.server.layers.chaos.behaviours import LAGS, Behaviour
+from trinamo.server.layers.chaos.verdicts import StaleCall, Verdict, written
 from trinamo.testing.chaos.discoveries import Discovery
-from trinamo.testing.chaos.repeats import Repeat, Repeater, Scenario, items_of, written
+from trinamo.testing.chaos.repeats import Repeat, Repeater, Scenario, items_of
 from trinamo.testing.chaos.trial import Sent
 from trinamo.testing.senders import Call
 
@@ -37,7 +34,7 @@ def _judge(call: Repeater, stale: Repeat, usual: Repeat) -> Discovery | None:
     read, missed, behaviour = disturbance.sent, disturbance.author, disturbance.plan.behaviour
     assert read is not None
     if isinstance(missed, Sent):
-        verdict: tuple[str, bool] | None = "the call missed its own write", True
+        verdict: Verdict | None = Verdict("the call missed its own write", True)
         missed = missed.call
     else:
         is_seed = not (isinstance(missed, Call) and missed.stack.under_test)
@@ -45,7 +42,7 @@ def _judge(call: Repeater, stale: Repeat, usual: Repeat) -> Discovery | None:
     if verdict is None:
         return None
     found = call.discovery(
-        behaviour, stale, read, f"{disturbance.text}, and {verdict[0]}", confirmed=verdict[1]
+        behaviour, stale, read, f"{disturbance.text}, and {verdict.text}", confirmed=verdict.confirmed
     )
     later = (each.place.lines[0] for each in stale.sent[stale.sent.index(read) :] if each.wrote)
     related = [*(missed.stack.lines[:1] if isinstance(missed, Call) else ()), *later]
@@ -54,30 +51,21 @@ def _judge(call: Repeater, stale: Repeat, usual: Repeat) -> Discovery | None:
 
 def _harm(
     call: Repeater, stale: Repeat, usual: Repeat, read: Sent, *, is_index: bool, is_seed: bool
-) -> tuple[str, bool] | None:
-    """Say what a read that missed an earlier write has caused, and whether that is certainly a bug."""
-    later = [each for each in stale.sent[stale.sent.index(read) :] if each.wrote]
-    writes, expected = written(stale.sent), written(usual.sent)
-    if not later or writes < expected or (stale.ending.failed and not usual.ending.failed):
+) -> Verdict | None:
+    later, journal = [each for each in stale.sent[stale.sent.index(read) :] if each.wrote], call.stage.journal
+    if not later:
         return None
-    journal = call.stage.journal
-    if writes > expected:
-        if not call.changed_paths(stale, usual) and call.same_result(stale, usual):
-            return None
-        # A cache that is filled again looks the same, except that the usual call has returned the cached value.
-        was_refused = usual.ending.failed or usual.ending.is_empty
-        return (
-            "the call made a write that its check should have prevented",
-            is_index or was_refused or not is_seed,
-        )
-    if not call.changed_paths(stale, usual):
-        return None
-    overwrites = bool(items_of(journal, [read]) & items_of(journal, later))
-    if is_index and not overwrites and writes == expected and _loses_nothing(stale, usual):
-        return None  # it stores what an index shows, such as a report, and could not have read better
-    return "the call wrote different data", overwrites and writes == expected
-
-
-def _loses_nothing(stale: Repeat, usual: Repeat) -> bool:
-    """Whether the stale call has replaced no item that the usual call leaves alone."""
-    return all(id_ in usual.changes for id_, (before, _) in stale.changes.items() if before.item is not None)
+    return StaleCall(
+        written(stale.sent),
+        written(usual.sent),
+        is_index=is_index,
+        is_seed=is_seed,
+        refuses=stale.ending.failed and not usual.ending.failed,
+        was_refused=usual.ending.failed or usual.ending.is_empty,
+        tables_differ=bool(call.changed_paths(stale, usual)),
+        results_differ=not call.same_result(stale, usual),
+        overwrites=bool(items_of(journal, [read]) & items_of(journal, later)),
+        replaces_others=any(
+            before.item is not None and id_ not in usual.changes for id_, (before, _) in stale.changes.items()
+        ),
+    ).verdict()

@@ -83,6 +83,14 @@ class Sent:
         return self.place.site
 
     @property
+    def operation(self) -> str:
+        return self.call.operation
+
+    @property
+    def parameters(self) -> dict[str, Any]:
+        return self.call.parameters
+
+    @property
     def caller(self) -> str | None:
         return None if self.call.caller is None else self.call.caller.name
 

@@ -11,6 +11,8 @@ The chaos of pytest and that of `trinamo run` also share:
     journal      an undo log of the items that requests write
     facts        how the items of two runs are compared
     fillers      made-up items for a page
+    expiry       items whose TTL has passed
+    verdicts     the rules that judge the requests of a disturbed call
     writes       what the form of a write says about retries and races
     reports      the words of findings
 
