@@ -11,6 +11,8 @@ from pathlib import Path
 
 import pytest
 
+from testing.chaos_runs import run
+
 pytestmark = pytest.mark.slow
 
 SHOP = Path(__file__).parent / "shop"
@@ -26,7 +28,29 @@ TABLE = {
             "Projection": {"ProjectionType": "ALL"},
         }
     ],
+    "TimeToLiveSpecification": {"AttributeName": "ends", "Enabled": True},
 }
+TEMPLATE = {"Resources": {"Shop": {"Type": "AWS::DynamoDB::Table", "Properties": TABLE}}}
+WITH_BOTO3 = """
+import functools
+
+import boto3
+from botocore.exceptions import ClientError
+
+_client = functools.cache(lambda: boto3.client("dynamodb"))
+
+
+def send(operation, **parameters):
+    table = {} if operation.startswith(("Batch", "Transact")) else {"TableName": "shop"}
+    try:
+        return _client()._make_api_call(operation, parameters | table)
+    except ClientError as error:
+        raise Failure(error.response["Error"]["Code"]) from None
+
+
+def main(module):
+    pass
+"""
 
 
 class Project:
@@ -39,7 +63,7 @@ class Project:
             ("suite", "test_shop"),
         ):
             shutil.copy(SHOP / f"{source}.py", folder / f"{name}.py")
-        (folder / "shop.json").write_text(json.dumps(TABLE))
+        (folder / "shop.json").write_text(json.dumps(TEMPLATE))
 
     def fix(self):
         shutil.copy(SHOP / "fixed.py", self.folder / "shop.py")
@@ -47,6 +71,15 @@ class Project:
     def chaos(self, *tests, flags=(), tells="sandboxes outcomes header"):
         command = [sys.executable, "-SB", "test_shop.py", *tests]
         return self.trinamo("run", "--init", "shop.json", "--chaos", *flags, "--", *command, tells=tells)
+
+    def pytest_chaos(self):
+        """Run the same tests with pytest and boto3. The adapter becomes a library, so that no finding names its lines."""
+        library = self.folder / "site-packages"
+        library.mkdir()
+        adapter = (self.folder / "adapter.py").rename(library / "adapter.py")
+        adapter.write_text(adapter.read_text() + WITH_BOTO3)
+        options = "-o", "dynamodb_tables=shop.json", "-o", "pythonpath=site-packages"
+        return run(self.folder, "--dynamodb-chaos", "-W", "ignore", *options, "test_shop.py")
 
     def trinamo(self, *arguments, tells="sandboxes outcomes header"):
         return subprocess.run(
@@ -98,6 +131,35 @@ def test_the_fixed_twin_has_no_confirmed_finding(project):
     assert "did not examine" not in result.stderr
 
 
+def verdicts(output):
+    """Return the function, the line, the level and the kind of each finding."""
+    pattern = r"^(\S+): (confirmed|advice): [^\n]*\[(\w+)\]\n  code: [^\n]*\n  in: +(\w+)"
+    return {(name, *rest) for *rest, name in re.findall(pattern, output, re.MULTILINE)}
+
+
+@pytest.mark.parametrize(
+    ("program", "only_here", "only_pytest"),
+    [
+        # Only this chaos plays many callers, and applies another test's change to an item with a different key.
+        ("faulty", {(name, "confirmed", "race") for name in ("withdraw", "add_address", "describe")}, set()),
+        # Only pytest sees that a conflict ends in the same error as a failed condition.
+        (
+            "fixed",
+            {("_transact", "advice", "transaction_conflict")},
+            {("_write", "confirmed", "transaction_conflict")},
+        ),
+    ],
+    ids=["faulty", "fixed"],
+)
+def test_pytest_gives_the_same_verdicts(project, program, only_here, only_pytest):
+    if program == "fixed":
+        project.fix()
+    outputs = project.chaos().stderr, project.pytest_chaos().output
+    ours, theirs = map(verdicts, outputs)
+    differences = [{(name, *rest) for name, _, *rest in each} for each in (ours - theirs, theirs - ours)]
+    assert differences == [only_here, only_pytest], "\n".join(outputs)
+
+
 def test_the_command_of_a_finding_repeats_only_that_finding(project):
     first = project.chaos("test_take", "test_credit", flags=["--chaos-only=race,fail_after", "--advice"])
     assert {kind for _, kind in reported(first)} == {"race", "lost_answer"}, first.stderr
@@ -120,6 +182,17 @@ def test_without_the_header_the_test_and_the_request_are_named(project, tells):
     assert (fixed.returncode, reported(fixed)) == (0, set()), fixed.stderr
 
 
+def test_without_the_header_a_finding_says_that_the_request_may_be_the_tests_own(project):
+    tests, flags = ("test_own_requests", "test_two_orders"), ["--chaos-only=short_pages"]
+    unknown = project.chaos(*tests, flags=flags, tells="sandboxes outcomes").stderr
+    levels = re.findall(r"^table shop: (\w+): .*\n  request: +(\w+)", unknown, re.MULTILINE)
+    assert levels == [("confirmed", "Query"), ("advice", "Scan")], unknown
+    assert " ".join(unknown.split()).count("'Trinamo-Caller: test-code=1'") == 2
+    marking = project.chaos(*tests, flags=flags, tells="sandboxes outcomes marks").stderr
+    assert "1 finding: 1 confirmed" in marking
+    assert "test-code=1" not in marking
+
+
 @pytest.mark.parametrize("test", ["counting", "resetting"])
 def test_without_sandboxes_the_cluster_is_restored_and_the_exit_status_decides(project, test):
     result = project.chaos(test, flags=["--chaos-only=short_pages"], tells="")
@@ -138,6 +211,11 @@ def test_a_test_that_proves_nothing_is_named_and_not_blamed(project, test, reaso
     result = project.chaos(test, "test_credit", tells="sandboxes outcomes")
     assert reported(result) == {("table shop", "lost_answer")}, result.stderr
     assert re.search(rf"skipped 1 test that {reason}.*\n.* {test}\n", result.stderr)
+
+
+def test_a_key_is_random_also_if_only_its_digits_differ_at_first(project):
+    project.fix()
+    assert "trinamo: no findings" in project.chaos("unlucky", flags=["--chaos-only=lost_answer"]).stderr
 
 
 def test_a_reset_removes_the_items_of_the_second_caller(project):

@@ -47,6 +47,7 @@ PASSES_ON = {
     "list": "async function both() {\n  const [one, other] = await Promise.all([page(), get()]); @1\n  return one;\n}",
     "pushed": "async function page() {\n  pages.push(await db.send(q)); @1\n}",
     "field": "class A {\n  async load() {\n    this.page = await db.send(q); @1\n  }\n}",
+    "block": "async function page() {\n  if (id) {\n    res = await db.send(q); @1\n  }\n  return res.LastEvaluatedKey;\n}",
     "outer variable": "async function page() {\n  let res;\n  try {\n    res = await db.send(q); @1\n  } finally {\n  }\n  return res;\n}",
     "callback": "async function pages(ids) {\n  const all = await Promise.all(\n    ids.map(async (id) => {\n      return db.send(q); @1\n    }),\n  );\n  return all;\n}",
 }
@@ -61,6 +62,20 @@ def test_a_function_that_neither_names_the_cursor_nor_hands_the_response_over_dr
 @pytest.mark.parametrize("name", PASSES_ON)
 def test_other_functions_pass_the_cursor_on(tmp_path, name):
     assert Sources(tmp_path).dropped_at(stack(tmp_path, PASSES_ON[name]), CURSOR) is False
+
+
+@pytest.mark.parametrize(
+    ("body", "fails"),
+    [
+        ("await put(); @1\n  count += 1;\n  throw new Denied();", True),
+        ("err := put() @1\n  if err != nil {\n    return err\n  }\n  return ErrDenied", True),
+        ("await put(); @1\n  if (late) {\n    throw new Denied();\n  }", False),
+        ("if (free) {\n    await put(); @1\n    return;\n  }\n  throw new Taken();", False),
+        ("if (await put()) return; @1\n  throw new Taken();", False),
+    ],
+)
+def test_a_function_fails_after_a_write_only_if_no_path_avoids_the_error(tmp_path, body, fails):
+    assert Sources(tmp_path).fails_after(stack(tmp_path, f"function f() {{\n  {body}\n}}")) is fails
 
 
 def test_nothing_is_known_of_a_file_that_is_missing_too_short_or_outside_the_project(tmp_path):

@@ -1,6 +1,7 @@
 """A test runner and a client for `test_run_chaos.py`, as small as an adapter for another language.
 
 `ADAPTER` lists what it tells the server: `sandboxes`, `outcomes`, `header`. With `resets`, all tests run, in one sandbox.
+With `marks`, only the tests' own requests have the header.
 """
 
 import json
@@ -67,6 +68,8 @@ def send(operation, **parameters):
         " SignedHeaders=host, Signature=0",
         **({"Trinamo-Caller": _caller()} if "header" in TELLS else {}),
     }
+    if "marks" in TELLS and "test-code" in _caller():
+        headers["Trinamo-Caller"] = "test-code=1"
     if operation == "TransactWriteItems":
         parameters.setdefault("ClientRequestToken", os.urandom(16).hex())
     elif not operation.startswith("Batch"):

@@ -66,3 +66,17 @@ def try_import(name):
         "BatchWriteItem", RequestItems={"shop": [{"PutRequest": {"Item": item(pk=name, sk="a")}}]}
     )
     return response["UnprocessedItems"]
+
+
+def log_in(email):
+    query = {"IndexName": "by-email", "KeyConditionExpression": "email = :e", **values(e=email)}
+    if not send("Query", **query, Limit=1)["Items"]:
+        send("PutItem", Item=item(pk=email, sk="failed login"))
+        raise PermissionError
+
+
+def clear_cart(user):
+    items = send("Query", KeyConditionExpression="pk = :u", **values(u=user), Limit=25)["Items"]
+    left = {"shop": [{"DeleteRequest": {"Key": each}} for each in items]} if items else {}
+    while left:
+        left = send("BatchWriteItem", RequestItems=left)["UnprocessedItems"]

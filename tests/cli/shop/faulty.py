@@ -1,6 +1,7 @@
 """A shop with one bug in each function. A comment `bug:` marks the line to blame, and names the behavior."""
 
 import os
+from contextlib import suppress
 
 from adapter import Failure, item, send, values
 
@@ -111,3 +112,48 @@ def close_team(team):
 
 def delete_team(team):
     send("DeleteItem", Key=item(pk=team, sk="team"))
+
+
+def reserve_name(name):
+    key = item(pk=name, sk="name")
+    if "Item" in send("GetItem", Key=key, ConsistentRead=True):
+        raise Refused
+    send("PutItem", Item=key)  # bug: race
+
+
+def add_phone(user):
+    query = {"KeyConditionExpression": "pk = :u", "ConsistentRead": True, **values(u=user)}
+    if send("Query", **query, Limit=2)["Count"] >= 2:
+        raise Refused
+    send("PutItem", Item=item(pk=user, sk=os.urandom(5).hex()))  # bug: race
+
+
+def ship_orders():
+    page = send("Scan", FilterExpression="phase = :p", ConsistentRead=True, **values(p="open"))
+    while True:
+        for each in page["Items"]:
+            send("PutItem", Item=item(pk="parcels", sk=each["pk"]["S"]))
+        if "LastEvaluatedKey" not in page:
+            return
+        start = page["LastEvaluatedKey"]
+        page = send("Scan", ConsistentRead=True, ExclusiveStartKey=start)  # bug: short_pages
+
+
+def claim_gift(code):
+    key = item(pk=code, sk="gift")
+    if "Item" not in send("GetItem", Key=key, ConsistentRead=True):
+        raise Refused
+    send("DeleteItem", Key=key)  # advice: race
+
+
+def order(user):
+    for _ in range(3):
+        with suppress(Failure):
+            send("PutItem", Item=item(pk=user, sk=os.urandom(5).hex()))  # advice: lost_answer
+            return
+    raise Refused
+
+
+def owner_of(session):
+    found = send("GetItem", Key=item(pk=session, sk="session"), ConsistentRead=True)  # advice: expired_item
+    return found["Item"]["holder"]["S"]

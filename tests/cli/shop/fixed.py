@@ -1,6 +1,8 @@
 """The shop of `faulty.py` without its bugs."""
 
 import os
+import time
+from contextlib import suppress
 
 from adapter import Failure, item, send, values
 
@@ -124,3 +126,37 @@ def close_team(team):
     _write(
         "DeleteItem", Key=item(pk=team, sk="team"), ConditionExpression="members = :none", **values(none=0)
     )
+
+
+def reserve_name(name):
+    _write("PutItem", Item=item(pk=name, sk="name"), ConditionExpression="attribute_not_exists(pk)")
+
+
+def add_phone(user):
+    query = {"KeyConditionExpression": "pk = :u", "ConsistentRead": True, **values(u=user)}
+    if (count := send("Query", **query, Limit=2)["Count"]) >= 2:
+        raise Refused
+    _write("PutItem", Item=item(pk=user, sk=f"phone {count}"), ConditionExpression="attribute_not_exists(pk)")
+
+
+def ship_orders():
+    for each in _all("Scan", FilterExpression="phase = :p", ConsistentRead=True, **values(p="open")):
+        send("PutItem", Item=item(pk="parcels", sk=each["pk"]["S"]))
+
+
+def claim_gift(code):
+    _write("DeleteItem", Key=item(pk=code, sk="gift"), ConditionExpression="attribute_exists(pk)")
+
+
+def order(user):
+    new = item(pk=user, sk=os.urandom(5).hex())
+    for _ in range(3):
+        with suppress(Failure):
+            send("PutItem", Item=new)
+            return
+    raise Refused
+
+
+def owner_of(session):
+    found = send("GetItem", Key=item(pk=session, sk="session"), ConsistentRead=True)["Item"]
+    return found["holder"]["S"] if int(found["ends"]["N"]) > time.time() else None

@@ -96,6 +96,44 @@ def test_audit():
     shop.audit("ann")
 
 
+def test_name():
+    shop.reserve_name("ann")
+
+
+def test_too_many_phones():
+    try:
+        shop.add_phone(new("phone 1", pk=new("phone 0")))
+    except shop.Refused:
+        return
+    raise AssertionError
+
+
+def test_ship():
+    new("a", phase="open")
+    shop.ship_orders()
+
+
+def test_gift():
+    shop.claim_gift(new("gift"))
+
+
+def test_order():
+    shop.order("ann")
+
+
+def test_session():
+    shop.owner_of(new("session", holder="ann", ends=int(time.time()) + 86_400))
+
+
+def test_log_in():
+    new("user", email="bob@example.com")
+    benign.log_in("bob@example.com")
+
+
+def test_clear_cart():
+    benign.clear_cart(new("b", pk=new("a")))
+
+
 def test_page():
     assert len(benign.page_of(two_orders())[0]) == 2
 
@@ -159,6 +197,13 @@ def failing():
 def flaky():
     shop.orders_of(two_orders())
     assert _count_execution() in (1, 2, 3)
+
+
+def unlucky():
+    """Its random key differs only in digits between the two undisturbed executions."""
+    number = _count_execution()
+    os.urandom = lambda _: bytes([number if number < 3 else 0xA0 + number])
+    shop.order("ann")
 
 
 def hanging():

@@ -7,7 +7,7 @@
     traces          the requests of one test in one execution, and how two traces are compared
     cases           one request under examination, and the findings about it
     source          what the code around a request's lines shows
-    pages, batches, stale_data, failures, races     the plans and verdicts for each kind of bug
+    pages, batches, stale_data, failures, races, expiry     the plans and verdicts for each kind of bug
     replay          repeats the recorded requests of a call as a second caller
     summary         what was examined, and what was not
 

@@ -1,8 +1,7 @@
 """Finds code that drops the unprocessed parts of a batch, or sends them again wrongly.
 
 Code that does not send the parts again may still pass them on. To find out, the batch is also processed in full while its
-response calls parts unprocessed. A test that fails then has heard of them. A batch of one stands for the larger batches of
-production, so its only part is held back too.
+response calls parts unprocessed. A test that fails then has heard of them.
 """
 
 import re
@@ -12,7 +11,6 @@ from typing import Final
 import attrs
 import orjson
 
-from trinamo.access.accesses import Access
 from trinamo.access.batches import add_unprocessed, split_batch
 from trinamo.cli.run.chaos.cases import Case, Family, Inquiry, amount
 from trinamo.cli.run.chaos.recorder import Turn
@@ -21,6 +19,7 @@ from trinamo.findings.model import Location
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.chaos.batches import HOLDS
 from trinamo.server.layers.chaos.behaviours import BATCHES, Behaviour, fitting
+from trinamo.server.layers.chaos.verdicts import attempts_in, held_parts, held_text, is_held
 from trinamo.server.layers.effects import perform_in_part
 
 _UNPROCESSED: Final = re.compile(r"unprocessed", re.IGNORECASE)
@@ -36,34 +35,27 @@ class _Hold:
 
     async def answer(self, turn: Turn) -> bytes | ApiError:
         trace, request = turn.trace, turn.request
-        if turn.sent not in _attempts(trace)[:HOLDS]:
+        attempts = _attempts(trace)
+        if turn.sent not in attempts[:HOLDS]:
             return await turn.handle(request)
-        held = {(part.name, part.position) for part in turn.sent.accesses if _is_held(part, trace)}
-        trace.note = trace.note or f"{len(held)} of {len(request.accesses)} items came back as unprocessed"
+        held, trace.note = is_held(turn.sent, attempts[0]), held_text(attempts[0])
         if not self.in_name_only:
-            return await perform_in_part(request, lambda *part: part in held, turn.engine.perform_part)
+            return await perform_in_part(request, held, turn.engine.perform_part)
         response = await turn.engine.perform_part(request.parameters)
-        add_unprocessed(
-            request.operation, response, split_batch(request.parameters, lambda *part: part in held)[1]
-        )
+        add_unprocessed(request.operation, response, split_batch(request.parameters, held)[1])
         return orjson.dumps(response)
 
 
-def _is_held(part: Access, trace: Trace) -> bool:
-    assert trace.hit is not None
-    parts = trace.hit.accesses
-    return any((each.table, each.attributes) == (part.table, part.attributes) for each in parts[1:] or parts)
+def _later(trace: Trace) -> list[Sent]:
+    """Return the disturbed batch, and the later requests of its call."""
+    hit = trace.hit
+    assert hit is not None
+    later = (each for each in trace.after(hit) if not each.is_test_code)
+    return [hit, *(each for each in later if each.address.call == hit.address.call)]
 
 
 def _attempts(trace: Trace) -> list[Sent]:
-    """Return the batches of the disturbed call that have a held part."""
-    hit = trace.hit
-    assert hit is not None
-    same = (
-        each for each in trace.after(hit) if each.address.call == hit.address.call and not each.is_test_code
-    )
-    batches = (each for each in (hit, *same) if each.request.operation == hit.request.operation)
-    return [each for each in batches if any(_is_held(part, trace) for part in each.accesses)]
+    return attempts_in(_later(trace))
 
 
 def _kind(case: Case) -> Behaviour | None:
@@ -87,9 +79,7 @@ def _inquire(case: Case) -> Inquiry:
             is_lost = case.knows_calls and len(changes_of(case.call_in(held))) < len(changes_of(usual))
         text = f"{held.note}; the code sent them again, but {case.harm(held)}"
         return case.found(kind, text, compared=compared) if is_lost else None
-    if any(
-        part.attributes in _written_singly(held) for part in attempts[-1].accesses if _is_held(part, held)
-    ):
+    if case.knows_calls and _falls_back(held):
         return None
     line = not sources.mentions(case.lines, _UNPROCESSED) and sources.dropped_at(case.lines, _UNPROCESSED)
     if held.failed and (yield _Hold(case.sent.address, in_name_only=True)).failed:
@@ -104,17 +94,11 @@ def _inquire(case: Case) -> Inquiry:
     return case.found(kind, text, related=[line] if isinstance(line, Location) else (), compared=compared)
 
 
-def _written_singly(trace: Trace) -> list[object]:
-    """Return the items and keys of later requests for one item, to which some code falls back."""
-    hit = trace.hit
-    assert hit is not None
-    later = (each for each in trace.after(hit) if hit.address.call and each.address.call == hit.address.call)
-    singles = (
-        each
-        for each in later
-        if each.is_read == hit.is_read and each.request.operation != hit.request.operation
-    )
-    return [each.accesses[0].attributes for each in singles]
+def _falls_back(trace: Trace) -> bool:
+    """Whether the code sends a held part again in a request for one item."""
+    batch, *later = _later(trace)
+    singles = (each for each in later if each.is_read == batch.is_read and each.operation != batch.operation)
+    return any(held_parts(each, batch) for each in singles)
 
 
 FAMILY: Final = Family(frozenset(BATCHES), _situation, _inquire)

@@ -1,20 +1,30 @@
 """A case is one recorded request that is worth disturbing. An inquiry tries plans on it, and ends with a finding or none."""
 
+import re
 from collections import Counter
 from collections.abc import Callable, Generator, Hashable, Iterable, Sequence
 from functools import cached_property
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 import attrs
 
+from trinamo.access.pages import has_filter
 from trinamo.cli.run.chaos.recorder import Plan
 from trinamo.cli.run.chaos.source import Sources, comment_sign
 from trinamo.cli.run.chaos.traces import Sent, Site, Trace, changes_of, effect_of, volatile_paths
 from trinamo.findings.model import Finding, Location
+from trinamo.server.layers.callers import HEADER
 from trinamo.server.layers.chaos.behaviours import LAGS
 from trinamo.server.layers.chaos.contrasts import contrasted
 from trinamo.server.layers.chaos.facts import Path, differing
 from trinamo.server.layers.chaos.reports import finding_of_kind, shown_request
+
+_MAY_BE_THE_TEST: Final = (
+    f"This request has no {HEADER} header, so it may be the test's own assertion or cleanup."
+    f" If it is, send the test's requests with the header '{HEADER}: test-code=1' (docs/sandboxes.md)"
+)
+
+_WRITES: Final = re.compile(r"\b(put|update|delete|remove|save|insert|transact)\w*(\(|Item\b)", re.IGNORECASE)
 
 Inquiry = Generator[Plan, Trace, Finding | None]
 """Yields a plan, and is sent the trace of the test under it. In that trace, the test has sent the plan's target."""
@@ -34,6 +44,11 @@ class Suite:
             for sent in trace.sent:
                 found.setdefault(sent.site, []).append((trace, sent))
         return found
+
+    @cached_property
+    def marks_test_code(self) -> bool:
+        """Whether the tests mark their own requests. Any other request then comes from the code under test."""
+        return any(sent.is_test_code for trace in self.traces for sent in trace.sent)
 
     @cached_property
     def wrappers(self) -> set[Location]:
@@ -61,6 +76,21 @@ class Case:
     @property
     def knows_calls(self) -> bool:
         return bool(self.sent.address.call)
+
+    @property
+    def may_write(self) -> bool:
+        """Whether the source of the call has a write, which its test may not reach."""
+        return bool(self.suite.sources.mentions(self.lines, _WRITES))
+
+    def next_write(self, trace: Trace, read: Sent) -> Sent | None:
+        later = [each for each in trace.after(read) if each.address.call == read.address.call]
+        return next((each for each in (later if self.knows_calls else later[:1]) if each.wrote), None)
+
+    @cached_property
+    def guarded(self) -> list[Sent]:
+        """The writes that follow a read of this site in any test."""
+        writes = (self.next_write(trace, sent) for trace, sent in self.suite.by_site[self.sent.site])
+        return [each for each in writes if each is not None]
 
     def call_in(self, trace: Trace, length: int | None = None) -> list[Sent]:
         """Return the requests of the case's call, with those of a second caller.
@@ -123,6 +153,10 @@ class Case:
             (each for each in compared[1] if each.address == blamed.address and not each.is_replayed), blamed
         )
         is_telling = differing(effect_of(compared[0]), effect_of(compared[1]), self.volatile)
+        if not (lines or self.knows_calls or self.suite.marks_test_code):
+            evidence = f"{evidence}. {_MAY_BE_THE_TEST}"
+            # Tests often read a whole table with one Scan, and applications rarely do.
+            confirmed &= blamed.operation != "Scan" or has_filter(blamed.parameters)
         finding = finding_of_kind(
             str(kind),
             confirmed=confirmed,

@@ -11,18 +11,21 @@ import attrs
 
 from trinamo.cli.run.chaos.cases import Case, Family, Inquiry
 from trinamo.cli.run.chaos.recorder import Turn
-from trinamo.cli.run.chaos.traces import Address, Trace, changes_of, effect_of, written
+from trinamo.cli.run.chaos.traces import Address, Trace, changes_of, effect_of
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.chaos.behaviours import Behaviour, fitting
 from trinamo.server.layers.chaos.chaos import Chaos
 from trinamo.server.layers.chaos.facts import Path
 from trinamo.server.layers.chaos.reports import SWALLOWED_ERROR
-from trinamo.server.layers.chaos.writes import VERSION, draws_a_number, has_condition, is_relative, outage
+from trinamo.server.layers.chaos.verdicts import NAMES_A_CONFLICT, is_harmful, retry_verdict, written
+from trinamo.server.layers.chaos.writes import has_condition, is_relative, outage
 
-_HANDLES: Final = re.compile(r"\b(catch|except|rescue|allSettled)\b|retry|retries|attempt", re.IGNORECASE)
+_HANDLES: Final = re.compile(
+    r"\b(catch|except|suppress|rescue|allSettled|err [!=]= nil)\b|retry|retries|attempt", re.IGNORECASE
+)
 _RETRIES: Final = re.compile(r"retry|retries|attempt|\btries\b|\b(while|for)\b", re.IGNORECASE)
 _CANCELED: Final = re.compile(r"TransactionCancel")
-_REASONS: Final = re.compile(r"Cancellation_?Reasons|TransactionConflict|retry|attempt", re.IGNORECASE)
+_REASONS: Final = re.compile(rf"Cancellation_?Reasons|attempt|{NAMES_A_CONFLICT.pattern}", re.IGNORECASE)
 
 
 @attrs.frozen
@@ -80,50 +83,38 @@ def _inquire_lost(case: Case) -> Inquiry:
     hit = lost.hit
     if hit is None or not lost.note:
         return None
-    retries = [each for each in lost.after(hit) if each.address[:2] == hit.address[:2]]
-    if _applies_twice(case, lost):
-        if retries and retries[0].is_refused:
-            text = "the SDK's retry failed on the write's own effect, and the code applied the change again"
-        else:
-            text = "the retry applied the change again"
-        later = (
-            part
-            for each in lost.after(hit)
-            if each.address.call == hit.address.call
-            for part in each.accesses
-        )
+    if verdict := retry_verdict(hit, case.call_in(lost), _repeated_paths(case, lost)):
         length = None if case.knows_calls else 1
         return case.found(
             Behaviour.LOST_ANSWER,
-            f"{lost.note}; {text}",
-            confirmed=not draws_a_number(hit.accesses[0], later),
+            f"{lost.note}; {verdict.text}",
+            confirmed=verdict.confirmed,
             compared=(case.call_in(case.usual, length), case.call_in(lost, length and 2)),
         )
     if not case.knows_calls or not _mentions(case, _HANDLES) or not _mentions(case, _RETRIES):
         return None
     failed = yield _Outage(case.sent.address, takes_effect=True)
-    if not _applies_twice(case, failed):
+    if not is_harmful(_repeated_paths(case, failed)):
         return None
     text = "the write took effect, but its error persisted through the SDK's retries; the code's own retry applied the change again"
     compared = case.call_in(case.usual), case.call_in(failed)
     return case.found(Behaviour.LOST_ANSWER, text, confirmed=False, compared=compared)
 
 
-def _applies_twice(case: Case, lost: Trace) -> bool:
+def _repeated_paths(case: Case, lost: Trace) -> set[Path]:
+    """Return where the call leaves other data because it has written again."""
     hit = lost.hit
     assert hit is not None
     writes, expected = written(case.call_in(lost)), written(case.call_in(case.usual))
-    paths: set[Path]
+    is_extra = writes[hit.site] > expected[hit.site]
     if case.knows_calls:
         # After its retry has failed, an upsert may fall back to another write.
         falls_back = bool(writes - expected) and not lost.failed
-        paths = case.changed_paths(lost) if writes[hit.site] > expected[hit.site] or falls_back else set()
-    else:
-        again = [each for each in lost.after(hit) if each.site == hit.site and each.wrote][:1]
-        is_retry = again and again[0].parameters == hit.parameters and lost.after(hit)[0] is again[0]
-        is_extra = is_retry or writes[hit.site] > expected[hit.site]
-        paths = {path for (path, _), count in effect_of(again).items() if count and is_extra} - case.volatile
-    return not all(VERSION.search(path[-1]) for path in paths)  # a version that skips a number does no harm
+        return case.changed_paths(lost) if is_extra or falls_back else set()
+    again = [each for each in lost.after(hit) if each.site == hit.site and each.wrote][:1]
+    is_retry = again and again[0].parameters == hit.parameters and lost.after(hit)[0] is again[0]
+    paths = {path for (path, _), count in effect_of(again).items() if count}
+    return paths - case.volatile if is_retry or is_extra else set()
 
 
 # -- errors that are hidden ---------------------------------------------------------------------------------------

@@ -12,9 +12,7 @@ from typing import Final
 import attrs
 import orjson
 
-from trinamo.access.accesses import Action
-from trinamo.access.operations import Trait, row_of
-from trinamo.access.pages import CURSORS, changed_member, fixed_attributes, has_cursor, has_filter, start_of
+from trinamo.access.pages import CURSORS, fixed_attributes, has_cursor, has_filter, start_of
 from trinamo.cli.run.chaos.cases import Case, Family, Inquiry, amount
 from trinamo.cli.run.chaos.recorder import Turn
 from trinamo.cli.run.chaos.traces import Address, Sent, Trace
@@ -24,12 +22,23 @@ from trinamo.server.layers.chaos.behaviours import LIMIT_MAX, LOOP_LIMIT_MIN, PA
 from trinamo.server.layers.chaos.engine import Tree
 from trinamo.server.layers.chaos.fillers import Likeness, filler
 from trinamo.server.layers.chaos.pages import items_in, made_up_cursor, page_with, with_cursor
+from trinamo.server.layers.chaos.verdicts import (
+    cursor_of,
+    drains,
+    empty_page_text,
+    has_read_a_page,
+    is_index_lookup,
+    work,
+    wrong_next_page,
+)
 
 _CURSOR: Final = re.compile(
     r"cursor|token|last_?\w*key|start_?key|paginat|has_?(more|next)|next_?(page|key)|\bnext\b(?!\()|\blek\b|truncated",
     re.IGNORECASE,
 )
-_FIRST_ITEMS: Final = re.compile(r"\[0\]|\.at\(0\)|\.get\(0\)|\[\w+\]\s*=[^=]|findFirst|slice\(0|\[:\w+\]")
+_FIRST_ITEMS: Final = re.compile(
+    r"\[0\]|\.at\(0\)|\.get\(0\)|(\[\w+\]|\(\w+,\))\s*=[^=]|findFirst|slice\(0|\[:\w+\]"
+)
 _EXISTENCE: Final = re.compile(
     r"(length|count|len\(.*\))[^\n;]{0,8}(>|>=|[!=]==?)\s*[01]\b|isEmpty|\bif\b.*(length|count)\)",
     re.IGNORECASE,
@@ -66,7 +75,7 @@ class _Script:
         hit, start = turn.trace.hit, start_of(turn.request.parameters)
         assert hit is not None
         served = [each for each in (hit, *turn.trace.after(hit)) if isinstance(each.answer, bytes)]
-        if not turn.is_hit and not (start and start in map(_cursor, served)):
+        if not turn.is_hit and not (start and start in map(cursor_of, served)):
             return await turn.handle(turn.request)
         first = attrs.evolve(turn, request=hit.request).engine
         real = await first.perform_part(hit.parameters)
@@ -88,13 +97,11 @@ class _Script:
 def _situation(case: Case) -> Hashable:
     sent = case.sent
     if (
-        Trait.PAGED not in row_of(sent.request.operation).traits
-        or sent.accesses[0].action is not Action.SELECT
+        not has_read_a_page(sent)
+        or sent.has_one_item
+        or start_of(sent.parameters)
+        or sent.address.ordinal > 1
     ):
-        return None
-    if sent.has_one_item or start_of(sent.parameters) or sent.address.ordinal > 1:
-        return None
-    if not sent.response.get("ScannedCount") and not sent.response.get("Items"):
         return None
     limit = sent.parameters.get("Limit") or LIMIT_MAX + 1
     return (
@@ -108,13 +115,13 @@ def _inquire(case: Case) -> Inquiry:
     cut = yield _LastCursor(case.sent.address)
     if not cut.note:
         return None
-    if Behaviour.SHORT_PAGES in case.kinds and (text := _wrong_request(case, cut)):
-        return case.found(Behaviour.SHORT_PAGES, f"a page had a cursor, and {text}")
+    if Behaviour.SHORT_PAGES in case.kinds and (found := _wrong_request(case, cut)):
+        return found
     pages = _pages(cut)
     if len(pages) > 1:
         is_own_loop = pages[1].address.call == case.sent.address.call
         return (yield from _examine_loop(case, cut)) if is_own_loop else None
-    if cut.failed or _drains(case):
+    if cut.failed or drains(case.sent, case.call_in(case.usual)):
         return None
     dropped = case.suite.sources.dropped_at(case.lines, _CURSOR)
     is_resumed = any(
@@ -168,13 +175,10 @@ def _examine_drop(case: Case, line: Location | None) -> Inquiry:
         empty = yield _Script(sent.address, lambda items, _: [[], items])
         if not empty.note or len(_pages(empty)) > 1:  # it reads on until it has found what it needs
             return None
-        why = f"Limit={limit} counts items before the filter, so " if limit else ""
-        text = f"{why}a page had no items and a cursor; {_ignored(case, line, empty)}"
-        # One value of a GSI's key often stands for one item, and then it never has 1 MB.
-        is_lookup = sent.request.operation == "Query" and sent.accesses[0].index and not limit
+        text = f"{empty_page_text(sent)}; {_ignored(case, line, empty)}"
         # A caller may well want only the first page of a function that returns pages.
         is_sender = line is not None and not case.suite.sources.mentions(case.lines, _CURSOR)
-        is_certain = not is_lookup and (is_sender or not is_short or limit == 1)
+        is_certain = not is_index_lookup(sent) and (is_sender or not is_short or limit == 1)
         if line is not None or case.harm(empty):
             advice = case.found(Behaviour.EMPTY_PAGES, text, confirmed=is_certain)
     if (
@@ -202,7 +206,7 @@ def _examine_unread_items(case: Case, line: Location | None) -> Inquiry:
             return case.found(Behaviour.SHORT_PAGES, text, confirmed=not takes_first)
     longer = yield _Script(sent.address, lambda items, more: [[*items, more(1)]])
     text = f"the page had a cursor; {_ignored(case, line)}"
-    if case.knows_calls and _work(case, longer) > _work(case, case.usual):
+    if case.knows_calls and work(case.call_in(longer)) > work(case.call_in(case.usual)):
         return case.found(
             Behaviour.SHORT_PAGES,
             f"{text}, although it sends a request for every item",
@@ -227,28 +231,18 @@ def _ignored(case: Case, line: Location | None, trace: Trace | None = None) -> s
     return f"the call did not read the next page, and the code at {line} does not pass the cursor on"
 
 
-def _wrong_request(case: Case, cut: Trace) -> str:
-    hit = cut.hit
+def _wrong_request(case: Case, cut: Trace) -> Finding | None:
+    hit, has_written = cut.hit, False
     assert hit is not None
-    for later in cut.after(hit):
-        start = start_of(later.parameters)
-        if later.address.call != hit.address.call or later.wrote:
+    for later in (each for each in cut.after(hit) if each.address.call == hit.address.call):
+        usual, has_written = case.usual.find(later.address), has_written or later.wrote
+        if usual is not None and usual.is_refused:  # the test sends a bad cursor on purpose
+            continue
+        if text := wrong_next_page(hit, later, is_extra=usual is None and not has_written):
+            return case.found(Behaviour.SHORT_PAGES, text, blamed=later)
+        if start_of(later.parameters) == cursor_of(hit):
             break
-        if start and isinstance(later.answer, ApiError) and later.answer.code == "ValidationException":
-            return f"the request with that cursor was rejected: {later.answer.message}"
-        if start and start == _cursor(hit):
-            member = (
-                later.is_read and not later.is_refused and changed_member(hit.parameters, later.parameters)
-            )
-            return f"the request for the next page had a different {member}" if member else ""
-        if later.parameters == hit.parameters and case.usual.find(later.address) is None:
-            return "the next request asked for the same page again"
-    return ""
-
-
-def _cursor(sent: Sent) -> object:
-    response = orjson.loads(sent.answer) if isinstance(sent.answer, bytes) else {}
-    return response.get("NextToken") or response.get("LastEvaluatedKey")
+    return None
 
 
 def _pages(trace: Trace) -> list[Sent]:
@@ -259,29 +253,14 @@ def _pages(trace: Trace) -> list[Sent]:
         start, is_same_site = start_of(sent.parameters), sent.address[:2] == trace.hit.address[:2]
         if is_same_site and not start:
             break
-        if start and (is_same_site or start == _cursor(pages[-1])):
+        if start and (is_same_site or start == cursor_of(pages[-1])):
             pages.append(sent)
     return pages
 
 
-def _later(case: Case) -> list[Sent]:
-    call = case.call_in(case.usual)
-    return call[call.index(case.sent) + 1 :]
-
-
 def _writes_later(case: Case) -> bool:
-    return any(each.wrote for each in _later(case))
-
-
-def _drains(case: Case) -> bool:
-    """Whether the call changes the items that it has read, and then reads from the start again."""
-    later = _later(case)
-    again = [at for at, each in enumerate(later) if each.parameters == case.sent.parameters]
-    return bool(again) and any(each.wrote for each in later[: again[0]])
-
-
-def _work(case: Case, trace: Trace) -> int:
-    return sum(len(each.accesses) for each in case.call_in(trace))
+    call = case.call_in(case.usual)
+    return any(each.wrote for each in call[call.index(case.sent) :])
 
 
 FAMILY: Final = Family(frozenset(PAGES), _situation, _inquire)

@@ -14,13 +14,20 @@ import attrs
 
 from trinamo.access.accesses import Action
 from trinamo.cli.run.chaos.cases import Case, Family, Inquiry
-from trinamo.cli.run.chaos.replay import Crowd, Editor, Interrupt, Rival, Twin
-from trinamo.cli.run.chaos.traces import Sent, Trace, changes_of, items_written, reading_of, written
+from trinamo.cli.run.chaos.replay import Crowd, Editor, Interrupt, Rewind, Rival, Twin
+from trinamo.cli.run.chaos.traces import Sent, Trace, changes_of, items_written, last_write, reading_of
 from trinamo.findings.model import Finding, Step
 from trinamo.server.layers.chaos.facts import differing, facts_of
 from trinamo.server.layers.chaos.journal import Row
 from trinamo.server.layers.chaos.reports import RACE, summary_of
-from trinamo.server.layers.chaos.writes import VERSION, compares_values, is_relative, only_deletes
+from trinamo.server.layers.chaos.verdicts import (
+    ACCEPTS_RACE,
+    race_verdict,
+    unguarded,
+    unnoticed_writes,
+    written,
+)
+from trinamo.server.layers.chaos.writes import VERSION, compares_values, is_relative
 
 CALL_MAX: Final = 50  # requests that are replayed
 STEPS_MAX: Final = 6  # of one caller in a row
@@ -33,7 +40,7 @@ def _situation(case: Case) -> Hashable:
     """The case is the last read before a write."""
     sent, call = case.sent, case.call_in(case.usual, _LENGTH)
     later = call[call.index(sent) + 1 :]
-    if not sent.is_read or not sent.response or not later or later[0].is_read or len(call) > CALL_MAX:
+    if not sent.is_read or sent.is_refused or not later or later[0].is_read or len(call) > CALL_MAX:
         return None
     if sent.address.ordinal or not any(each.wrote for each in later):
         return None
@@ -97,15 +104,8 @@ def _late_writes(case: Case, raced: Trace) -> list[Sent]:
     if not raced.note:
         return []
     call = case.call_in(raced, _LENGTH)
-    late = (
-        call[max(at for at, each in enumerate(call) if each.is_replayed) + 1 :]
-        if any(each.is_replayed for each in call)
-        else []
-    )
-    usual = {each.site for each in case.call_in(case.usual, _LENGTH) if each.is_refused}
-    refused = {each.site for each in late if each.is_refused} - usual
-    # After a conflict, other writes may be cleanup. Only the retry of the refused write is judged.
-    return [each for each in late if each.wrote] if not refused or written(late).keys() <= refused else []
+    pause = max((at for at, each in enumerate(call) if each.is_replayed), default=len(call))
+    return unnoticed_writes(call[pause + 1 :], case.call_in(case.usual, _LENGTH))
 
 
 def _outdated(case: Case, raced: Trace, serial: Trace) -> list[Sent]:
@@ -130,25 +130,16 @@ def _judge(case: Case, raced: Trace, serial: Trace) -> Finding | None:
         return None
     theirs = items_written(each for each in raced.sent if each.is_replayed)
     overwrites = [each for each in late if any(id_ in theirs for id_ in each.changes)]
-    unguarded = [each for each in late if each.site not in written(in_order)]
-    read, write = outdated[-1], (overwrites or unguarded or late)[0]
-    deletes = all(only_deletes(each.accesses) for each in late)
-    if case.changed_paths(raced, serial, _LENGTH):
-        return _found(
-            case,
-            raced,
-            serial,
-            read,
-            write,
-            "the tables end in a state that neither order of the two calls produces",
-        )
-    if unguarded and not deletes:
-        # Work that is done twice with the same effect is harmless. Its test passes if A has nothing to do.
-        is_cache = case.suite.sources.mentions(write.site.lines, _CACHE)
-        is_refused = serial.failed and not raced.failed and not is_cache
-        text = "both callers pass a check that only one of them passes in either order"
-        return _found(case, raced, serial, read, write, text, confirmed=is_refused)
-    return None
+    read, write = outdated[-1], (overwrites or unguarded(late, in_order) or late)[0]
+    verdict = race_verdict(
+        read,
+        late,
+        in_order,
+        tables_differ=bool(case.changed_paths(raced, serial, _LENGTH)),
+        results_differ=serial.failed and not raced.failed,
+        refuses=not case.suite.sources.mentions(write.site.lines, _CACHE),
+    )
+    return verdict and _found(case, raced, serial, read, write, verdict.text, confirmed=verdict.confirmed)
 
 
 def _inquire_put(case: Case) -> Inquiry:
@@ -213,7 +204,7 @@ def _is_accepted(case: Case, read: Sent, write: Sent) -> bool:
     names = (
         case.suite.sources.accepted([*read.site.lines, *write.site.lines]) | read.accepted | write.accepted
     )
-    return bool(names & {RACE, "read-then-write"})
+    return bool(names & ACCEPTS_RACE)
 
 
 def _found(
@@ -258,4 +249,36 @@ def _inquire_fully(case: Case) -> Inquiry:
     return found if found and found.confirmed else (yield from _inquire_put(case)) or found
 
 
+# -- calls that refuse --------------------------------------------------------------------------------------------
+
+
+def _refusal_situation(case: Case) -> Hashable:
+    """The case is the last request of a call that only reads, although its source has a write that no test reaches."""
+    sent, call = case.sent, case.call_in(case.usual)
+    if not case.knows_calls or call[-1] is not sent or not all(each.is_read for each in call):
+        return None
+    has_found = any(map(sent.response.get, ("Item", "Count")))
+    is_seeded = has_found and last_write(case.usual.before(sent), sent.accesses[0].name)
+    return () if is_seeded and case.may_write and not case.guarded else None
+
+
+def _inquire_refusal(case: Case) -> Inquiry:
+    """Let the call race from the state before the write that may be why it refuses, such as the one that reaches a limit."""
+    rewind = Rewind(case.call_in(case.usual)[0].address, case.sent.accesses[0].name)
+    usual = yield rewind
+    read = usual.find(case.sent.address)
+    if read is None or _situation(attrs.evolve(case, usual=usual, sent=read)) is None:
+        return None
+    inquiry = _inquire(attrs.evolve(case, usual=usual, again=(yield rewind), sent=read))
+    try:
+        plan = next(inquiry)
+        while True:
+            trace = yield attrs.evolve(rewind, plan=plan)
+            plan = inquiry.send(attrs.evolve(trace, passed=trace.failed))  # this test expects the refusal
+    except StopIteration as end:
+        found: Finding | None = end.value
+        return found
+
+
 FAMILY: Final = Family(frozenset({RACE}), _situation, _inquire_fully)
+REFUSALS: Final = Family(frozenset({RACE}), _refusal_situation, _inquire_refusal)

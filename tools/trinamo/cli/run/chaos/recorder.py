@@ -18,6 +18,7 @@ from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.callers import Caller, declared_caller
 from trinamo.server.layers.chaos.engine import Downstream, Tree, can_be_copied, copied
+from trinamo.server.layers.chaos.expiry import times_in
 from trinamo.server.layers.chaos.journal import Journal
 from trinamo.server.layers.chaos.recent_writes import LAG_S
 from trinamo.server.sandboxes.sandboxes import Sandboxes
@@ -129,6 +130,8 @@ class Recorder:
         turn = Turn(trace, sent, request, following, as_other, account.journal, account.seeds)
         try:
             sent.answer = answer = await self._answer(turn)
+            if self._plans is None and sent.is_read and not sent.is_refused:
+                await _describe(account.journal, sent)
         finally:
             account.idle_since = self._now()
         self._bytes += len(orjson.dumps(sent.parameters)) + (len(answer) if isinstance(answer, bytes) else 0)
@@ -154,10 +157,6 @@ class Recorder:
         plan = None if self._plans is None or sent.is_test_code else self._plans.get(trace.test)
         if plan is not None and sent.address == plan.target:
             trace.hit = sent
-        if self._plans is None and sent.accesses[0].action is Action.SELECT:
-            with suppress(ApiError, LookupError, TypeError, AttributeError):  # the engine will reject it
-                schema = await turn.journal.schema_of(table_of(sent.accesses[0]))
-                sent.has_one_item = reads_one_item(sent.accesses[0], schema)
         if plan is None or trace.hit is None:
             return await turn.handle(turn.request)
         try:
@@ -192,6 +191,16 @@ class Recorder:
         trace.counts[caller.call, site] += 1
         trace.sent.append(Sent(address, copy, caller.test_code, caller.accepted, at=account.paused_s))
         return trace.sent[-1]
+
+
+async def _describe(journal: Journal, read: Sent) -> None:
+    """Note what the settings of its table mean for a read."""
+    part = read.accesses[0]
+    with suppress(ApiError):  # the table is gone
+        if part.action is Action.SELECT:
+            read.has_one_item = reads_one_item(part, await journal.schema_of(table_of(part)))
+        if (times := times_in(read)) and (name := await journal.expiry_of(table_of(part))) in times:
+            read.expiry = name
 
 
 def _only_creates(sent: Sent) -> bool:

@@ -16,8 +16,8 @@ from typing import Any, Final, Protocol
 import attrs
 import orjson
 
-from trinamo.cli.run.chaos.recorder import Turn, perform
-from trinamo.cli.run.chaos.traces import Address, Sent, Trace, changes_of, reading_of
+from trinamo.cli.run.chaos.recorder import Plan, Turn, perform
+from trinamo.cli.run.chaos.traces import Address, Sent, Trace, changes_of, last_write, reading_of
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.chaos.engine import Tree, copied
 from trinamo.server.layers.chaos.facts import Path, differing
@@ -48,6 +48,26 @@ class Interrupt:
         if turn.sent.address == self.pause and await self.rival.run(turn):
             turn.trace.note = "a second caller ran"
         return await turn.handle(turn.request)
+
+
+@attrs.frozen
+class Rewind:
+    """Undoes the last write to a table before the call, and then follows `plan`. `target` is the first request of the call."""
+
+    target: Address
+    table: str
+    plan: Plan | None = None
+
+    async def answer(self, turn: Turn) -> bytes | ApiError:
+        write = last_write(turn.trace.before(turn.sent), self.table) if turn.is_hit else None
+        for id_, (row, _) in write.changes.items() if write else ():
+            operation, members = (
+                ("PutItem", {"Item": row.item}) if row.item else ("DeleteItem", {"Key": row.key})
+            )
+            parameters = copied({"TableName": id_.table.name, **members})
+            request = attrs.evolve(turn.request, operation=operation, parameters=parameters, background=True)
+            await turn.as_other(request)
+        return await (self.plan.answer(turn) if self.plan else turn.handle(turn.request))
 
 
 @attrs.frozen

@@ -11,7 +11,7 @@ from typing import Final
 
 import attrs
 
-from trinamo.cli.run.chaos import batches, failures, pages, races, stale_data
+from trinamo.cli.run.chaos import batches, expiry, failures, pages, races, stale_data
 from trinamo.cli.run.chaos.cases import Case, Family, Suite
 from trinamo.cli.run.chaos.recorder import Plan
 from trinamo.cli.run.chaos.traces import Site, TestId, Trace
@@ -22,9 +22,11 @@ FAMILIES: Final = (
     pages.FAMILY,
     batches.FAMILY,
     races.FAMILY,
+    races.REFUSALS,
     stale_data.FAMILY,
     failures.LOST,
     failures.ERRORS,
+    expiry.FAMILY,
 )
 KINDS: Final = frozenset(str(kind) for family in FAMILIES for kind in family.kinds)
 SITUATIONS_MAX: Final = 3  # of one site and family

@@ -28,7 +28,7 @@ _STRING: Final = r""""(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'"""
 _SLASH_COMMENT: Final = re.compile(rf"({_STRING}|`[^`]*`)|//[^\n]*|/\*.*?\*/", re.DOTALL)
 _HASH_COMMENT: Final = re.compile(rf'""".*?"""|({_STRING})|#[^\n]*', re.DOTALL)
 _FUNCTION: Final = re.compile(
-    r"\s*(?!(if|for|while|switch|catch|try|else|do|with|return|await|new|throw|yield)\b)"
+    r"\s*(?!\s|(if|elif|while|switch|catch|except|try|else|do|(async )?(with|for)|return|await|new|throw|yield)\b)"
     r"(.*\b(function\b\*?\s*\w|def |func |fn |fun )"  # with a keyword
     r"|[\w\s.]*\w(\s*:[^=]+)?\s*[=:]\s*(async\b|function\b|(<.*>)?\(.*=>|\($)"  # an assigned function
     r"|[\w\s<>\[\],?*#]*\w\s*(<.*>)?\(.*$(?<![;)]))"  # a method
@@ -38,6 +38,8 @@ _ARROW: Final = re.compile(r"\s*(async\s*)?(\w+|(<[^(]*>)?\(.*\)(\s*:[^=]+)?)\s*
 _PICKED: Final = re.compile(
     r"\)\s*[?!]?(\.(items|count|responses|map|length)\b|\[.(Items|Count|Responses))", re.IGNORECASE
 )
+_LEAVES: Final = re.compile(r"\b(return|continue|break)\b(?!.*\berr\b)")  # but not with Go's error
+_FAILS: Final = re.compile(r"\s*(raise\b|throw\b|return\b.*(\b4\d\d\b|\bErr[A-Z]|errors\.New))")
 
 
 def is_test_file(path: str) -> bool:
@@ -70,6 +72,18 @@ class _File:
         ):
             last += 1
         return range(first, last)
+
+    def following(self, index: int) -> Iterator[str]:
+        """Yield the first lines of the later statements in the block of a line, up to one that may leave it."""
+        statement = self.statement(index)
+        indent = _indent(self.code[statement.start])
+        previous = self.text(statement)
+        for text in filter(_opens, self.code[statement.stop :]):
+            if _indent(text) < indent or _LEAVES.search(previous):
+                return
+            if _indent(text) == indent:
+                yield text
+            previous = text
 
     def text(self, lines: range) -> str:
         return "\n".join(self.code[lines.start : lines.stop])
@@ -127,6 +141,11 @@ class Sources:
         """Whether a function on the stack has the pattern. None if none can be read."""
         texts = [file.text(file.function(line.line - 1)) for line in lines if (file := self._file(line))]
         return any(map(pattern.search, texts)) if texts else None
+
+    def fails_after(self, lines: Sequence[Location]) -> bool:
+        """Whether a function on the stack goes on to raise an error, or to return one, whatever the response is."""
+        files = ((self._file(line), line.line - 1) for line in lines)
+        return any(_FAILS.match(text) for file, index in files if file for text in file.following(index))
 
     def dropped_at(self, lines: Sequence[Location], member: re.Pattern[str]) -> Location | bool:
         """Return the line at which a member of the response is dropped, False if it is passed on, and True if that is unknown."""

@@ -12,13 +12,13 @@ import attrs
 from trinamo.access.accesses import Action, table_of
 from trinamo.cli.run.chaos.cases import Case, Family, Inquiry
 from trinamo.cli.run.chaos.recorder import Turn
-from trinamo.cli.run.chaos.traces import Address, Sent, Trace, changes_of, written
+from trinamo.cli.run.chaos.traces import Address, Sent, Trace, changes_of
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.chaos.behaviours import LAGS, Behaviour, fitting
 from trinamo.server.layers.chaos.chaos import Chaos
 from trinamo.server.layers.chaos.recent_writes import LAG_S, Write
+from trinamo.server.layers.chaos.verdicts import StaleCall, Verdict, written
 
-_WRITES: Final = re.compile(r"\b(put|update|delete|remove|save|insert|transact)\w*\(", re.IGNORECASE)
 _DECIDES: Final = re.compile(
     r"auth(?!or(?!i[sz]))|revo[kc]|valid|verif|permi|allow|access|(^|\.)can[A-Z_]", re.IGNORECASE
 )
@@ -73,7 +73,7 @@ def _settled(case: Case) -> set[Address]:
 
 def _situation(case: Case) -> Hashable:
     sent = case.sent
-    if not sent.response or sent.address.ordinal > 1 or _kind(case) is None:
+    if sent.is_refused or sent.address.ordinal > 1 or _kind(case) is None:
         return None
     call = case.call_in(case.usual)
     if case.knows_calls and not any(each.wrote for each in call) and not _may_act(case):
@@ -85,7 +85,7 @@ def _situation(case: Case) -> Hashable:
     has_found = any(map(sent.response.get, ("Item", "Count", "Responses")))
     if not has_found and not any(rows[0].item for each in earlier for rows in each.changes.values()):
         return None  # nothing was there before either
-    return earlier[-1].site if earlier else None, has_found, _next_write(case, case.usual, sent) is None
+    return earlier[-1].site if earlier else None, has_found, case.next_write(case.usual, sent) is None
 
 
 def _inquire(case: Case) -> Inquiry:
@@ -103,54 +103,51 @@ def _inquire(case: Case) -> Inquiry:
     else:
         verdict = _harm(case, stale, later, is_index=kind is Behaviour.INDEX_LAG)
     if verdict is None and stale.failed and not later and (_decides(case) or _may_be_own(case, stale)):
-        verdict = "the test failed", False
+        verdict = Verdict("the test failed", False)
     if verdict is None:
         return None
     return case.found(
         kind,
-        f"the {read.request.operation} missed an earlier {missed.request.operation}, and {verdict[0]}",
-        confirmed=verdict[1],
+        f"the {read.request.operation} missed an earlier {missed.request.operation}, and {verdict.text}",
+        confirmed=verdict.confirmed,
         related=[line for each in (missed, *later) if not each.is_test_code for line in each.site.lines[:1]],
         compared=(usual, call),
     )
 
 
-def _missed_own_write(case: Case, stale: Trace, call: Sequence[Sent]) -> tuple[str, bool] | None:
+def _missed_own_write(case: Case, stale: Trace, call: Sequence[Sent]) -> Verdict | None:
     assert stale.hit is not None
     if harm := case.harm(stale):
-        return f"that was the call's own write; {harm}", True
+        return Verdict(f"that was the call's own write; {harm}", True)
     if len(call) > len(case.call_in(case.usual)) or case.sent.accesses[0].attributes is None:
         return None  # it reads again, or it may merge its write into the items
-    return "that was the call's own write", False
+    return Verdict("that was the call's own write", False)
 
 
-def _harm(case: Case, stale: Trace, later: Sequence[Sent], *, is_index: bool) -> tuple[str, bool] | None:
-    """Say what a read that missed an earlier write has caused, and whether that is certainly a bug."""
+def _harm(case: Case, stale: Trace, later: Sequence[Sent], *, is_index: bool) -> Verdict | None:
     assert stale.missed is not None
-    writes, expected = written(case.call_in(stale, 2)), written(case.call_in(case.usual, 2))
-    has_changed = bool(case.changed_paths(stale, length=2))
-    if not later or writes < expected:
+    usual, changes = case.call_in(case.usual, 2), changes_of(later)
+    writes, expected = written(case.call_in(stale, 2)), written(usual)
+    if not later:
         return None
-    if writes > expected:
-        if not case.knows_calls and not any(each.site == later[0].site for each in _guards(case)):
-            return None  # it may be the cleanup after a failed assertion
-        if not has_changed and not stale.failed:
-            return None
-        # A cache that is filled again looks the same, but its test rarely fails.
-        is_certain = is_index or stale.failed or not stale.missed.is_test_code
-        return "the code made a write that its check should have prevented", is_certain and has_changed
-    if not has_changed or (not case.knows_calls and writes != expected):
-        return None
-    # Without the missed write's item among its own, it stores what it has read, such as a report.
-    overwrites = bool(changes_of(later).keys() & stale.missed.changes.keys())
-    collides = any(
-        rows[0].item is not None
-        and all(each[0].item is None for each in changes_of(case.call_in(case.usual, 2)).values())
-        for rows in changes_of(later).values()
-    )
-    if is_index and not overwrites and not collides:
-        return None
-    return "the code wrote different data", (overwrites or collides) and writes == expected
+    is_guarded = writes > expected and any(each.site == later[0].site for each in case.guarded)
+    if not case.knows_calls and writes != expected and not is_guarded:
+        return None  # it may be the cleanup after a failed assertion
+    only_creates = all(before.item is None for before, _ in changes_of(usual).values())
+    collides = only_creates and any(before.item is not None for before, _ in changes.values())
+    tables_differ = bool(case.changed_paths(stale, length=2))
+    verdict = StaleCall(
+        writes,
+        expected,
+        is_index=is_index,
+        is_seed=stale.missed.is_test_code,
+        refuses=stale.failed and case.suite.sources.fails_after(later[-1].site.lines),
+        was_refused=stale.failed,
+        tables_differ=tables_differ,
+        results_differ=stale.failed,
+        overwrites=collides or bool(changes.keys() & stale.missed.changes.keys()),
+    ).verdict()
+    return verdict and verdict._replace(confirmed=verdict.confirmed and tables_differ)
 
 
 def _may_be_own(case: Case, stale: Trace) -> bool:
@@ -163,20 +160,9 @@ def _may_be_own(case: Case, stale: Trace) -> bool:
     return not stale.is_isolated or (is_last and stale.missed.accesses[0].action is not Action.PUT)
 
 
-def _next_write(case: Case, trace: Trace, read: Sent) -> Sent | None:
-    later = [each for each in trace.after(read) if each.address.call == read.address.call]
-    return next((each for each in (later if case.knows_calls else later[:1]) if each.wrote), None)
-
-
-def _guards(case: Case) -> list[Sent]:
-    """Return the writes that follow a read of this site in any test."""
-    writes = (_next_write(case, trace, sent) for trace, sent in case.suite.by_site[case.sent.site])
-    return [each for each in writes if each is not None]
-
-
 def _may_act(case: Case) -> bool:
     """Whether a call without writes may have refused because of what it has read."""
-    return bool(_guards(case) or _decides(case) or case.suite.sources.mentions(case.lines, _WRITES))
+    return bool(case.guarded or _decides(case) or case.may_write)
 
 
 def _decides(case: Case) -> bool:

@@ -68,10 +68,16 @@ class Sent:
     changes: Changes = attrs.Factory(dict)
     has_one_item: bool = False
     """Whether a Query or SELECT names a whole primary key."""
+    expiry: str | None = None
+    """The TTL attribute of the item that a lookup has found."""
 
     @property
     def site(self) -> Site:
         return self.address.site
+
+    @property
+    def operation(self) -> str:
+        return self.request.operation
 
     @property
     def parameters(self) -> Tree:
@@ -91,7 +97,7 @@ class Sent:
 
     @cached_property
     def response(self) -> Tree:
-        """Empty after an error. It may only be read after the execution."""
+        """Empty after an error. It may only be read once the request has its answer."""
         return orjson.loads(self.answer) if isinstance(self.answer, bytes) else {}
 
 
@@ -152,43 +158,50 @@ def changes_of(requests: Iterable[Sent]) -> Changes:
     return {id_: (before, after) for id_, (before, after) in found.items() if before != after}
 
 
-def effect_of(requests: Iterable[Sent]) -> Facts:
+def effect_of(requests: Iterable[Sent], *, exact: bool = False) -> Facts:
     """Return the facts that requests have added to the tables, and with negative counts those that they have removed."""
     effect: Facts = Counter()
     for id_, (before, after) in changes_of(requests).items():
         path = (masked(id_.table.name),)
-        effect.update(facts_in(path, _steady(untyped(after.item or {}))))
-        effect.subtract(facts_in(path, _steady(untyped(before.item or {}))))
+        effect.update(_facts(path, untyped(after.item or {}), exact=exact))
+        effect.subtract(_facts(path, untyped(before.item or {}), exact=exact))
     return effect
 
 
-def reading_of(answer: bytes | ApiError | None) -> Facts:
+def reading_of(answer: bytes | ApiError | None, *, exact: bool = False) -> Facts:
     """Return the facts of a response."""
     if not isinstance(answer, bytes):
         return Counter([(("error",), "" if answer is None else answer.code)])
     response = orjson.loads(answer)
     told = {name: response.get(name) for name in ("Item", "Items", "Count", "Responses", "Attributes")}
-    return Counter(facts_in((), _steady(told)))
+    return _facts((), told, exact=exact)
 
 
 def volatile_paths(one: Sequence[Sent], other: Sequence[Sent]) -> set[Path]:
-    """Return the paths whose values differ between two runs of the same requests."""
+    """Return the paths whose values differ between two runs of the same requests.
+
+    Digits count here. Otherwise two random IDs may look equal, and a third one would pass for a change.
+    """
     others = {each.address: each for each in other}
     paths: set[Path] = set()
     for sent in one:
         if (same := others.get(sent.address)) is not None:
-            paths |= differing(effect_of([sent]), effect_of([same]))
-            paths |= differing(reading_of(sent.answer), reading_of(same.answer))
+            paths |= differing(effect_of([sent], exact=True), effect_of([same], exact=True))
+            paths |= differing(reading_of(sent.answer, exact=True), reading_of(same.answer, exact=True))
     return paths
 
 
-def written(requests: Iterable[Sent]) -> Counter[Site]:
-    """Count the client's writes that have taken effect."""
-    return Counter(each.site for each in requests if each.wrote and not each.is_replayed)
+def last_write(requests: Sequence[Sent], table: str) -> Sent | None:
+    writes = (each for each in reversed(requests) if any(id_.table.name == table for id_ in each.changes))
+    return next(writes, None)
 
 
 def items_written(requests: Iterable[Sent]) -> Collection[ItemId]:
     return {id_ for sent in requests for id_ in sent.changes}
+
+
+def _facts(path: Path, plain: Any, *, exact: bool) -> Facts:
+    return Counter(facts_in(path, plain if exact else _steady(plain)))
 
 
 def _steady(value: Any, name: str = "") -> Any:
