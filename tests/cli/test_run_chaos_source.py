@@ -4,8 +4,8 @@ import re
 
 import pytest
 
-from trinamo.cli.run.chaos.source import Sources
 from trinamo.findings.model import Location
+from trinamo.server.layers.sources import Sources
 
 CODE = {
     "an arrow function": ("export const query = (input) => db.send(new Query(input));", False),

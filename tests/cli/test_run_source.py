@@ -4,8 +4,8 @@ import re
 
 import pytest
 
-from trinamo.cli.run.chaos.source import Sources, is_test_file
 from trinamo.findings.model import Location
+from trinamo.server.layers.sources import Sources, is_test_file
 
 CURSOR = re.compile("cursor|LastEvaluatedKey", re.IGNORECASE)
 NEIGHBOR = "\nfunction other() {\n  return page.LastEvaluatedKey;\n}\n"

@@ -50,15 +50,16 @@ class Summary:
             self._take_advice(execution)
 
     def _take_advice(self, execution: Execution) -> None:
+        from trinamo.advice.caps import without_capped
         from trinamo.advice.findings import accepted_rules
         from trinamo.advice.text import findings_of
-        from trinamo.cli.run.chaos.source import Sources
+        from trinamo.server.layers.sources import Sources
 
         if (advice := self._cluster.advising.final_advice()) is None:
             self.problems.append("there is no advice, because the command has stopped the adviser")
             return
         sources = Sources(Path.cwd())
-        for finding in findings_of(advice):
+        for finding in findings_of(without_capped(advice, sources.code_at)):
             if finding.kind not in accepted_rules(sources.accepted((*finding.lines, *finding.related))):
                 self.add(attrs.evolve(finding, lines=tuple(map(sources.located, finding.lines))))
         tests = {report["test"] for report in execution.reports if report["requests"] and report["test"]}

@@ -6,7 +6,6 @@
     recorder        the layer that records requests and applies the plans
     traces          the requests of one test in one execution, and how two traces are compared
     cases           one request under examination, and the findings about it
-    source          what the code around a request's lines shows
     pages, batches, stale_data, failures, races, expiry     the plans and verdicts for each kind of bug
     replay          repeats the recorded requests of a call as a second caller
     summary         what was examined, and what was not

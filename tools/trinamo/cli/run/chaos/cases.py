@@ -10,7 +10,6 @@ import attrs
 
 from trinamo.access.pages import has_filter
 from trinamo.cli.run.chaos.recorder import Plan
-from trinamo.cli.run.chaos.source import Sources, comment_sign
 from trinamo.cli.run.chaos.traces import Sent, Site, Trace, changes_of, effect_of, volatile_paths
 from trinamo.findings.model import Finding, Location
 from trinamo.server.layers.callers import HEADER
@@ -18,6 +17,7 @@ from trinamo.server.layers.chaos.behaviours import LAGS
 from trinamo.server.layers.chaos.contrasts import contrasted
 from trinamo.server.layers.chaos.facts import Path, differing
 from trinamo.server.layers.chaos.reports import finding_of_kind, shown_request
+from trinamo.server.layers.sources import Sources, comment_sign
 
 _MAY_BE_THE_TEST: Final = (
     f"This request has no {HEADER} header, so it may be the test's own assertion or cleanup."

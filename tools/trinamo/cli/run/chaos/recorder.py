@@ -12,7 +12,6 @@ import orjson
 from trinamo.access.accesses import Action, table_of, writes_items
 from trinamo.access.operations import Trait, row_of
 from trinamo.access.pages import reads_one_item
-from trinamo.cli.run.chaos.source import is_test_file
 from trinamo.cli.run.chaos.traces import Address, Sent, Site, TestId, Trace, masked, shape_of
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
@@ -21,6 +20,7 @@ from trinamo.server.layers.chaos.engine import Downstream, Tree, can_be_copied, 
 from trinamo.server.layers.chaos.expiry import times_in
 from trinamo.server.layers.chaos.journal import Journal
 from trinamo.server.layers.chaos.recent_writes import LAG_S
+from trinamo.server.layers.sources import is_test_file
 from trinamo.server.sandboxes.sandboxes import Sandboxes
 
 REQUESTS_MAX: Final = 2_000  # of one test

@@ -17,7 +17,6 @@ from trinamo.cli.run.chaos import summary as texts
 from trinamo.cli.run.chaos.cases import Suite
 from trinamo.cli.run.chaos.recorder import Plan, Recorder
 from trinamo.cli.run.chaos.schedule import KINDS, Job, Schedule
-from trinamo.cli.run.chaos.source import Sources
 from trinamo.cli.run.chaos.traces import TestId, Trace
 from trinamo.cli.run.execution import SIGNALED, Command, Execution
 from trinamo.cli.run.summary import Summary
@@ -27,6 +26,7 @@ from trinamo.findings.text import counted
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.server.init.loader import InitialLoader
 from trinamo.server.layers.chain import Place
+from trinamo.server.layers.sources import Sources
 
 TIMEOUT_FACTOR: Final = 3  # times the first execution
 TIMEOUT_EXTRA_S: Final = 30.0  # for backoff, and for the timeouts of tests

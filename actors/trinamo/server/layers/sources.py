@@ -139,8 +139,13 @@ class Sources:
 
     def mentions(self, lines: Sequence[Location], pattern: re.Pattern[str]) -> bool | None:
         """Whether a function on the stack has the pattern. None if none can be read."""
-        texts = [file.text(file.function(line.line - 1)) for line in lines if (file := self._file(line))]
+        texts = self._functions(lines)
         return any(map(pattern.search, texts)) if texts else None
+
+    def code_at(self, lines: Sequence[Location]) -> str:
+        """Return the functions on a stack that are not test code, without their comments."""
+        own = [each for each in lines if not each.in_test and not is_test_file(each.path)]
+        return "\n".join(self._functions(own))
 
     def fails_after(self, lines: Sequence[Location]) -> bool:
         """Whether a function on the stack goes on to raise an error, or to return one, whatever the response is."""
@@ -156,6 +161,9 @@ class Sources:
             if not member.search(file.text(function)) and not _hands_over(file, function, statement):
                 return line
         return not lines
+
+    def _functions(self, lines: Sequence[Location]) -> list[str]:
+        return [file.text(file.function(line.line - 1)) for line in lines if (file := self._file(line))]
 
     def _file(self, line: Location) -> _File | None:
         if line.path not in self._files:
