@@ -131,6 +131,7 @@ async def test_an_upstream_has_one_table_for_all_accounts_and_so_one_trigger(tmp
         upstream = Remote(target=engine.url, records=tmp_path)
         _, config = stack_config(tmp_path, [f"Count={URL}"], [], upstream=upstream)
         async with serving(config, None) as (cluster, _):
+            await trio.sleep(1)  # in virtual time: the task that adds the triggers runs first
             shown = cluster._cluster.triggers.show()
     assert [each["name"] for each in shown] == [each.name for each in config.triggers if not each.account]
     assert len(shown) < len(config.triggers)
