@@ -15,6 +15,8 @@ CAPS = [
     "while (item.log.length > 20) drop();",
     'item["log"].pop(0)',
     "if (user.getLog().size() >= 10) throw new Full();",
+    "return save(log.concat(entry).slice(-50));",
+    "item.Log = item.Log[len(item.Log)-50:]",
 ]
 NO_CAPS = [
     "const id = uuid().slice(0, 8);\nsave([...log, id]);",
@@ -23,6 +25,8 @@ NO_CAPS = [
     "for (let i = 0; i < log.length; i++) total += log[i];",
     "tags = tags[-5:]\nlog.append(entry)",
     'item = {"log": log + [entry]}\nitem.pop("draft")',
+    "item.log.push({ card: card.slice(-4) });",
+    'save(item["log"] + [entry])\nreturn item["log"][-5:]',
 ]
 
 

@@ -12,6 +12,7 @@ from trinamo.advice.findings import Rule
 from trinamo.findings.model import Location
 
 _ASSIGNMENT: Final = re.compile(r"\b(\w+)\s*(?::[^=\n]{1,80})?:?=(?![=>])([^\n]*)")
+_RETURNED_SLICE: Final = re.compile(r"""\breturn [\w.\["'\]]+(\.slice\([^()]*\)|\[[^\]]*:[^\]]*\])""")
 _TAIL: Final = r"\.slice\(\s*-(?!1\))|\[-[\w.]+:\]|\[len\("
 _HEAD: Final = r"\.(slice|splice|subList)\(\s*0\s*,|\[:[\w.]+\]"
 _REMOVAL: Final = r"\.(shift|pop|popleft|remove|removeFirst|removeLast)\(0?\)"
@@ -40,6 +41,7 @@ def without_capped(advice: Mapping[str, Any], code_at: Callable[[Sequence[Locati
 
 
 def has_cap(attribute: str, code: str) -> bool:
+    code = _RETURNED_SLICE.sub("", code)  # it is shown, and not stored
     name = rf"(get)?{re.escape(attribute)}"
     for variable, value in _ASSIGNMENT.findall(code):
         if re.search(rf"\b({name})\b", value, re.IGNORECASE):
@@ -47,8 +49,8 @@ def has_cap(attribute: str, code: str) -> bool:
     name = rf"\b({name})\b"
     whole = rf"""{name}(\(\))?["'\])?!]*"""  # as in item["log"] and getLog()
     forms = (
-        rf"{whole}({_HEAD}|{_REMOVAL})",
-        rf"{name}.*(({_TAIL})|\]\)?({_HEAD}))",
+        rf"{whole}({_TAIL}|{_HEAD}|{_REMOVAL})",
+        rf"{name}.*([\])]({_TAIL})|\]\)?({_HEAD}))",
         rf"({whole}\.(length|size(\(\))?)|\blen\([^\n<>]*{name}[^\n<>]*\)){_LIMIT}",
     )
     return any(re.search(each, code, re.IGNORECASE) for each in forms)
