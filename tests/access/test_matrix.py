@@ -14,12 +14,12 @@ import orjson
 import trinamo.testing
 from access.samples import ARN, ENTRIES, KEY, Does, definition, models, samples
 from trinamo.access.operations import ROWS
+from trinamo.chaos.behaviours import Behaviour, fitting
 from trinamo.gateway.http.protocol import ApiRequest
 from trinamo.gateway.http.request_log import subject_of
 from trinamo.model.requests.operations import SERVICES, service_of
 from trinamo.server.layers.advice.watcher import Watcher
 from trinamo.server.layers.chain import Place
-from trinamo.server.layers.chaos.behaviours import Behaviour, fitting
 from trinamo.server.layers.chaos.chaos import Chaos
 from trinamo.usage.prices import PRICES
 from upstream.engines import as_remote, front

@@ -2,8 +2,8 @@
 
 import pytest
 
+from trinamo.chaos.behaviours import Behaviour
 from trinamo.faults.verbs import event_names, read_verb
-from trinamo.server.layers.chaos.behaviours import Behaviour
 
 
 @pytest.mark.parametrize(

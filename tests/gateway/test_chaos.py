@@ -9,11 +9,11 @@ import orjson
 import pytest
 
 import trinamo.testing
+from trinamo.chaos.behaviours import Behaviour, fitting
 from trinamo.gateway.http.protocol import DYNAMODB, ApiRequest
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.advice.watcher import Watcher
 from trinamo.server.layers.chaos.at_random import RandomChaos
-from trinamo.server.layers.chaos.behaviours import Behaviour, fitting
 from trinamo.server.layers.chaos.chaos import Chaos
 from trinamo.usage.charges import WRITE_THROTTLES
 from trinamo.usage.meter import Meter

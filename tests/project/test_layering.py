@@ -43,6 +43,7 @@ MAY_IMPORT: dict[str, set[str]] = {
     "triggers": {"base"},
     "usage": {"base", "wire", "model", "access"},
     "findings": {"base"},
+    "chaos": {"base", "wire", "model", "expressions", "partiql", "access", "findings"},
     "advice": {"base", "wire", "model", "expressions", "access", "usage", "findings"},
     "formats": {"base", "wire", "model"},
     "s3": {"base", "wire", "world"},
@@ -79,6 +80,7 @@ MAY_IMPORT: dict[str, set[str]] = {
         "gateway",
         "usage",
         "advice",
+        "chaos",
         "findings",
         "permissions",
         "console",
@@ -110,7 +112,7 @@ EXCEPTIONS: dict[str, set[str]] = {
     "trinamo.server.nodes.directory": {"migration"},
 }
 
-PURE = {"base", "permissions", "wire", "raft", "advice", "findings", "usage", *PURE_ACTORS}
+PURE = {"base", "permissions", "wire", "raft", "advice", "chaos", "findings", "usage", *PURE_ACTORS}
 IMPURE_FILES = {"trinamo.raft.storage"}
 IMPURE_MODULES = {
     "asyncio", "multiprocessing", "os", "random", "secrets", "select", "selectors", "signal", "socket",

@@ -10,8 +10,8 @@ import pytest
 from testing.chaos_project import FILES
 from testing.chaos_runs import run
 from testing.fresh_project import pytest_run, write
-from trinamo.server.layers.chaos import reports
-from trinamo.server.layers.chaos.behaviours import EXPLANATIONS, Behaviour
+from trinamo.chaos import reports
+from trinamo.chaos.behaviours import EXPLANATIONS, Behaviour
 
 pytestmark = pytest.mark.slow
 

@@ -11,7 +11,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from trinamo.server.layers.chaos.facts import differing
+from trinamo.chaos.facts import differing
 from trinamo.testing.chaos.objects import Snapshot
 from trinamo.testing.chaos.outcomes import ending_of
 

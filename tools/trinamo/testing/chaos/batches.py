@@ -10,10 +10,10 @@ from contextlib import suppress
 import attrs
 import orjson
 
+from trinamo.chaos.behaviours import BATCHES, Behaviour
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.chaos.batches import HOLDS
-from trinamo.server.layers.chaos.behaviours import BATCHES, Behaviour
 from trinamo.server.layers.chaos.engine import Downstream, Tree
 from trinamo.server.layers.chaos.verdicts import attempts_in, held_text, is_held
 from trinamo.server.layers.effects import perform_in_part

@@ -17,9 +17,9 @@ from typing import Final, NamedTuple
 import trio
 
 from trinamo.access.accesses import Action
-from trinamo.server.layers.chaos.behaviours import Behaviour
+from trinamo.chaos.behaviours import Behaviour
+from trinamo.chaos.reports import RACE
 from trinamo.server.layers.chaos.journal import ItemId
-from trinamo.server.layers.chaos.reports import RACE
 from trinamo.testing.chaos import batches, expiry, failures, pages, races, stale_data
 from trinamo.testing.chaos.callers import Abandoned
 from trinamo.testing.chaos.discoveries import Discovery

@@ -9,7 +9,7 @@ import traceback
 from collections import Counter
 from typing import Final
 
-from trinamo.server.layers.chaos.behaviours import BATCHES, LAGS, PAGES, Behaviour
+from trinamo.chaos.behaviours import BATCHES, LAGS, PAGES, Behaviour
 from trinamo.testing.chaos.syntax import name_of, nodes_of, returns_answer, returns_member
 from trinamo.testing.chaos.trial import Disturbance, Sent, Trial, is_later_page
 

@@ -6,10 +6,10 @@ from contextlib import suppress
 import attrs
 
 from trinamo.access.accesses import table_of
+from trinamo.chaos.reports import EXPIRED_ITEM
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.chaos.expiry import aged, is_tested, times_in, trusted_text
-from trinamo.server.layers.chaos.reports import EXPIRED_ITEM
 from trinamo.testing.chaos.callers import Abandoned
 from trinamo.testing.chaos.discoveries import Discovery
 from trinamo.testing.chaos.probes import alike

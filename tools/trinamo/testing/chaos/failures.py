@@ -13,11 +13,11 @@ from typing import Final
 
 from trinamo.access.accesses import writes_items
 from trinamo.access.operations import Trait, row_of
+from trinamo.chaos.behaviours import Behaviour
+from trinamo.chaos.reports import SWALLOWED_ERROR
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests import errors
 from trinamo.model.requests.errors import ApiError
-from trinamo.server.layers.chaos.behaviours import Behaviour
-from trinamo.server.layers.chaos.reports import SWALLOWED_ERROR
 from trinamo.server.layers.chaos.verdicts import NAMES_A_CONFLICT, retry_verdict, written
 from trinamo.server.layers.chaos.writes import has_condition, is_relative, outage
 from trinamo.server.layers.effects import canceled

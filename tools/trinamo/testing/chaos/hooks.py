@@ -16,13 +16,13 @@ import pytest
 
 from trinamo.access.accesses import writes_items
 from trinamo.access.operations import changes_tables
+from trinamo.chaos.behaviours import Behaviour
+from trinamo.chaos.reports import EXPLANATIONS
 from trinamo.faults.verbs import event_names
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.chain import Place
-from trinamo.server.layers.chaos.behaviours import Behaviour
 from trinamo.server.layers.chaos.journal import Journal
-from trinamo.server.layers.chaos.reports import EXPLANATIONS
 from trinamo.server.service.cluster import Cluster
 from trinamo.testing.chaos.attempts import TIMEOUT, Attempts, NotRepeatable, Outcome
 from trinamo.testing.chaos.discoveries import Discovery

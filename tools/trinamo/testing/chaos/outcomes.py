@@ -1,4 +1,4 @@
-"""Reduces the result of a call to facts (`trinamo.server.layers.chaos.facts`), so that two repeats can be compared."""
+"""Reduces the result of a call to facts (`trinamo.chaos.facts`), so that two repeats can be compared."""
 
 import datetime
 import enum
@@ -11,7 +11,7 @@ from uuid import UUID
 
 import orjson
 
-from trinamo.server.layers.chaos.facts import Facts, facts_in, shortened
+from trinamo.chaos.facts import Facts, facts_in, shortened
 
 DEPTH_MAX: Final = 12
 

@@ -26,9 +26,9 @@ from trinamo.access.pages import (
     reads_one_item,
     start_of,
 )
-from trinamo.server.layers.chaos.behaviours import LIMIT_MAX, LOOP_LIMIT_MIN, Behaviour
+from trinamo.chaos.behaviours import LIMIT_MAX, LOOP_LIMIT_MIN, Behaviour
+from trinamo.chaos.fillers import Likeness, filler
 from trinamo.server.layers.chaos.engine import Tree
-from trinamo.server.layers.chaos.fillers import Likeness, filler
 from trinamo.server.layers.chaos.pages import items_in
 from trinamo.server.layers.chaos.verdicts import (
     cursor_of,

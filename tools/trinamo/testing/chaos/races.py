@@ -15,8 +15,8 @@ from typing import Final
 import attrs
 
 from trinamo.access.accesses import Action
-from trinamo.server.layers.chaos.facts import differing
-from trinamo.server.layers.chaos.reports import RACE, summary_of
+from trinamo.chaos.facts import differing
+from trinamo.chaos.reports import RACE, summary_of
 from trinamo.server.layers.chaos.verdicts import (
     ACCEPTS_RACE,
     race_verdict,

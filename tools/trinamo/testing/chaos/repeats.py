@@ -14,12 +14,12 @@ from typing import Any, Final, NamedTuple, TypeVar
 
 import attrs
 
+from trinamo.chaos.behaviours import LAGS, Behaviour
+from trinamo.chaos.facts import Facts, Path, differing, facts_of
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.specs import TableAddress
-from trinamo.server.layers.chaos.behaviours import LAGS, Behaviour
 from trinamo.server.layers.chaos.contrasts import contrasted
-from trinamo.server.layers.chaos.facts import Facts, Path, differing, facts_of
 from trinamo.server.layers.chaos.journal import ItemId, Journal, Row
 from trinamo.server.layers.chaos.recent_writes import WRITES_MAX, Write
 from trinamo.server.service.cluster import Cluster

@@ -5,8 +5,8 @@ import shlex
 
 import pytest
 
+from trinamo.chaos.reports import finding_of_kind, shown_request
 from trinamo.findings import model
-from trinamo.server.layers.chaos.reports import finding_of_kind, shown_request
 from trinamo.testing.chaos.discoveries import Discovery
 from trinamo.testing.chaos.search import Finding
 from trinamo.testing.locations import location, locations

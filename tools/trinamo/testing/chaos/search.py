@@ -11,7 +11,7 @@
 from collections.abc import Callable, Collection, Sequence
 from typing import Final, NamedTuple
 
-from trinamo.server.layers.chaos.behaviours import BATCHES, LAGS, Behaviour
+from trinamo.chaos.behaviours import BATCHES, LAGS, Behaviour
 from trinamo.testing.chaos.attempts import NotRepeatable, Outcome
 from trinamo.testing.chaos.excuses import is_excused
 from trinamo.testing.chaos.trial import Disturbance, Trial, TrialPlan

@@ -12,7 +12,7 @@ from typing import Any, Final
 import attrs
 
 from trinamo.access.operations import changes_tables
-from trinamo.server.layers.chaos.behaviours import Behaviour
+from trinamo.chaos.behaviours import Behaviour
 from trinamo.testing.chaos.invocations import can_be_invoked
 from trinamo.testing.chaos.trial import Sent, Trial, Visit, shape_of
 

@@ -5,7 +5,7 @@ from functools import partial
 
 import attrs
 
-from trinamo.server.layers.chaos.behaviours import LAGS, Behaviour
+from trinamo.chaos.behaviours import LAGS, Behaviour
 from trinamo.server.layers.chaos.verdicts import StaleCall, Verdict, written
 from trinamo.testing.chaos.discoveries import Discovery
 from trinamo.testing.chaos.repeats import Repeat, Repeater, Scenario, items_of

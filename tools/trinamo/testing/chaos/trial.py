@@ -15,10 +15,10 @@ import attrs
 import orjson
 
 from trinamo.access.accesses import Access, Action, table_of
+from trinamo.chaos.behaviours import BATCHES, LAGS, PAGES, Behaviour, fitting
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.chaos import pages
-from trinamo.server.layers.chaos.behaviours import BATCHES, LAGS, PAGES, Behaviour, fitting
 from trinamo.server.layers.chaos.chaos import Chaos
 from trinamo.server.layers.chaos.engine import can_be_copied
 from trinamo.server.layers.chaos.recent_writes import Write

@@ -10,9 +10,9 @@ import orjson
 
 from trinamo.access.accesses import writes_items
 from trinamo.base.log import Logger
+from trinamo.chaos.behaviours import LAGS, Behaviour, fitting
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
-from trinamo.server.layers.chaos.behaviours import LAGS, Behaviour, fitting
 from trinamo.server.layers.chaos.chaos import Chaos
 from trinamo.server.layers.chaos.engine import can_be_copied
 from trinamo.server.layers.chaos.memory import Memory

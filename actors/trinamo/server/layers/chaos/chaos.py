@@ -15,6 +15,7 @@ import orjson
 from trinamo.access.accesses import Access, Action, table_of, writes_items
 from trinamo.access.operations import changes_tables
 from trinamo.access.schemas import TableSchema
+from trinamo.chaos.behaviours import LAGS, PAGES, Behaviour
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.gateway.large_requests import run_in_turn
 from trinamo.gateway.request_faults import Billing, throttling_error
@@ -24,7 +25,6 @@ from trinamo.model.requests.limits import TRANSACTION_ITEMS_MAX
 from trinamo.model.tables.specs import TableAddress
 from trinamo.server.layers.chaos import pages
 from trinamo.server.layers.chaos.batches import Batches
-from trinamo.server.layers.chaos.behaviours import LAGS, PAGES, Behaviour
 from trinamo.server.layers.chaos.engine import Downstream, Result, Tree
 from trinamo.server.layers.chaos.memory import Memory
 from trinamo.server.layers.chaos.recent_writes import RecentWrites, Write

@@ -11,7 +11,7 @@ from typing import Any, Final, NamedTuple
 
 import attrs
 
-from trinamo.server.layers.chaos.facts import GENERATED, Path, differing, facts_in, untyped
+from trinamo.chaos.facts import GENERATED, Path, differing, facts_in, untyped
 from trinamo.server.layers.chaos.journal import ItemId, Row
 
 ITEMS_SHOWN_MAX: Final = 6

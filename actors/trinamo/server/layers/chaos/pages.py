@@ -11,8 +11,8 @@ import orjson
 
 from trinamo.access.pages import CURSORS, count_of, has_cursor, reads_one_item
 from trinamo.access.schemas import TableSchema
+from trinamo.chaos.fillers import varied
 from trinamo.server.layers.chaos.engine import Downstream, Result, Tree
-from trinamo.server.layers.chaos.fillers import varied
 from trinamo.server.layers.effects import limited
 
 _SKIPPED_MAX: Final = 16  # items that a statement reads and does not return, which its answer does not count

@@ -12,10 +12,10 @@ from typing import Final, NamedTuple, Protocol, TypeVar
 from trinamo.access.accesses import Access, Action
 from trinamo.access.operations import Trait, row_of
 from trinamo.access.pages import changed_member, start_of
+from trinamo.chaos.facts import Path
+from trinamo.chaos.reports import RACE
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.chaos.engine import Tree
-from trinamo.server.layers.chaos.facts import Path
-from trinamo.server.layers.chaos.reports import RACE
 from trinamo.server.layers.chaos.writes import VERSION, draws_a_number, only_deletes
 
 ACCEPTS_RACE: Final = frozenset({RACE, "read-then-write"})

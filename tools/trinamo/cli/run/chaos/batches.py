@@ -12,13 +12,13 @@ import attrs
 import orjson
 
 from trinamo.access.batches import add_unprocessed, split_batch
+from trinamo.chaos.behaviours import BATCHES, Behaviour, fitting
 from trinamo.cli.run.chaos.cases import Case, Family, Inquiry, amount
 from trinamo.cli.run.chaos.recorder import Turn
 from trinamo.cli.run.chaos.traces import Address, Sent, Trace, changes_of
 from trinamo.findings.model import Location
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.chaos.batches import HOLDS
-from trinamo.server.layers.chaos.behaviours import BATCHES, Behaviour, fitting
 from trinamo.server.layers.chaos.verdicts import attempts_in, held_parts, held_text, is_held
 from trinamo.server.layers.effects import perform_in_part
 

@@ -9,14 +9,14 @@ from typing import Final, NamedTuple
 import attrs
 
 from trinamo.access.pages import has_filter
+from trinamo.chaos.behaviours import LAGS
+from trinamo.chaos.facts import Path, differing
+from trinamo.chaos.reports import finding_of_kind, shown_request
 from trinamo.cli.run.chaos.recorder import Plan
 from trinamo.cli.run.chaos.traces import Sent, Site, Trace, changes_of, effect_of, volatile_paths
 from trinamo.findings.model import Finding, Location
 from trinamo.server.layers.callers import HEADER
-from trinamo.server.layers.chaos.behaviours import LAGS
 from trinamo.server.layers.chaos.contrasts import contrasted
-from trinamo.server.layers.chaos.facts import Path, differing
-from trinamo.server.layers.chaos.reports import finding_of_kind, shown_request
 from trinamo.server.layers.sources import Sources, comment_sign
 
 _MAY_BE_THE_TEST: Final = (

@@ -9,12 +9,12 @@ from typing import Final
 
 import attrs
 
+from trinamo.chaos.reports import EXPIRED_ITEM
 from trinamo.cli.run.chaos.cases import Case, Family, Inquiry
 from trinamo.cli.run.chaos.recorder import Turn
 from trinamo.cli.run.chaos.traces import Address
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.chaos.expiry import aged, is_tested, trusted_text
-from trinamo.server.layers.chaos.reports import EXPIRED_ITEM
 
 
 @attrs.frozen

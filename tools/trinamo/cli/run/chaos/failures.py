@@ -9,14 +9,14 @@ from typing import Final
 
 import attrs
 
+from trinamo.chaos.behaviours import Behaviour, fitting
+from trinamo.chaos.facts import Path
+from trinamo.chaos.reports import SWALLOWED_ERROR
 from trinamo.cli.run.chaos.cases import Case, Family, Inquiry
 from trinamo.cli.run.chaos.recorder import Turn
 from trinamo.cli.run.chaos.traces import Address, Trace, changes_of, effect_of
 from trinamo.model.requests.errors import ApiError
-from trinamo.server.layers.chaos.behaviours import Behaviour, fitting
 from trinamo.server.layers.chaos.chaos import Chaos
-from trinamo.server.layers.chaos.facts import Path
-from trinamo.server.layers.chaos.reports import SWALLOWED_ERROR
 from trinamo.server.layers.chaos.verdicts import NAMES_A_CONFLICT, is_harmful, retry_verdict, written
 from trinamo.server.layers.chaos.writes import has_condition, is_relative, outage
 

@@ -13,14 +13,14 @@ import attrs
 import orjson
 
 from trinamo.access.pages import CURSORS, fixed_attributes, has_cursor, has_filter, start_of
+from trinamo.chaos.behaviours import LIMIT_MAX, LOOP_LIMIT_MIN, PAGES, Behaviour
+from trinamo.chaos.fillers import Likeness, filler
 from trinamo.cli.run.chaos.cases import Case, Family, Inquiry, amount
 from trinamo.cli.run.chaos.recorder import Turn
 from trinamo.cli.run.chaos.traces import Address, Sent, Trace
 from trinamo.findings.model import Finding, Location
 from trinamo.model.requests.errors import ApiError
-from trinamo.server.layers.chaos.behaviours import LIMIT_MAX, LOOP_LIMIT_MIN, PAGES, Behaviour
 from trinamo.server.layers.chaos.engine import Tree
-from trinamo.server.layers.chaos.fillers import Likeness, filler
 from trinamo.server.layers.chaos.pages import items_in, made_up_cursor, page_with, with_cursor
 from trinamo.server.layers.chaos.verdicts import (
     cursor_of,

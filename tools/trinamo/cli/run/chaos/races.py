@@ -13,13 +13,13 @@ from typing import Final
 import attrs
 
 from trinamo.access.accesses import Action
+from trinamo.chaos.facts import differing, facts_of
+from trinamo.chaos.reports import RACE, summary_of
 from trinamo.cli.run.chaos.cases import Case, Family, Inquiry
 from trinamo.cli.run.chaos.replay import Crowd, Editor, Interrupt, Rewind, Rival, Twin
 from trinamo.cli.run.chaos.traces import Sent, Trace, changes_of, items_written, last_write, reading_of
 from trinamo.findings.model import Finding, Step
-from trinamo.server.layers.chaos.facts import differing, facts_of
 from trinamo.server.layers.chaos.journal import Row
-from trinamo.server.layers.chaos.reports import RACE, summary_of
 from trinamo.server.layers.chaos.verdicts import (
     ACCEPTS_RACE,
     race_verdict,

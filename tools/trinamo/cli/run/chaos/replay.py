@@ -16,12 +16,12 @@ from typing import Any, Final, Protocol
 import attrs
 import orjson
 
+from trinamo.chaos.facts import Path, differing
+from trinamo.chaos.fillers import varied
 from trinamo.cli.run.chaos.recorder import Plan, Turn, perform
 from trinamo.cli.run.chaos.traces import Address, Sent, Trace, changes_of, last_write, reading_of
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.chaos.engine import Tree, copied
-from trinamo.server.layers.chaos.facts import Path, differing
-from trinamo.server.layers.chaos.fillers import varied
 from trinamo.server.layers.chaos.journal import ItemId, Row
 
 CROWD_STEPS: Final = 1_000_000  # more than any stock or balance in a test

@@ -10,11 +10,11 @@ from typing import Final
 import attrs
 
 from trinamo.access.accesses import Action, table_of
+from trinamo.chaos.behaviours import LAGS, Behaviour, fitting
 from trinamo.cli.run.chaos.cases import Case, Family, Inquiry
 from trinamo.cli.run.chaos.recorder import Turn
 from trinamo.cli.run.chaos.traces import Address, Sent, Trace, changes_of
 from trinamo.model.requests.errors import ApiError
-from trinamo.server.layers.chaos.behaviours import LAGS, Behaviour, fitting
 from trinamo.server.layers.chaos.chaos import Chaos
 from trinamo.server.layers.chaos.recent_writes import LAG_S, Write
 from trinamo.server.layers.chaos.verdicts import StaleCall, Verdict, written

@@ -8,11 +8,11 @@ from typing import Final
 
 import attrs
 
+from trinamo.chaos.behaviours import LAGS, Behaviour
+from trinamo.chaos.reports import RACE
 from trinamo.cli.run.chaos.schedule import Job, Schedule
 from trinamo.findings.model import Finding
 from trinamo.findings.text import LISTED_MAX, counted
-from trinamo.server.layers.chaos.behaviours import LAGS, Behaviour
-from trinamo.server.layers.chaos.reports import RACE
 
 SKIPS: Final = {
     "failed": "failed without chaos",

@@ -14,11 +14,11 @@ import attrs
 import orjson
 
 from trinamo.access.accesses import Access, Action, writes_items
+from trinamo.chaos.facts import GENERATED, Facts, Path, differing, facts_in, untyped
 from trinamo.findings.model import Location
 from trinamo.gateway.http.protocol import ApiRequest
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.chaos.engine import Tree
-from trinamo.server.layers.chaos.facts import GENERATED, Facts, Path, differing, facts_in, untyped
 from trinamo.server.layers.chaos.journal import ItemId, Row
 
 Changes = dict[ItemId, tuple[Row, Row]]

@@ -10,7 +10,7 @@ from decimal import Decimal
 from enum import Enum, auto
 from typing import Any, Final
 
-from trinamo.server.layers.chaos.engine import Tree
+Tree = dict[str, Any]
 
 _YEAR: Final = re.compile(r"\d{4}(?=-\d\d-\d\d)")
 _DIGITS: Final = re.compile(r"\d{1,18}$")

@@ -3,14 +3,13 @@
 Parameters have not been validated here, so any value may have any type.
 """
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from enum import StrEnum, auto
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple, Protocol
 
-from trinamo.access.accesses import Action, writes_items
+from trinamo.access.accesses import Access, Action, writes_items
 from trinamo.access.operations import Trait, row_of
 from trinamo.access.pages import has_filter
-from trinamo.gateway.http.protocol import ApiRequest
 
 LIMIT_MAX: Final = 100
 """A page with a Limit up to this ends early only if its items are larger than 10 KB. Few are, so it is left alone."""
@@ -107,7 +106,18 @@ EXPLANATIONS: Final[Mapping[Behaviour, Explanation]] = {
 }
 
 
-def fitting(request: ApiRequest) -> list[Behaviour]:
+class Parsed(Protocol):
+    """A request with its parts."""
+
+    @property
+    def operation(self) -> str: ...
+    @property
+    def parameters(self) -> Mapping[str, Any]: ...
+    @property
+    def accesses(self) -> Sequence[Access]: ...
+
+
+def fitting(request: Parsed) -> list[Behaviour]:
     """Return the behaviours that a request may meet. Whether one has an effect also depends on the data."""
     traits = row_of(request.operation).traits
     if Trait.ITEMS not in traits or any(part.problem for part in request.accesses):

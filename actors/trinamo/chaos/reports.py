@@ -7,11 +7,11 @@ from typing import Any, Final
 import orjson
 
 from trinamo.access.accesses import Access, writes_items
+from trinamo.chaos import behaviours
+from trinamo.chaos.behaviours import Explanation
+from trinamo.chaos.facts import shortened, untyped
 from trinamo.findings.model import Finding
 from trinamo.model.requests.errors import ApiError
-from trinamo.server.layers.chaos import behaviours
-from trinamo.server.layers.chaos.behaviours import Explanation
-from trinamo.server.layers.chaos.facts import shortened, untyped
 
 RACE: Final = "race"
 SWALLOWED_ERROR: Final = "swallowed_error"
