@@ -62,6 +62,8 @@ class Finding:
     accept: str = ""
     """A comment that hides the finding."""
     times: int = 1
+    origin: tuple[Location, ...] = ()
+    """The read with which the bug begins, followed by its callers. It is empty if the bug is in one request."""
 
     @property
     def place(self) -> str:
@@ -80,8 +82,8 @@ class Finding:
     def of(cls, tree: Mapping[str, Any]) -> Self:
         """Read the result of `tree`."""
         fields = dict(tree)
-        for name in ("lines", "related"):
-            fields[name] = tuple(Location(**each) for each in tree[name])
+        for name in ("lines", "related", "origin"):
+            fields[name] = tuple(Location(**each) for each in tree.get(name, ()))
         for name in ("expected", "actual"):
             fields[name] = tuple(tree[name])
         fields["steps"] = tuple(
