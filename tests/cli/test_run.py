@@ -128,7 +128,7 @@ add(control("sandboxes", name="open test"))
 @pytest.mark.slow
 def test_a_baseline_hides_known_findings_and_a_failed_run_does_not_replace_it(tmp_path):
     flags = "--advice", "--baseline", "known.json"
-    assert "[applied-twice]" in ended("add()", *flags, "--update-baseline").stderr
+    assert "[lost_answer]" in ended("add()", *flags, "--update-baseline").stderr
     failed = ended("sys.exit(3)", *flags, "--update-baseline")
     assert (failed.returncode, "the baseline was not written" in failed.stderr) == (3, True)
     assert "trinamo: no findings; the baseline hides 1 finding\n" in ended("add()", *flags).stderr

@@ -27,8 +27,8 @@ def test_advice_shows_its_line_of_code_unless_a_comment_there_accepts_it(tmp_pat
     (tmp_path / "app.ts").write_text(SOURCE)
     command = [*TRINAMO, "--init", "template.yaml", "--advice", "--", sys.executable, "-c", PRELUDE + PROGRAM]
     printed = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=True).stderr
-    assert [line.partition(": ")[0] for line in printed.splitlines() if "[applied-twice]" in line] == [
+    assert [line.partition(": ")[0] for line in printed.splitlines() if "[lost_answer]" in line] == [
         "app.ts:4"
     ]
     assert 'code:     await add("balance");' in printed
-    assert "accept:   // advice: accept applied-twice" in printed
+    assert "accept:   // advice: accept lost_answer" in printed

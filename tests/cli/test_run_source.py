@@ -5,7 +5,8 @@ import re
 import pytest
 
 from trinamo.findings.model import Location
-from trinamo.server.layers.sources import Sources, is_test_file
+from trinamo.findings.testcode import TestCode
+from trinamo.server.layers.sources import Sources
 
 CURSOR = re.compile("cursor|LastEvaluatedKey", re.IGNORECASE)
 NEIGHBOR = "\nfunction other() {\n  return page.LastEvaluatedKey;\n}\n"
@@ -117,5 +118,7 @@ def test_test_files_are_known_by_their_names():
         "store_test.go",
         "src/CartTest.java",
     ]
-    assert all(map(is_test_file, tests))
-    assert not any(map(is_test_file, ["src/latest.ts", "src/contests/list.ts", "src/Contest.java"]))
+    assert all(map(TestCode().__contains__, tests))
+    assert not any(
+        map(TestCode().__contains__, ["src/latest.ts", "src/contests/list.ts", "src/Contest.java"])
+    )

@@ -3,7 +3,8 @@
 import pytest
 
 from trinamo.chaos.behaviours import Behaviour
-from trinamo.faults.verbs import event_names, read_verb
+from trinamo.faults.verbs import read_verb
+from trinamo.findings.names import event_names
 
 
 @pytest.mark.parametrize(

@@ -9,6 +9,7 @@ import attrs
 
 from trinamo.advice.exchanges import LoggedRequest, Sender
 from trinamo.advice.interleavings import RaceStep
+from trinamo.findings.names import event_names
 from trinamo.model.tables.specs import TableAddress
 from trinamo.usage.prices import Prices
 
@@ -97,21 +98,12 @@ class Rule(Enum):
         return self.name.lower().replace("_", "-")
 
 
-_RULES_OF_BEHAVIORS: Final = {
-    "lost_answer": Rule.APPLIED_TWICE,
-    "index_lag": Rule.INDEX_AS_GUARD,
-    "race": Rule.READ_THEN_WRITE,
-    "short_pages": Rule.UNREAD_PAGE,
-    "empty_pages": Rule.UNREAD_PAGE,
-    "unprocessed_items": Rule.DROPPED_UNPROCESSED,
-    "unprocessed_keys": Rule.DROPPED_UNPROCESSED,
-    "expired_item": Rule.EXPIRED_ITEM,
-}
-
-
 def accepted_rules(names: Iterable[str]) -> frozenset[str]:
-    """Return the ids of the rules that these names accept. A behavior of chaos stands for the matching rule."""
-    return frozenset(_RULES_OF_BEHAVIORS[each].id if each in _RULES_OF_BEHAVIORS else each for each in names)
+    """Return the ids of the rules that these names or aliases accept."""
+    accepted = {each for name in names for each in event_names(name)}
+    if not accepted:
+        return frozenset()
+    return frozenset(rule.id for rule in Rule if accepted.intersection(event_names(rule.id)))
 
 
 @attrs.frozen
@@ -160,8 +152,18 @@ class Finding:
     def is_accepted(self) -> bool:
         return self.rule.id in self.sender.accepted
 
+    @property
+    def kind(self) -> str:
+        """The name that chaos and faults have for this bug too."""
+        if self.rule is Rule.DROPPED_UNPROCESSED and self.subject == "BatchGetItem":
+            return "unprocessed_keys"
+        [name, *_] = event_names(self.rule.id)
+        is_shared = name != self.rule.name.lower() or self.rule is Rule.EXPIRED_ITEM
+        return name if is_shared else self.rule.id
+
     def tree(self) -> dict[str, Any]:
         return {
+            "kind": self.kind,
             "rule": self.rule.id,
             "title": self.rule.value.title,
             "account": self.table.account,

@@ -33,9 +33,11 @@ _SLASH_COMMENTS: Final = frozenset(
 def findings_of(advice: Mapping[str, Any]) -> Iterator[Finding]:
     """Yield a finding for each test and chain of callers in the result of `conclude`."""
     for each in advice["findings"]:
+        kind = each.get("kind", each["rule"])  # a server of 0.4 has only the rule
         for number, source in enumerate(each.get("sources") or [{"test": "", "lines": (), "related": ()}]):
             yield Finding(
-                each["rule"],
+                kind,
+                rule=each["rule"],
                 confirmed=False,
                 title=each["title"],
                 evidence=each["evidence"],
@@ -45,7 +47,7 @@ def findings_of(advice: Mapping[str, Any]) -> Iterator[Finding]:
                 table=each["table"],
                 cost=each["cost"] or "",
                 test=source["test"],
-                accept=_comment(source["lines"][0]["path"], each["rule"]) if source["lines"] else "",
+                accept=_comment(source["lines"][0]["path"], kind) if source["lines"] else "",
                 times=0 if number else each["times"],
             )
 

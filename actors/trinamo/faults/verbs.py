@@ -248,11 +248,6 @@ _SPELLINGS: Final[Mapping[str, Mapping[str, str]]] = {
 }
 
 
-def event_names(name: str) -> list[str]:
-    """Return the behaviors of chaos that a name stands for. Only the verbs of faults are translated."""
-    return [each for each, spelling in _SPELLINGS.items() if spelling["verb"] == name] or [name]
-
-
 def read_verb(body: Mapping[str, Any]) -> tuple[Verb, dict[str, Any]]:
     """Return the verb and the fields of a fault that is requested. Raises `InvalidFault`."""
     name = body.get("verb")

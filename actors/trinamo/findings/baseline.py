@@ -27,11 +27,11 @@ class Identity(NamedTuple):
     @classmethod
     def of(cls, finding: Finding) -> Self:
         if not finding.lines:
-            return cls(finding.table, "", "", 0, finding.kind, "")
+            return cls(finding.table, "", "", 0, finding.id, "")
         line, *callers = finding.lines
         caller = f"{callers[0].path} {callers[0].function}" if callers and not callers[0].in_test else ""
         code = " ".join(line.code.split())
-        return cls(line.path, line.function, code, line.occurrence, finding.kind, caller)
+        return cls(line.path, line.function, code, line.occurrence, finding.id, caller)
 
 
 class Baseline:

@@ -64,6 +64,12 @@ class Finding:
     times: int = 1
     origin: tuple[Location, ...] = ()
     """The read with which the bug begins, followed by its callers. It is empty if the bug is in one request."""
+    rule: str = ""
+    """The id of the adviser's rule, which SARIF and baselines have in place of `kind`."""
+
+    @property
+    def id(self) -> str:
+        return self.rule or self.kind
 
     @property
     def place(self) -> str:

@@ -23,7 +23,7 @@ class Group:
         """One finding for each further kind."""
         by_kind: dict[str, Finding] = {}
         for each in self.findings:
-            by_kind.setdefault(each.kind, each)
+            by_kind.setdefault(each.id, each)
         return list(by_kind.values())[1:]
 
     @property
@@ -32,7 +32,7 @@ class Group:
 
     @property
     def times(self) -> int:
-        return sum(each.times for each in self.findings if each.kind == self.first.kind)
+        return sum(each.times for each in self.findings if each.id == self.first.id)
 
     @property
     def locations(self) -> list[Location]:

@@ -19,7 +19,7 @@ _ROOT: Final = "SRCROOT"
 def sarif_of(report: Report, root: PurePath, *, problem: str = "") -> Tree:
     """`root` is the absolute path of the project. `problem` says why the run cannot be trusted, if it cannot."""
     new, known = report.new(), report.known()
-    rules = {group.first.kind: _rule(group.first) for group in (*new, *known)}
+    rules = {group.first.id: _rule(group.first) for group in (*new, *known)}
     suppressed = {"suppressions": [{"kind": "external", "justification": "This finding is in the baseline."}]}
     invocation = {
         "executionSuccessful": not problem,
@@ -39,7 +39,7 @@ def sarif_of(report: Report, root: PurePath, *, problem: str = "") -> Tree:
 
 def _rule(finding: Finding) -> Tree:
     return {
-        "id": finding.kind,
+        "id": finding.id,
         "shortDescription": _message(finding.title),
         "fullDescription": _message(finding.why or finding.title),
         "help": _message(finding.fix),
@@ -52,7 +52,7 @@ def _result(group: Group) -> Tree:
     table = {"logicalLocations": [{"name": first.table, "kind": "resource"}]}
     identity = Identity.of(first)._replace(caller="")  # the first caller depends on the order of tests
     result: Tree = {
-        "ruleId": first.kind,
+        "ruleId": first.id,
         "level": "error" if first.confirmed else "warning",
         "message": _message("\n".join([f"{first.title}.", *list(lines_of(group))[1:]])),
         "locations": list(map(_location, lines)) or [table],
@@ -61,7 +61,7 @@ def _result(group: Group) -> Tree:
             {"id": number, **_location(each)} for number, each in enumerate(group.locations[1:], 1)
         ],
         "partialFingerprints": {"trinamo/v1": hashlib.sha256(ascii(tuple(identity)).encode()).hexdigest()},
-        "properties": {"tests": group.tests, "otherKinds": [each.kind for each in group.other_kinds]},
+        "properties": {"tests": group.tests, "otherKinds": [each.id for each in group.other_kinds]},
     }
     if first.steps:
         callers = sorted({step.caller for step in first.steps})

@@ -201,7 +201,8 @@ def calls_of(config: pytest.Config) -> "Calls":
         from trinamo.testing.senders import Calls
         from trinamo.testing.stacks import Sources
 
-        calls = config.stash[_CALLS] = Calls(Sources(config.rootpath, config.getini("python_files")))
+        sources = Sources(config.rootpath, config.getini("python_files"), config.getini("dynamodb_test_code"))
+        calls = config.stash[_CALLS] = Calls(sources)
         config.add_cleanup(calls.close)
         config.pluginmanager.register(calls.sources, "trinamo-sources")
     return config.stash[_CALLS]

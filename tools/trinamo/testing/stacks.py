@@ -1,11 +1,10 @@
 """Reads from the stack who sends a request: the code under test, or a test or fixture that arranges and asserts.
 
-Test code is a test module, a `conftest.py`, a module of fixtures or factories, and all in a folder `tests` or `test`.
+`trinamo.findings.testcode` defines test code.
 Libraries are Python's own, the SDKs and installed packages, unless the project has a package of that name. The rest is
 the code under test.
 """
 
-import fnmatch
 import functools
 import inspect
 import linecache
@@ -13,9 +12,7 @@ import os
 import re
 import sys
 import sysconfig
-import tokenize
 from collections.abc import Generator, Sequence
-from contextlib import suppress
 from enum import Enum, auto
 from pathlib import Path
 from types import CodeType, FrameType
@@ -24,16 +21,14 @@ from typing import Any, Final
 import attrs
 import pytest
 
-from trinamo.faults.verbs import event_names
+from trinamo.findings.testcode import VARIABLE, TestCode
+from trinamo.server.layers.accepts import accepted_by_line
 
 _SDKS: Final = frozenset({"aioboto3", "aiobotocore", "boto3", "botocore", "pynamodb", "trinamo"})
 _INSTALLED: Final = frozenset({"site-packages", "dist-packages"})
-_TEST_FOLDERS: Final = frozenset({"test", "tests"})
-_TEST_MODULES: Final = frozenset({"conftest", "factories", "fixtures", "testing", "tests", "testutils"})
 _SET_UP: Final = frozenset(
     {"setUp", "asyncSetUp", "tearDown", "asyncTearDown", "_callSetUp", "_callTearDown", "_callCleanup"}
 )
-_ACCEPT: Final = re.compile(r"# (?:chaos|advice): accept(.*)")
 _TEST_CLIENTS: Final = ("starlette.", "anyio._backends.")
 _TRIGGERS: Final = "trinamo.server.triggers.functions"
 
@@ -73,21 +68,7 @@ class Line:
 
 @functools.cache
 def _accepted_in(filename: str) -> dict[int, frozenset[str]]:
-    """Formatters move a comment to the last line of its statement, so it counts for all of them."""
-    lines = linecache.getlines(filename)
-    found: dict[int, frozenset[str]] = {}
-    names: frozenset[str] = frozenset()
-    first = 1
-    with suppress(tokenize.TokenError, SyntaxError):  # the file has changed since its import
-        for token in (
-            tokenize.generate_tokens(iter(lines).__next__) if any(map(_ACCEPT.search, lines)) else ()
-        ):
-            if token.type == tokenize.COMMENT and (comment := _ACCEPT.search(token.string)):
-                names = names.union(*map(event_names, re.findall(r"[\w-]+", comment[1])))
-            elif token.type == tokenize.NEWLINE:
-                found |= dict.fromkeys(range(first, token.end[0] + 1), names)
-                names, first = frozenset(), token.end[0] + 1
-    return found
+    return accepted_by_line(filename, "".join(linecache.getlines(filename)))
 
 
 @attrs.frozen(eq=False)
@@ -109,11 +90,20 @@ class Stack:
 
 
 class Sources:
-    """Tells the files of a project apart. `patterns` are those of its test modules. It is a plugin of pytest."""
+    """Tells the files of a project apart. It is a plugin of pytest.
 
-    def __init__(self, root: Path, patterns: Sequence[str]) -> None:
+    `patterns` are pytest's `python_files`, and `changes` is the setting `dynamodb_test_code`.
+    """
+
+    def __init__(self, root: Path, patterns: Sequence[str], changes: Sequence[str] = ()) -> None:
         self._root = root.resolve()
-        self._patterns = patterns
+        usual = TestCode(os.environ[VARIABLE]) if os.environ.get(VARIABLE) else TestCode()
+        modules = [
+            f"**/{each}" if each.endswith("py") else f"**/{each.removesuffix('.*')}.py" for each in patterns
+        ]
+        if self._root.name in ("test", "tests"):
+            modules.append("/*.py")
+        self._test_code = usual.changed([*modules, *changes])
         self._files: dict[str, tuple[Origin, str]] = {}
         self._modules: dict[str, bool] = {}
         self._fixtures: set[CodeType] = set()
@@ -176,11 +166,8 @@ class Sources:
             return Origin.LIBRARY, filename
         inside = path.is_relative_to(self._root)
         shown = path.relative_to(self._root) if inside else path
-        is_test = (
-            not _TEST_FOLDERS.isdisjoint([path.parent.name, *(shown.parts[:-1] if inside else ())])
-            or path.stem in _TEST_MODULES
-            or any(fnmatch.fnmatch(path.name, each) or path.match(each) for each in self._patterns)
-        )
+        # The folders above a file outside the project say nothing about it.
+        is_test = (str(shown) if inside else f"../{path.parent.name}/{path.name}") in self._test_code
         return Origin.TEST if is_test else Origin.UNDER_TEST, str(shown)
 
 

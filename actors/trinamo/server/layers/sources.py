@@ -7,26 +7,17 @@ are found by their indentation. When in doubt, the answers here lead to no findi
 
 import re
 from collections.abc import Iterator, Sequence
-from pathlib import Path, PurePosixPath
+from pathlib import Path
 from typing import Final
 
 import attrs
 
-from trinamo.faults.verbs import event_names
 from trinamo.findings.model import Location
+from trinamo.findings.testcode import TestCode
+from trinamo.server.layers.accepts import accepted_by_line, statement, without_comments
 
 FILE_SIZE_MAX: Final = 2 << 20  # a larger file is a bundle
-STATEMENT_LINES_MAX: Final = 60
 
-_TEST_FILE: Final = re.compile(
-    r"(^|/)(tests?|specs?|__tests__|test-?(utils|helpers))/|(^|[/._-])(test|spec|fixtures|factories|test-?(utils?|helpers?))\.\w+$"
-    r"|(^|/)(test_[^/]*|conftest)\.py$|Tests?\.(java|kt|cs)$"
-)
-_HASH_COMMENTS: Final = frozenset({".py", ".rb", ".sh", ".ex", ".exs"})
-_ACCEPT: Final = re.compile(r"(?://|#|/\*)\s*(?:chaos|advice): accept(.*)")
-_STRING: Final = r""""(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'"""
-_SLASH_COMMENT: Final = re.compile(rf"({_STRING}|`[^`]*`)|//[^\n]*|/\*.*?\*/", re.DOTALL)
-_HASH_COMMENT: Final = re.compile(rf'""".*?"""|({_STRING})|#[^\n]*', re.DOTALL)
 _FUNCTION: Final = re.compile(
     r"\s*(?!\s|(if|elif|while|switch|catch|except|try|else|do|(async )?(with|for)|return|await|new|throw|yield)\b)"
     r"(.*\b(function\b\*?\s*\w|def |func |fn |fun )"  # with a keyword
@@ -42,20 +33,13 @@ _LEAVES: Final = re.compile(r"\b(return|continue|break)\b(?!.*\berr\b)")  # but 
 _FAILS: Final = re.compile(r"\s*(raise\b|throw\b|return\b.*(\b4\d\d\b|\bErr[A-Z]|errors\.New))")
 
 
-def is_test_file(path: str) -> bool:
-    return bool(_TEST_FILE.search(path.replace("\\", "/")))
-
-
-def comment_sign(path: str) -> str:
-    return "#" if PurePosixPath(path).suffix in _HASH_COMMENTS else "//"
-
-
 @attrs.frozen
 class _File:
     """`code` has the same lines without comments."""
 
     lines: Sequence[str]
     code: Sequence[str]
+    accepted: dict[int, frozenset[str]]
 
     def function(self, index: int) -> range:
         """Return the lines of the innermost named function around a line, or else the whole file."""
@@ -63,15 +47,7 @@ class _File:
         return range(len(self.code)) if first is None else self._block(first)
 
     def statement(self, index: int) -> range:
-        first = index
-        while first > max(0, index - STATEMENT_LINES_MAX) and self._continues(first):
-            first -= 1
-        last = index + 1
-        while last < min(len(self.code), first + STATEMENT_LINES_MAX) and (
-            _depth(self.text(range(first, last))) > 0 or self._continues(last)
-        ):
-            last += 1
-        return range(first, last)
+        return statement(self.code, index)
 
     def following(self, index: int) -> Iterator[str]:
         """Yield the first lines of the later statements in the block of a line, up to one that may leave it."""
@@ -87,11 +63,6 @@ class _File:
 
     def text(self, lines: range) -> str:
         return "\n".join(self.code[lines.start : lines.stop])
-
-    def _continues(self, index: int) -> bool:
-        return self.code[index].lstrip().startswith(".") or self.code[index - 1].rstrip().endswith(
-            ("(", "=", "=>")
-        )
 
     def _begins_function(self, index: int) -> bool:
         return bool(_FUNCTION.match(self.code[index].rstrip()[:300]))
@@ -112,7 +83,8 @@ class _File:
 class Sources:
     """The files of a project. A file outside its `root` is never read."""
 
-    def __init__(self, root: Path) -> None:
+    def __init__(self, root: Path, test_code: TestCode = TestCode()) -> None:
+        self._test_code = test_code
         self._root = root.resolve()
         self._files: dict[str, _File | None] = {}
 
@@ -126,16 +98,8 @@ class Sources:
 
     def accepted(self, lines: Sequence[Location]) -> set[str]:
         """Return the names in comments `chaos: accept …` in or above the statements at these lines."""
-        names: set[str] = set()
-        for line in lines:
-            if (file := self._file(line)) is not None:
-                statement = file.statement(line.line - 1)
-                first = statement.start
-                while first and file.lines[first - 1].strip() and not file.code[first - 1].strip():
-                    first -= 1
-                for comment in _ACCEPT.findall("\n".join(file.lines[first : statement.stop])):
-                    names = names.union(*map(event_names, re.findall(r"[\w-]+", comment)))
-        return names
+        files = ((self._file(each), each.line) for each in lines)
+        return {name for file, number in files if file for name in file.accepted.get(number, ())}
 
     def mentions(self, lines: Sequence[Location], pattern: re.Pattern[str]) -> bool | None:
         """Whether a function on the stack has the pattern. None if none can be read."""
@@ -144,7 +108,7 @@ class Sources:
 
     def code_at(self, lines: Sequence[Location]) -> str:
         """Return the functions on a stack that are not test code, without their comments."""
-        own = [each for each in lines if not each.in_test and not is_test_file(each.path)]
+        own = [each for each in lines if not each.in_test and each.path not in self._test_code]
         return "\n".join(self._functions(own))
 
     def fails_after(self, lines: Sequence[Location]) -> bool:
@@ -183,9 +147,7 @@ class Sources:
             text = path.read_text(encoding="utf-8", errors="replace")
         except (OSError, ValueError):
             return None
-        comment = _HASH_COMMENT if comment_sign(name) == "#" else _SLASH_COMMENT
-        code = comment.sub(lambda found: found[1] or "\n" * found[0].count("\n"), text)
-        return _File(text.split("\n"), code.split("\n"))
+        return _File(text.split("\n"), without_comments(name, text), accepted_by_line(name, text))
 
 
 def _hands_over(file: _File, function: range, statement: range) -> bool:
@@ -211,7 +173,3 @@ def _indent(line: str) -> int:
 def _opens(line: str) -> bool:
     """False for an empty line, and for one that ends a block or a list of parameters."""
     return bool(line.strip()) and not line.lstrip().startswith((")", "}", "]", ">", "{"))
-
-
-def _depth(text: str) -> int:
-    return text.count("(") + text.count("[") - text.count(")") - text.count("]")

@@ -3,6 +3,7 @@
 import { dirname, isAbsolute, relative, sep } from "node:path";
 import { fileURLToPath } from "node:url";
 import { runInThisContext } from "node:vm";
+import { isTestPath } from "./test-code.js";
 
 export interface Frame {
   /** Relative to the project's root, with slashes. */
@@ -21,8 +22,6 @@ export interface Frame {
 
 const DEPTH = 100; // the middleware of the SDK alone has 20 frames
 const OWN = dirname(__dirname) + sep;
-const TEST_FOLDER = /(^|\/)(tests?|specs?|__tests__|__mocks__|__fixtures__|test-?(utils|helpers))\//i;
-const TEST_NAME = /(^|[/.-])(test|spec|fixtures|factories|test-?(utils?|helpers?)|(jest|vitest)\.setup)\.\w+$/i;
 
 export function projectPath(file: string): string {
   return relative(root(), file).replaceAll(sep, "/");
@@ -67,7 +66,7 @@ export class Stacks {
       if (!isProject(fileOf(site))) continue;
       const { file, line, column } = this.#position(site, format ?? MainError.prepareStackTrace);
       const path = projectPath(file);
-      const isTestCode = file === this.testFile || TEST_FOLDER.test(path) || TEST_NAME.test(path);
+      const isTestCode = file === this.testFile || isTestPath(path);
       frames.push({ path, line, column, name, isTestCode, isWaiting: site.isAsync(), iterates, branch });
       iterates = false;
       branch = null;

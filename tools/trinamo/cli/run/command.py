@@ -22,7 +22,7 @@ _REJECTED: Final = {
 }
 _OWN_SECTIONS: Final = {
     "Common options": ("--init", "--chaos", "--advice", "--usage", "--policy"),
-    "Reports": ("--sarif", "--baseline", "--update-baseline", "--policy-file", "--prices"),
+    "Reports": ("--sarif", "--baseline", "--update-baseline", "--test-code", "--policy-file", "--prices"),
     "Chaos": ("--chaos-only", "--chaos-test", "--chaos-runs", "--chaos-timeout", "--seed"),
     "Server": DEV_SECTIONS["Common options"],
 }
@@ -56,6 +56,12 @@ _HELP: Final = {
 )
 @click.option("--baseline", type=_FILE, help="Report only findings that are not in this file.")
 @click.option("--update-baseline", is_flag=True, help="Write all findings to the --baseline file.")
+@click.option(
+    "--test-code",
+    multiple=True,
+    metavar="PATTERN",
+    help="Treat these files as test code, which gets no findings. !PATTERN makes files code under test. May be repeated.",
+)
 @chaos_options
 @dev_options
 @click.argument("command", nargs=-1, type=click.UNPROCESSED, metavar="-- COMMAND...")

@@ -14,6 +14,7 @@ from trinamo.cli.run.execution import SIGNALED, CannotExecute, Command
 from trinamo.cli.run.summary import Summary
 from trinamo.cli.run.wishes import Wishes
 from trinamo.cli.serve.dev import DevServer
+from trinamo.findings import testcode
 from trinamo.server.launch import serve
 from trinamo.world.listener import TcpListener
 
@@ -69,6 +70,7 @@ class Session:
             environment["TRINAMO_TCP_URL"] = f"tcp://{_address(listener)}"
         if wishes.chaos or wishes.advice:
             environment["TRINAMO_CALLERS"] = "1"
+        environment[testcode.VARIABLE] = wishes.test_files.expression
         self._command = Command(wishes.command, cluster, environment)
         self._summary = Summary(cluster, wishes)
         try:

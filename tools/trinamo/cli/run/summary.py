@@ -39,6 +39,9 @@ class Summary:
 
     def add(self, finding: Finding) -> bool:
         """Return whether this is the first confirmed finding of its line that the baseline does not have."""
+        # The adapters for Java and Go do not know `--test-code`.
+        if self._wishes.test_code and finding.lines and finding.lines[0].path in self._wishes.test_files:
+            return False
         return self._report.add(finding)
 
     async def close(self, execution: Execution) -> None:
@@ -58,9 +61,9 @@ class Summary:
         if (advice := self._cluster.advising.final_advice()) is None:
             self.problems.append("there is no advice, because the command has stopped the adviser")
             return
-        sources = Sources(Path.cwd())
+        sources = Sources(Path.cwd(), self._wishes.test_files)
         for finding in findings_of(without_capped(advice, sources.code_at)):
-            if finding.kind not in accepted_rules(sources.accepted((*finding.lines, *finding.related))):
+            if finding.rule not in accepted_rules(sources.accepted((*finding.lines, *finding.related))):
                 self.add(attrs.evolve(finding, lines=tuple(map(sources.located, finding.lines))))
         tests = {report["test"] for report in execution.reports if report["requests"] and report["test"]}
         of_tests = f" of {counted(len(tests), 'test')}" if tests else ""

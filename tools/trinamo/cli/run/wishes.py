@@ -9,6 +9,7 @@ import click
 from trinamo.base.text import decode_text
 from trinamo.cli.run.chaos.options import CHAOS_RUNS
 from trinamo.findings.baseline import Baseline
+from trinamo.findings.testcode import TestCode
 
 
 @attrs.frozen(kw_only=True)
@@ -28,6 +29,7 @@ class Wishes:
     sarif: Path | None = None
     baseline: Path | None = None
     update_baseline: bool = False
+    test_code: Sequence[str] = ()
     known: Baseline = attrs.field(init=False)
     """The findings in `baseline`."""
 
@@ -52,6 +54,10 @@ class Wishes:
             raise click.UsageError("--update-baseline needs --baseline FILE")
         if self.baseline is not None and not (self.chaos or self.advice):
             raise click.UsageError("--baseline filters findings, so it needs --advice or --chaos")
+
+    @property
+    def test_files(self) -> TestCode:
+        return TestCode().changed(self.test_code)
 
     @property
     def has_report(self) -> bool:

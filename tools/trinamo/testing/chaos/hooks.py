@@ -18,7 +18,7 @@ from trinamo.access.accesses import writes_items
 from trinamo.access.operations import changes_tables
 from trinamo.chaos.behaviours import Behaviour
 from trinamo.chaos.reports import EXPLANATIONS
-from trinamo.faults.verbs import event_names
+from trinamo.findings.names import event_names
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.chain import Place

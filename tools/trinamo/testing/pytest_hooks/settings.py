@@ -46,6 +46,11 @@ def declare_settings(parser: pytest.Parser) -> None:
         parser.addini(name, text, type="linelist")
     for name, text in _STRINGS.items():
         parser.addini(name, text)
+    parser.addini(
+        "dynamodb_test_code",
+        "More files of test code, as patterns of .gitignore. !PATTERN makes files code under test.",
+        type="args",
+    )
     parser.addini("trinamo", "Run as with --trinamo.", type="bool", default=False)
 
 

@@ -60,7 +60,12 @@ class SwitchHooks:
             return parameters
         from trinamo.testing.stacks import Sources
 
-        lines = Sources(self._config.rootpath, self._config.getini("python_files")).stack().lines
+        setting = self._config.getini
+        lines = (
+            Sources(self._config.rootpath, setting("python_files"), setting("dynamodb_test_code"))
+            .stack()
+            .lines
+        )
         if not is_correctable(lines):
             return parameters
         self._warn(lines[0].code.co_filename, lines[0].number, tuple(fixes))

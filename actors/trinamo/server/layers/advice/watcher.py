@@ -16,7 +16,6 @@ from trinamo.advice.adviser import Adviser, conclude
 from trinamo.advice.exchanges import Exchange, LoggedRequest, Sender, TableFacts
 from trinamo.advice.findings import Recent, accepted_rules
 from trinamo.base.log import Logger
-from trinamo.faults.verbs import event_names
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
@@ -46,7 +45,7 @@ def _sender(header: bytes, sandbox_name: str | None, account: str) -> Sender:
         test=caller.test,
         call=caller.call or None,
         judged=not caller.test_code,
-        accepted=accepted_rules(each for name in caller.accepted for each in event_names(name)),
+        accepted=accepted_rules(caller.accepted),
         lines=caller.lines,
         sandbox="" if sandbox_name is None else account,
     )

@@ -15,9 +15,10 @@ from trinamo.chaos.reports import finding_of_kind, shown_request
 from trinamo.cli.run.chaos.recorder import Plan
 from trinamo.cli.run.chaos.traces import Sent, Site, Trace, changes_of, effect_of, volatile_paths
 from trinamo.findings.model import Finding, Location
+from trinamo.server.layers.accepts import comment_sign
 from trinamo.server.layers.callers import HEADER
 from trinamo.server.layers.chaos.contrasts import contrasted
-from trinamo.server.layers.sources import Sources, comment_sign
+from trinamo.server.layers.sources import Sources
 
 _MAY_BE_THE_TEST: Final = (
     f"This request has no {HEADER} header, so it may be the test's own assertion or cleanup."

@@ -51,7 +51,7 @@ def read_chaos_options(values: dict[str, Any]) -> dict[str, Any]:
     if not (values["chaos"] or values["chaos_only"] or values["chaos_test"]):
         return values
     from trinamo.cli.run.chaos.schedule import KINDS
-    from trinamo.faults.verbs import event_names
+    from trinamo.findings.names import event_names
 
     for name in _UNRESTORABLE:
         if values[name]:

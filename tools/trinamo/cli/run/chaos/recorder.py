@@ -13,6 +13,7 @@ from trinamo.access.accesses import Action, table_of, writes_items
 from trinamo.access.operations import Trait, row_of
 from trinamo.access.pages import reads_one_item
 from trinamo.cli.run.chaos.traces import Address, Sent, Site, TestId, Trace, masked, shape_of
+from trinamo.findings.testcode import TestCode
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.callers import Caller, declared_caller
@@ -20,7 +21,6 @@ from trinamo.server.layers.chaos.engine import Downstream, Tree, can_be_copied, 
 from trinamo.server.layers.chaos.expiry import times_in
 from trinamo.server.layers.chaos.journal import Journal
 from trinamo.server.layers.chaos.recent_writes import LAG_S
-from trinamo.server.layers.sources import is_test_file
 from trinamo.server.sandboxes.sandboxes import Sandboxes
 
 REQUESTS_MAX: Final = 2_000  # of one test
@@ -97,7 +97,9 @@ class Recorder:
         has_faults: Callable[[str], bool],
         sandboxes: Sandboxes,
         plans: Mapping[TestId, Plan | None] | None = None,
+        test_code: TestCode = TestCode(),
     ) -> None:
+        self._test_code = test_code
         self.traces: dict[TestId, Trace] = {}
         self._engine = engine
         self._now = now
@@ -185,7 +187,7 @@ class Recorder:
             account.paused_s += idle_s
         account.idle_since = None
         copy = attrs.evolve(request, parameters=copied(request.parameters))
-        lines = tuple(each for each in caller.lines if not is_test_file(each.path))
+        lines = tuple(each for each in caller.lines if each.path not in self._test_code)
         site = Site(lines or caller.lines[:1], request.operation, shape_of(copy))
         address = Address(caller.call, site, trace.counts[caller.call, site])
         trace.counts[caller.call, site] += 1

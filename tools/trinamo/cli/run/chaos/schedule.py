@@ -15,8 +15,8 @@ from trinamo.cli.run.chaos import batches, expiry, failures, pages, races, stale
 from trinamo.cli.run.chaos.cases import Case, Family, Suite
 from trinamo.cli.run.chaos.recorder import Plan
 from trinamo.cli.run.chaos.traces import Site, TestId, Trace
-from trinamo.faults.verbs import event_names
 from trinamo.findings.model import Finding
+from trinamo.findings.names import event_names
 
 FAMILIES: Final = (
     pages.FAMILY,

@@ -164,6 +164,7 @@ class Search:
             self._has_faults,
             cluster.sandboxes,
             plans,
+            self._wishes.test_files,
         )
         cluster.layers.set(Place.CHAOS, recorder)
         cluster.sandboxes.on_report.append(recorder.close)
