@@ -1,0 +1,131 @@
+"""The table of cases, by family. `model.Case` explains the columns. The verdicts are model-labelled.
+
+Numbers from 10 to 999 are amounts, which `renaming.py` scales. Functions must take amounts from their arguments or from items.
+"""
+
+import time
+
+from chaos.corpus.model import ADVICE, CORRECT, OWNER, RANDOM, REFUSED, UNKNOWN, Case
+
+NOW = int(time.time())
+
+ACCOUNT = [{"balance": 50}]
+PROFILE = [{"title": "Dr", "city": "Turin"}]
+LOCKED = [{"title": "Dr", "notes": "opened\n", "revision": 1}]
+MEMBER = [{"sk": "a", "email": OWNER}]
+ENTRY = [{"sk": "a", "price": 40, "pending": True}]
+TWO_ENTRIES = [{"sk": "a", "price": 40}, {"sk": "b", "price": 50}]
+SESSION = [{"title": "Dr", "touched": NOW - 3600, "expires": NOW + 86_400}]
+
+GROWS = [("add_entry", 40)]  # the code under test adds items to the range
+CHANGED = [("set_balance", 70)]
+
+# fmt: off
+CASES = {
+    "races": [
+        Case("read_and_add", "race", ACCOUNT, [10], returns=60),
+        Case("add_if_unchanged", CORRECT, ACCOUNT, [10]),
+        Case("add_if_it_exists", "race", ACCOUNT, [10]),
+        Case("add_to_a_string", "race", [{"balance": "31.25"}], ["20.00"], returns="51.25"),
+        Case("add_with_an_accept_comment", CORRECT, ACCOUNT, [10]),
+        Case("merge_and_put", "race", PROFILE, [{"title": "Prof"}]),
+        Case("merge_with_a_lock", CORRECT, LOCKED, [{"title": "Prof"}]),
+        Case("replace_a_map", "race", [{"notes": {}}], ["hello"], command=UNKNOWN),
+        Case("set_a_map_key", CORRECT, [{"notes": {}}], ["hello"]),
+        Case("check_and_create", "race", command=UNKNOWN),
+        Case("create_with_a_condition", CORRECT),
+        Case("count_and_insert", "race", TWO_ENTRIES, returns=REFUSED),
+        Case("redeem_in_a_handler", "race", [{"spent": False}], returns=RANDOM, command=ADVICE),
+        Case("fill_a_cache", "race?", [], [40], returns={"price": 40, "cached": False}, command=UNKNOWN),
+        Case("record_the_time", CORRECT, PROFILE),
+        Case("add_through_a_helper", "race", ACCOUNT, [10]),
+        Case("append_through_a_helper", "race", [{"notes": []}], ["hello"]),
+        Case("Wallet.spend_with_a_receipt", "race", [{"balance": 90}], [10], returns=1),
+    ],
+    "stale_reads": [
+        Case("set_balance", CORRECT, ACCOUNT, [70]),
+        Case("write_and_read_back", "stale_reads", PROFILE, ["Prof"], returns="Prof", command=UNKNOWN),
+        Case("read_back_consistently", CORRECT, PROFILE, ["Prof"], returns="Prof"),
+        Case("poll_until_visible", CORRECT),
+        Case("only_show", CORRECT, ACCOUNT, before=CHANGED, returns=70),
+        Case("guard_with_a_stale_read", "stale_reads", before=CHANGED, returns=False, also="race"),
+        Case("stale_read_with_a_lock", CORRECT, LOCKED, ["Prof"], before=[("stale_read_with_a_lock", "Ms")]),
+        Case("copy_elsewhere", "stale_reads?", ACCOUNT, before=CHANGED),
+        Case("unique_by_index", "index_lag", MEMBER, returns=REFUSED, also="race"),
+        Case("log_a_failed_lookup", CORRECT, MEMBER, returns="a"),
+        Case("Directory.insert_and_list", "index_lag", returns=RANDOM, command=ADVICE),
+    ],
+    "pages": [
+        Case("add_entry", CORRECT, [], [40]),
+        Case("sum_one_page", "short_pages", before=GROWS, returns=40, command=ADVICE),
+        Case("count_one_page", "short_pages", before=GROWS, returns=1, command=ADVICE),
+        Case("filter_one_page", "empty_pages", before=GROWS, returns=40, also="short_pages", command=ADVICE),
+        Case("delete_one_page", "short_pages", before=GROWS),
+        Case("scan_a_fixed_table", "short_pages?", ENTRY, table="catalog", returns=40),
+        Case("filter_a_fixed_table", "empty_pages?", ENTRY, table="catalog", returns=40, also="short_pages"),
+        Case("query_a_fixed_range", "short_pages?", ENTRY, returns=40),
+        Case("delete_an_empty_range", "short_pages?"),
+        Case("limit_with_a_filter", "empty_pages", ENTRY, returns=True, command=ADVICE),
+        Case("stop_at_an_empty_page", "empty_pages", before=GROWS, returns=40, command=UNKNOWN),
+        Case("keep_the_last_page", "short_pages", before=GROWS, returns=40, command=UNKNOWN),
+        Case("continue_without_the_filter", "short_pages", before=GROWS, returns=40),
+        Case("read_and_count_all_pages", CORRECT, before=GROWS, returns={"price": 40, "rounds": 1}),
+        Case("use_the_paginator", CORRECT, before=GROWS, returns=40),
+        Case("return_the_position", CORRECT, before=GROWS, returns={"price": 40, "cursor": None}),
+        Case("reject_a_second_page", CORRECT, before=GROWS, returns=40),
+        Case("take_the_top_three", CORRECT, before=GROWS, returns=40),
+        Case("check_existence", CORRECT, before=GROWS, returns=True),
+        Case("delete_until_empty", CORRECT, before=GROWS),
+        Case("Reader.keep_the_position", CORRECT, before=GROWS, returns=40),
+    ],
+    "batches": [
+        Case("write_once", "unprocessed_items", command=UNKNOWN),
+        Case("resend_only_once", "unprocessed_items", command=UNKNOWN),
+        Case("ignore_what_a_helper_returns", "unprocessed_items", command=UNKNOWN),
+        Case("return_what_is_left", CORRECT, returns=0),
+        Case("resend_with_backoff", CORRECT),
+        Case("read_once", "unprocessed_keys", TWO_ENTRIES, returns=90, command=ADVICE),
+        Case("keep_the_last_part", "unprocessed_keys", TWO_ENTRIES, returns=90, command=UNKNOWN),
+        Case("Basket.read_all_parts", CORRECT, TWO_ENTRIES, returns=90),
+    ],
+    "retries": [
+        Case("add_atomically", "lost_answer", ACCOUNT, [10]),
+        Case("add_in_a_transaction", CORRECT, ACCOUNT, [10]),
+        Case("add_with_a_request_id", CORRECT, ACCOUNT, [10]),
+        Case("count_in_a_loop", "lost_answer", ACCOUNT, command=UNKNOWN),
+        Case("draw_a_number", "lost_answer?", returns=1),
+        Case("create_or_add", "lost_answer", [], [40]),
+        Case("append_in_a_lock_loop", "lost_answer", LOCKED, ["hello"]),
+        Case("set_in_a_lock_loop", CORRECT, LOCKED, ["Prof"]),
+        Case("resend_with_a_new_key", "lost_answer", command=UNKNOWN),
+        Case("resend_with_the_same_key", CORRECT),
+        Case("History.append_a_random_event", "lost_answer", [{"notes": []}]),
+    ],
+    "errors": [
+        Case("reject_every_cancellation", "transaction_conflict", ACCOUNT, [10], command=UNKNOWN),
+        Case("ignore_a_cancellation", "transaction_conflict", ACCOUNT, [10], returns="paid", command=ADVICE),
+        Case("check_the_reasons", CORRECT, ACCOUNT, [10]),
+        Case("pass_a_cancellation_on", CORRECT, ACCOUNT, [10]),
+        Case("ignore_every_error", "swallowed_error?", PROFILE, returns="deleted"),
+        Case("take_an_error_for_a_duplicate", "swallowed_error?", command=UNKNOWN),
+        Case("respond_with_a_status", CORRECT, returns={"statusCode": "201"}),
+        Case("wrap_the_error", CORRECT),
+        Case("Members.take_an_error_for_absence", "throttle", PROFILE, returns=True, also="swallowed_error", command=UNKNOWN),
+    ],
+    "expiry": [
+        Case("trust_the_ttl", "expired_item?", SESSION, returns="Dr"),
+        Case("compare_the_ttl", CORRECT, SESSION, returns="Dr"),
+        Case("compare_another_time", "expired_item?", SESSION, returns="Dr"),
+    ],
+}
+# fmt: on
+
+
+def selected(words=()):
+    """Return the part of the table whose family, function or verdict contains one of the words. No word selects all."""
+
+    def matches(family, case):
+        return not words or any(word in f"{family} {case.function} {case.verdict}" for word in words)
+
+    table = {family: [case for case in cases if matches(family, case)] for family, cases in CASES.items()}
+    return {family: cases for family, cases in table.items() if cases}

@@ -1,0 +1,109 @@
+import { randomBytes, randomUUID } from "node:crypto";
+import { at, change, db, IF_NEW, load, Refused, row, successor, under } from "./common.js";
+
+export async function readAndAdd(owner, amount) {
+  const balance = (await load(owner)).balance + amount;
+  await db.update(change(owner, "SET balance = :balance", { balance }));
+  return balance;
+}
+
+export async function addIfUnchanged(owner, amount) {
+  const seen = (await load(owner)).balance;
+  const update = change(owner, "SET balance = :balance", { balance: seen + amount, seen });
+  await db.update({ ...update, ConditionExpression: "balance = :seen" });
+}
+
+export async function addIfItExists(owner, amount) {
+  const update = change(owner, "SET balance = :balance", { balance: (await load(owner)).balance + amount });
+  await db.update({ ...update, ConditionExpression: "attribute_exists(pk)" });
+}
+
+export async function addToAString(owner, amount) {
+  const balance = (Number((await load(owner)).balance) + Number(amount)).toFixed(2);
+  await db.update(change(owner, "SET balance = :balance", { balance }));
+  return balance;
+}
+
+export async function addWithAnAcceptComment(owner, amount) {
+  // chaos: accept race
+  await db.put(row(owner, { balance: (await load(owner)).balance + amount }));
+}
+
+export async function mergeAndPut(owner, fields) {
+  await db.put(row(owner, { ...(await load(owner)), ...fields }));
+}
+
+export async function mergeWithALock(owner, fields) {
+  await db.put(successor(await load(owner), { ...fields, touched: new Date().toISOString() }));
+}
+
+export async function replaceAMap(owner, text) {
+  const notes = { ...(await load(owner)).notes, [randomBytes(6).toString("base64url")]: text };
+  await db.update(change(owner, "SET notes = :notes", { notes }));
+}
+
+export async function setAMapKey(owner, text) {
+  if (!(await load(owner))) throw new Refused("no record for this customer");
+  const names = { "#key": randomBytes(6).toString("base64url") };
+  await db.update({ ...change(owner, "SET notes.#key = :text", { text }), ExpressionAttributeNames: names });
+}
+
+export async function checkAndCreate(owner) {
+  if (await load(owner)) throw new Refused("the name is taken");
+  await db.put(row(owner, { nonce: randomUUID() }));
+}
+
+export async function createWithACondition(owner) {
+  if (await load(owner)) throw new Refused("the name is taken");
+  await db.put({ ...row(owner, { nonce: randomUUID() }), ...IF_NEW });
+}
+
+export async function countAndInsert(owner) {
+  if ((await db.query({ ...under(owner), Limit: 2 })).Count >= 2) throw new Refused("no seat is left");
+  await db.put(row(owner, { sk: randomUUID() }));
+}
+
+export const redeemInAHandler = async (owner) => {
+  if ((await load(owner)).spent) {
+    return { statusCode: 409, body: JSON.stringify({ reason: "no credit for this order" }) };
+  }
+  await db.update(change(owner, "SET spent = :spent", { spent: true }));
+  return { statusCode: 200, body: JSON.stringify({ nonce: randomUUID(), touched: Date.now() }) };
+};
+
+export async function fillACache(owner, amount) {
+  const item = await load(owner);
+  if (item) return { price: item.price, cached: true };
+  await db.put(row(owner, { price: amount }));
+  return { price: amount, cached: false };
+}
+
+export async function recordTheTime(owner) {
+  if (!(await load(owner))) throw new Refused("no record for this customer");
+  const named = { now: Math.floor(Date.now() / 1000), nonce: randomBytes(3).toString("hex") };
+  await db.update(change(owner, "SET touched = :now, nonce = :nonce", named));
+}
+
+async function store(owner, attributes) {
+  await db.put(row(owner, attributes));
+}
+
+export async function addThroughAHelper(owner, amount) {
+  await store(owner, { balance: (await load(owner)).balance + amount });
+}
+
+export async function appendThroughAHelper(owner, text) {
+  await store(owner, { notes: [...(await load(owner)).notes, text] });
+}
+
+export class Wallet {
+  #client = db;
+  receipts = [];
+
+  async spendWithAReceipt(owner, amount) {
+    const { Item } = await this.#client.get({ ...at(owner), ConsistentRead: true });
+    const receipt = { nonce: randomUUID(), touched: Date.now() };
+    await this.#client.put(row(owner, { balance: Item.balance - amount, ...receipt }));
+    return this.receipts.push(receipt);
+  }
+}

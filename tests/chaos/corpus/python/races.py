@@ -1,0 +1,122 @@
+import json
+import secrets
+import time
+from datetime import UTC, datetime
+from decimal import Decimal
+from uuid import uuid4
+
+from .common import IF_NEW, Refused, at, change, db, load, row, successor, under
+
+
+def read_and_add(owner, amount):
+    balance = load(owner)["balance"] + amount
+    db.update_item(**change(owner, "SET balance = :balance", balance=balance))
+    return balance
+
+
+def add_if_unchanged(owner, amount):
+    seen = load(owner)["balance"]
+    update = change(owner, "SET balance = :balance", balance=seen + amount, seen=seen)
+    db.update_item(**update, ConditionExpression="balance = :seen")
+
+
+def add_if_it_exists(owner, amount):
+    update = change(owner, "SET balance = :balance", balance=load(owner)["balance"] + amount)
+    db.update_item(**update, ConditionExpression="attribute_exists(pk)")
+
+
+def add_to_a_string(owner, amount):
+    balance = str(Decimal(load(owner)["balance"]) + Decimal(amount))
+    db.update_item(**change(owner, "SET balance = :balance", balance=balance))
+    return balance
+
+
+def add_with_an_accept_comment(owner, amount):
+    # chaos: accept race
+    db.put_item(**row(owner, {"balance": load(owner)["balance"] + amount}))
+
+
+def merge_and_put(owner, fields):
+    db.put_item(**row(owner, load(owner) | fields))
+
+
+def merge_with_a_lock(owner, fields):
+    db.put_item(**successor(load(owner), fields | {"touched": datetime.now(UTC).isoformat()}))
+
+
+def replace_a_map(owner, text):
+    notes = load(owner)["notes"] | {secrets.token_urlsafe(6): text}
+    db.update_item(**change(owner, "SET notes = :notes", notes=notes))
+
+
+def set_a_map_key(owner, text):
+    if not load(owner):
+        raise Refused("no record for this customer")
+    names = {"#key": secrets.token_urlsafe(6)}
+    db.update_item(**change(owner, "SET notes.#key = :text", text=text), ExpressionAttributeNames=names)
+
+
+def check_and_create(owner):
+    if load(owner):
+        raise Refused("the name is taken")
+    db.put_item(**row(owner, {"nonce": str(uuid4())}))
+
+
+def create_with_a_condition(owner):
+    if load(owner):
+        raise Refused("the name is taken")
+    db.put_item(**row(owner, {"nonce": str(uuid4())}), **IF_NEW)
+
+
+def count_and_insert(owner):
+    if db.query(**under(owner), Limit=2)["Count"] >= 2:
+        raise Refused("no seat is left")
+    db.put_item(**row(owner, {"sk": str(uuid4())}))
+
+
+def redeem_in_a_handler(owner):
+    if load(owner)["spent"]:
+        return {"statusCode": 409, "body": json.dumps({"reason": "no credit for this order"})}
+    db.update_item(**change(owner, "SET spent = :spent", spent=True))
+    return {"statusCode": 200, "body": json.dumps({"nonce": str(uuid4()), "touched": time.time()})}
+
+
+def fill_a_cache(owner, amount):
+    if item := load(owner):
+        return {"price": item["price"], "cached": True}
+    db.put_item(**row(owner, {"price": amount}))
+    return {"price": amount, "cached": False}
+
+
+def record_the_time(owner):
+    if not load(owner):
+        raise Refused("no record for this customer")
+    db.update_item(
+        **change(
+            owner, "SET touched = :now, nonce = :nonce", now=int(time.time()), nonce=secrets.token_hex(3)
+        )
+    )
+
+
+def _store(owner, attributes):
+    db.put_item(**row(owner, attributes))
+
+
+def add_through_a_helper(owner, amount):
+    _store(owner, {"balance": load(owner)["balance"] + amount})
+
+
+def append_through_a_helper(owner, text):
+    _store(owner, {"notes": [*load(owner)["notes"], text]})
+
+
+class Wallet:
+    def __init__(self):
+        self.client, self.receipts = db, []
+
+    def spend_with_a_receipt(self, owner, amount):
+        item = self.client.get_item(**at(owner), ConsistentRead=True)["Item"]
+        receipt = {"nonce": str(uuid4()), "touched": time.time_ns() // 1_000_000}
+        self.client.put_item(**row(owner, {"balance": item["balance"] - amount, **receipt}))
+        self.receipts.append(receipt)
+        return len(self.receipts)

@@ -1,0 +1,67 @@
+import time
+from uuid import uuid4
+
+from .common import Refused, at, change, db, indexed, row, successor
+
+
+def set_balance(owner, amount):
+    db.update_item(**change(owner, "SET balance = :amount ADD notes :notes", amount=amount, notes={"set"}))
+
+
+def write_and_read_back(owner, title):
+    db.update_item(**change(owner, "SET title = :title", title=title))
+    return db.get_item(**at(owner))["Item"]["title"]
+
+
+def read_back_consistently(owner, title):
+    db.update_item(**change(owner, "SET title = :title", title=title))
+    return db.get_item(**at(owner), ConsistentRead=True)["Item"]["title"]
+
+
+def poll_until_visible(owner):
+    db.put_item(**row(owner, {"nonce": str(uuid4())}))
+    while "Item" not in db.get_item(**at(owner)):
+        time.sleep(0.5)
+
+
+def only_show(owner):
+    return db.get_item(**at(owner))["Item"]["balance"]
+
+
+def guard_with_a_stale_read(owner):
+    if "Item" in db.get_item(**at(owner)):
+        return False
+    db.put_item(**row(owner, {"balance": 0}))
+    return True
+
+
+def stale_read_with_a_lock(owner, title):
+    item = db.get_item(**at(owner)).get("Item")
+    if not item:
+        raise Refused("no record for this customer")
+    db.put_item(**successor(item, {"title": title}))
+
+
+def copy_elsewhere(owner):
+    balance = db.get_item(**at(owner))["Item"]["balance"]
+    db.put_item(**row(owner, {"sk": "summary", "balance": balance}))
+
+
+def unique_by_index(owner):
+    if db.query(**indexed(owner), Limit=1)["Items"]:
+        raise Refused("the name is taken")
+    db.put_item(**row(owner, {"sk": str(uuid4()), "email": owner}))
+
+
+def log_a_failed_lookup(owner):
+    found = db.query(**indexed(owner), Limit=1)["Items"]
+    if not found:
+        db.put_item(**row(owner, {"sk": str(uuid4()), "touched": int(time.time())}))
+        raise Refused("no record for this customer")
+    return found[0]["sk"]
+
+
+class Directory:
+    def insert_and_list(self, owner):
+        db.put_item(**row(owner, {"sk": str(uuid4()), "email": owner}))
+        return [item["sk"] for item in db.query(**indexed(owner), Limit=5)["Items"]]
