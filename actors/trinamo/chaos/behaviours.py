@@ -32,6 +32,8 @@ class Behaviour(StrEnum):
     TRANSACTION_CONFLICT = auto()
 
 
+RACE: Final = "race"
+"""It needs a second caller, so it is no `Behaviour` of one request."""
 PAGES: Final = frozenset({Behaviour.SHORT_PAGES, Behaviour.EMPTY_PAGES})
 BATCHES: Final = frozenset({Behaviour.UNPROCESSED_ITEMS, Behaviour.UNPROCESSED_KEYS})
 LAGS: Final = frozenset({Behaviour.STALE_READS, Behaviour.INDEX_LAG, Behaviour.REPLICA_LAG})

@@ -13,6 +13,7 @@ from typing import Any, Final
 Tree = dict[str, Any]
 
 _YEAR: Final = re.compile(r"\d{4}(?=-\d\d-\d\d)")
+_EPOCH: Final = re.compile(r"\d{10}(?=(\d{3})*(\.\d+)?$)")
 _DIGITS: Final = re.compile(r"\d{1,18}$")
 _HEX: Final = re.compile(r"(?<=[0-9a-f]{8})[0-9a-f]{4}$")
 
@@ -51,6 +52,17 @@ def varied(value: Tree, number: int) -> Tree:
     if code == "B":
         return {code: base64.b64encode(base64.b64decode(content) + b"%d" % number).decode()}
     return {code: _varied_text(content, number)} if code == "S" else value
+
+
+def aged(item: Tree, years: int) -> Tree:
+    """Move all times of an item to some years after 2000, since the code may check another attribute than the TTL."""
+    pasts = ("N", _EPOCH, str(946_684_800 + years * 31_557_600)), ("S", _YEAR, str(2000 + years))
+    return item | {
+        name: {code: past + value[code][found.end() :]}
+        for name, value in item.items()
+        for code, pattern, past in pasts
+        if (found := pattern.match(value.get(code, "")))
+    }
 
 
 def _varied_text(text: str, number: int) -> str:

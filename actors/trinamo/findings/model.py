@@ -1,9 +1,16 @@
 """A finding: one observation of a bug or a risk. It holds only plain data, so it can pass between processes as JSON."""
 
 from collections.abc import Mapping
-from typing import Any, Self
+from pathlib import PurePosixPath
+from typing import Any, Final, Self
 
 import attrs
+
+_HASH_COMMENTS: Final = frozenset({".py", ".rb", ".sh", ".ex", ".exs"})
+
+
+def comment_sign(path: str) -> str:
+    return "#" if PurePosixPath(path).suffix in _HASH_COMMENTS else "//"
 
 
 @attrs.frozen

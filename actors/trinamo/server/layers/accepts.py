@@ -9,16 +9,15 @@ import re
 import tokenize
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
-from pathlib import PurePosixPath
 from typing import Final
 
+from trinamo.findings.model import comment_sign
 from trinamo.findings.names import event_names
 
 STATEMENT_LINES_MAX: Final = 60
 
 _ACCEPT: Final = re.compile(r"(?://|#|/\*)\s*(?:chaos|advice): accept(?:s|ed)?\b[ \t:=(\[]*(.*)")
 _WORD_OR_SIGN: Final = re.compile(r"""[\w-]+|[^\s,/|+&`'"]""")
-_HASH_COMMENTS: Final = frozenset({".py", ".rb", ".sh", ".ex", ".exs"})
 _STRING: Final = r""""(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'"""
 _SLASH_COMMENT: Final = re.compile(rf"({_STRING}|`[^`]*`)|//[^\n]*|/\*.*?\*/", re.DOTALL)
 _HASH_COMMENT: Final = re.compile(rf'""".*?"""|({_STRING})|#[^\n]*', re.DOTALL)
@@ -45,10 +44,9 @@ def _names(comments: str) -> Iterator[str]:
 @functools.cache
 def _known_names() -> frozenset[str]:
     from trinamo.advice.findings import Rule
-    from trinamo.chaos.behaviours import Behaviour
-    from trinamo.chaos.reports import EXPLANATIONS
+    from trinamo.chaos.rules import KINDS
 
-    kinds = (*Behaviour, *EXPLANATIONS, *(rule.id for rule in Rule))
+    kinds = (*KINDS, "duplicate_records", *(rule.id for rule in Rule))
     return frozenset(name for kind in kinds for name in event_names(kind))
 
 
@@ -72,10 +70,6 @@ def _other_comments(path: str, text: str) -> Iterator[tuple[int, str]]:
         while first and lines[first - 1].strip() and not code[first - 1].strip():
             first -= 1
         yield index + 1, "\n".join(lines[first : around.stop])
-
-
-def comment_sign(path: str) -> str:
-    return "#" if PurePosixPath(path).suffix in _HASH_COMMENTS else "//"
 
 
 def without_comments(path: str, text: str) -> list[str]:

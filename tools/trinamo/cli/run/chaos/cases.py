@@ -14,8 +14,7 @@ from trinamo.chaos.facts import Path, differing
 from trinamo.chaos.reports import finding_of_kind, shown_request
 from trinamo.cli.run.chaos.recorder import Plan
 from trinamo.cli.run.chaos.traces import Sent, Site, Trace, changes_of, effect_of, volatile_paths
-from trinamo.findings.model import Finding, Location
-from trinamo.server.layers.accepts import comment_sign
+from trinamo.findings.model import Finding, Location, comment_sign
 from trinamo.server.layers.callers import HEADER
 from trinamo.server.layers.chaos.contrasts import contrasted
 from trinamo.server.layers.sources import Sources

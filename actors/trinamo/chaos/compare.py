@@ -1,0 +1,151 @@
+"""Compares the outcomes of two runs, without looking at the name or the form of any value.
+
+An outcome is reduced to facts. A fact is a value with its path, such as `(("tables", "orders", "total"), 12)`. Facts are counted,
+so the order of lists and items does not matter. Whatever differs between two runs of the same plan is random or a time:
+
+1. Of a path with random values, only the number of values counts, and the words that are the same in every run of a plan.
+2. Random keys of a map are all treated as one key.
+3. A path whose number of values is random does not count.
+"""
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from itertools import groupby
+from typing import Any, Final, NamedTuple
+
+from trinamo.chaos.facts import untyped
+from trinamo.chaos.runs import Address, Run
+
+Path = tuple[str, ...]
+Facts = Counter[tuple[Path, Any]]
+
+WORD_LENGTH_MIN: Final = 4  # shorter runs of letters recur in random IDs by chance
+
+_ANY_KEY: Final = "*"
+
+
+class Difference(NamedTuple):
+    """The paths in which two outcomes differ. It is false if there are none."""
+
+    tables: set[Path]
+    results: set[Path]
+    messages: set[Path]
+    may_be_time: bool
+    """Whether a later control run could show that the tables, the results or the messages are the same after all."""
+
+    def __bool__(self) -> bool:
+        return bool(self.tables or self.told)
+
+    @property
+    def told(self) -> set[Path]:
+        """What the caller or another service gets to see."""
+        return self.results | self.messages
+
+
+class Noise:
+    """What the control runs of one call have shown to be random."""
+
+    def __init__(self) -> None:
+        self.values: set[Path] = set()
+        self._counts: set[Path] = set()
+        self._steady_keys: dict[Path, set[str]] = {}
+
+    def learn(self, one: Run, other: Run) -> None:
+        """Take two runs of the same plan."""
+        while self._learn_keys(one, other):
+            pass
+        left, right = self.facts(one), self.facts(other)
+        self.values |= _differing(left, right)
+        self._counts |= _differing(_without_values(left), _without_values(right))
+
+    def difference(self, one: Sequence[Run], other: Sequence[Run], only: Address | None = None) -> Difference:
+        """Compare the first runs of two plans. The further runs are controls.
+
+        With `only`, the tables are reduced to the items of that request.
+        """
+        left, right = self.facts(one[0], only), self.facts(other[0], only)
+        in_form = _differing(_without_values(left), _without_values(right)) - self._counts
+        in_value = _differing(left, right) - in_form - self._counts
+        if random := in_value & self.values:
+            words = [[_words(self.facts(run, only), random) for run in runs] for runs in (one, other)]
+            in_value = (in_value - random) | _steadily_differing(*words)
+        tables, results, messages = (
+            {path for path in in_form | in_value if path[0] == part}
+            for part in ("tables", "results", "messages")
+        )
+        is_open = any(paths and paths <= in_value for paths in (results, messages))
+        return Difference(tables, results, messages, is_open or bool(tables & in_value))
+
+    def facts(self, run: Run, only: Address | None = None) -> Facts:
+        """Return the facts of an outcome. Those that the tables have lost have a negative count."""
+        facts: Facts = Counter()
+        request = None if only is None else run.find(only)
+        for id_, (before, after) in run.changes.items():
+            if only is None or (request is not None and id_ in request.items):
+                path = "tables", run.labels.get(id_.table.name, id_.table.name)
+                facts.update(self.facts_in(path, untyped(after.item or {})))
+                facts.subtract(self.facts_in(path, untyped(before.item or {})))
+        for result in run.results.values():
+            facts.update(self.facts_in(("results",), result.tree()))
+            facts.update(self.facts_in(("messages",), list(result.messages)))
+        return facts
+
+    def facts_in(self, path: Path, plain: Any) -> Iterator[tuple[Path, Any]]:
+        if isinstance(plain, dict):
+            steady = self._steady_keys.get(path, plain)
+            for name, each in plain.items():
+                yield from self.facts_in((*path, name if name in steady else _ANY_KEY), each)
+        elif isinstance(plain, list):
+            for each in plain:
+                yield from self.facts_in(path, each)
+        else:
+            yield path, plain
+
+    def _learn_keys(self, one: Run, other: Run) -> bool:
+        """Note the outermost map whose keys differ. Return False if there is none."""
+        left, right = _keys(self.facts(one)), _keys(self.facts(other))
+        for path in sorted(left.keys() & right.keys(), key=len):
+            if (left[path] ^ right[path]) - {_ANY_KEY} and len(path) > 1:
+                self._steady_keys[path] = left[path] & right[path]
+                return True
+        return False
+
+
+def _keys(facts: Facts) -> dict[Path, set[str]]:
+    found: dict[Path, set[str]] = {}
+    for path in {path for path, _ in facts}:
+        for depth, name in enumerate(path):
+            found.setdefault(path[:depth], set()).add(name)
+    return found
+
+
+def _differing(left: Facts, right: Facts) -> set[Path]:
+    return {fact[0] for fact in left.keys() | right.keys() if left[fact] != right[fact]}
+
+
+def _without_values(facts: Facts) -> Facts:
+    """Null, true and false are neither IDs nor times, so they stay."""
+    found: Facts = Counter()
+    for (path, value), count in facts.items():
+        found[path, value if isinstance(value, bool | None) else ""] += count
+    return found
+
+
+def _words(facts: Facts, paths: set[Path]) -> Facts:
+    found: Facts = Counter()
+    for (path, value), count in facts.items():
+        if path in paths and isinstance(value, str):
+            for word in ("".join(letters) for is_word, letters in groupby(value, str.isalpha) if is_word):
+                if len(word) >= WORD_LENGTH_MIN:
+                    found[path, word] += count
+    return +found
+
+
+def _steadily_differing(one: Sequence[Facts], other: Sequence[Facts]) -> set[Path]:
+    """Return the paths of the words that have one count in all runs of a plan, and another count in all runs of the other."""
+    found = set()
+    for word in {word for runs in (one, other) if len(runs) > 1 for word in runs[0]}:
+        left, right = {each[word] for each in one}, {each[word] for each in other}
+        if len(left) == len(right) == 1 and left != right:
+            found.add(word[0])
+    return found

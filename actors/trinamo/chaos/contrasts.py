@@ -1,0 +1,196 @@
+"""Shows an expected and an actual outcome so that the reader sees where they differ.
+
+The two outcomes come from different runs. So the expected items get the generated values of the actual ones, such as their IDs.
+Of a long item or result, only the key and the parts that differ are shown.
+"""
+
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from itertools import takewhile
+from typing import Any, Final, NamedTuple
+
+import attrs
+
+from trinamo.chaos.compare import Noise, Path
+from trinamo.chaos.facts import untyped
+from trinamo.chaos.runs import Run
+
+ITEMS_SHOWN_MAX: Final = 6
+ITEMS_PAIRED_MAX: Final = 100  # each is compared with all others
+WHOLE_MAX: Final = 160  # characters of a value that is shown whole
+LINE_MAX: Final = 400
+
+_SMALL_DIGITS: Final = 5
+_CONTEXT: Final = 20  # characters before the first difference in a string
+
+
+class _Item(NamedTuple):
+    table: str
+    key: dict[str, Any]
+    attributes: dict[str, Any]
+    is_deleted: bool
+
+
+@attrs.frozen(repr=False)
+class _Omitted:
+    text: str = "..."
+
+    def __repr__(self) -> str:
+        return self.text
+
+
+def contrasted(expected: Run, actual: Run, noise: Noise) -> tuple[tuple[str, ...], tuple[str, ...]]:
+    """Return the lines for both outcomes. A part in which they agree is left out."""
+    difference = noise.difference([expected], [actual])
+    left: list[str] = []
+    right: list[str] = []
+    if difference.results:
+        left += _results(expected, actual)
+        right += _results(actual, expected)
+    if difference.messages:
+        left.append(_messages(expected, actual))
+        right.append(_messages(actual, expected))
+    if difference.tables:
+        old, new = _items(expected), _items(actual)
+        partners = _partners(old, new, noise)
+        names = dict(
+            pair
+            for one, other in reversed(partners.items())
+            for pair in _generated(
+                old[one].attributes, new[other].attributes, ("tables", old[one].table), noise.values
+            )
+        )
+        old = [
+            each._replace(key=_renamed(each.key, names), attributes=_renamed(each.attributes, names))
+            for each in old
+        ]
+        left += _lines(old, new, partners)
+        right += _lines(new, old, {other: one for one, other in partners.items()})
+    return tuple(left), tuple(right)
+
+
+def _results(run: Run, other: Run) -> Iterator[str]:
+    for caller, result in sorted(run.results.items()):
+        text = result.text
+        if not result.error and result.passed is None and caller in other.results:
+            text = f"returns {_differing_part(result.value, other.results[caller].value)!r}"
+        yield _cut(f"{caller if len(run.results) > 1 else 'the call'} {text}", LINE_MAX)
+
+
+def _messages(run: Run, other: Run) -> str:
+    own, others = (
+        [each for result in one.results.values() for each in result.messages] for one in (run, other)
+    )
+    if len(own) == len(others):
+        return _cut(f"other AWS requests: {_differing_part(own, others)}", LINE_MAX)
+    return _cut(
+        f"other AWS requests: {', '.join(str(each.get('operation')) for each in own) or 'none'}", LINE_MAX
+    )
+
+
+def _cut(text: str, length: int) -> str:
+    text = text.replace("...: ...", "...")
+    return text[:length] + "..." * (len(text) > length)
+
+
+def _items(run: Run) -> list[_Item]:
+    return [
+        _Item(
+            run.labels.get(id_.table.name, id_.table.name),
+            untyped(row.key),
+            untyped(row.item or row.key),
+            not row.item,
+        )
+        for id_, (_, row) in run.changes.items()
+    ]
+
+
+def _partners(left: Sequence[_Item], right: Sequence[_Item], noise: Noise) -> dict[int, int]:
+    """Return the positions of the items that stand for each other. Equal keys come first, then similar items."""
+
+    def steady(table: str, attributes: dict[str, Any]) -> set[object]:
+        return {fact for fact in noise.facts_in(("tables", table), attributes) if fact[0] not in noise.values}
+
+    facts = [
+        [
+            (steady(each.table, each.key), steady(each.table, each.attributes))
+            for each in side[:ITEMS_PAIRED_MAX]
+        ]
+        for side in (left, right)
+    ]
+    candidates = sorted(
+        (left[one].key != right[other].key, len(whole ^ other_whole), one, other)
+        for one, (key, whole) in enumerate(facts[0])
+        for other, (other_key, other_whole) in enumerate(facts[1])
+        if key == other_key and left[one].table == right[other].table
+    )
+    partners: dict[int, int] = {}
+    for *_, one, other in candidates:
+        if one not in partners and other not in partners.values():
+            partners[one] = other
+    return partners
+
+
+def _generated(old: Any, new: Any, path: Path, random: Collection[Path]) -> Iterator[tuple[object, object]]:
+    """Yield the pairs of values that differ only by chance."""
+    if isinstance(old, dict) and isinstance(new, dict):
+        for name in [each for each in old if each in new]:
+            yield from _generated(old[name], new[name], (*path, name), random)
+    elif isinstance(old, list) and isinstance(new, list):
+        for each in zip(old, new, strict=False):
+            yield from _generated(*each, path, random)
+    elif path in random and type(old) is type(new) and len(str(old)) == len(str(new)):
+        # A small random number would also rename an equal number elsewhere, such as a count.
+        is_distinct = isinstance(old, str) or len(str(old)) > _SMALL_DIGITS
+        if is_distinct:
+            yield old, new
+
+
+def _renamed(value: Any, names: Mapping[object, object]) -> Any:
+    if isinstance(value, dict):
+        return {name: _renamed(each, names) for name, each in value.items()}
+    return [_renamed(each, names) for each in value] if isinstance(value, list) else names.get(value, value)
+
+
+def _lines(items: Sequence[_Item], others: Sequence[_Item], partners: Mapping[int, int]) -> tuple[str, ...]:
+    pairs = [(each, others[partners[at]] if at in partners else None) for at, each in enumerate(items)]
+    if len(pairs) > ITEMS_SHOWN_MAX:
+        pairs.sort(key=lambda pair: pair[0] in others)
+    lines = [_line(*each) for each in pairs[:ITEMS_SHOWN_MAX]]
+    if len(pairs) > ITEMS_SHOWN_MAX:
+        lines.append(f"and {len(pairs) - ITEMS_SHOWN_MAX} more items")
+    return tuple(lines or ["no item changes"])
+
+
+def _line(item: _Item, other: _Item | None) -> str:
+    shown = item.attributes
+    if other is not None and not other.is_deleted:
+        shown = _differing_part(shown, other.attributes, kept=item.key)
+    is_telling = other is not None and item != other
+    return (
+        _cut(f"{item.table}: {shown}", LINE_MAX if is_telling else WHOLE_MAX)
+        + " is deleted" * item.is_deleted
+    )
+
+
+def _differing_part(value: Any, other: Any, kept: Collection[str] = ()) -> Any:
+    """If either value is long, leave out what both have in common."""
+    if type(value) is not type(other) or max(len(repr(value)), len(repr(other))) <= WHOLE_MAX:
+        return value
+    if isinstance(value, dict):
+        parts: dict[object, object] = {
+            name: _differing_part(each, other.get(name))
+            for name, each in value.items()
+            if name in kept or name not in other or each != other[name]
+        }
+        return parts if len(parts) == len(value) else parts | {_Omitted(): _Omitted()}
+    if not isinstance(value, str | list):
+        return value
+    same = len(list(takewhile(lambda pair: pair[0] == pair[1], zip(value, other, strict=False))))
+    if isinstance(value, str):
+        start = max(0, same - _CONTEXT)
+        end = start + 4 * _CONTEXT
+        return "..." * (start > 0) + value[start:end] + "..." * (end < len(value))
+    rest = value[same:]
+    if rest and len(other) > same:
+        rest[0] = _differing_part(rest[0], other[same])
+    return [_Omitted(f"({same} equal {'entry' if same == 1 else 'entries'})"), *rest] if same else rest

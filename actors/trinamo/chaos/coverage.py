@@ -1,0 +1,80 @@
+"""Accounts for every request site of the code under test: it was examined, or it is listed with the reason."""
+
+from collections.abc import Iterable, Iterator, Mapping
+from typing import Any, Final
+
+import attrs
+
+from trinamo.base.text import printable
+from trinamo.chaos.runs import Site
+from trinamo.findings.text import LISTED_MAX, counted
+
+REASONS: Final = {
+    "unreached": "the test did not reach the call when it ran again; make the test independent of earlier runs",
+    "different": "the call sends other requests when it is repeated; reset its caches or files in a fixture",
+    "flaky": "the test passes only sometimes; make it independent of time and of earlier runs",
+    "background": "the call runs in a trigger, a thread or a task; call the function directly in a test",
+    "environment": "the test has a trigger, realistic mode or an upstream; add a test without them",
+    "entry": "the call cannot be caught at its entry; call a plain function or method in a test",
+    "concurrent": "other threads send requests during the call; add a test that makes the call alone",
+    "tables": "the call creates, changes or deletes a table; create the table in a fixture",
+    "network": "the call connects to another host; mock that connection",
+    "blocked": "the call waits for a lock or does not end; check that its loops have a limit",
+    "error": "chaos itself failed; please report the error below",
+}
+"""Why a site was not examined, and what the user can do about it."""
+
+
+@attrs.define
+class Coverage:
+    """It holds only text, so the coverage of several processes can be merged."""
+
+    examined: set[str] = attrs.Factory(set)
+    skipped: dict[str, str] = attrs.Factory(dict)
+    """A key of `REASONS` for each site. It no longer counts once the site is examined."""
+    unfinished: dict[str, str] = attrs.Factory(dict)
+    """A key of `REASONS` for each check that ended without a verdict."""
+    errors: set[str] = attrs.Factory(set)
+    kinds: set[str] = attrs.Factory(set)
+    """The kinds of bugs that were tried. If there is none, the run has disturbed nothing."""
+    calls: int = 0
+    runs: int = 0
+
+    def expect(self, sites: Iterable[Site]) -> None:
+        for site in sites:
+            self.skipped.setdefault(name_of(site), "unreached")
+
+    def skip(self, sites: Iterable[Site], reason: str) -> None:
+        self.skipped |= dict.fromkeys(map(name_of, sites), reason)
+
+    def has_examined(self, site: Site) -> bool:
+        return name_of(site) in self.examined
+
+    def tree(self) -> dict[str, Any]:
+        fields = attrs.asdict(self, recurse=False)
+        return {name: sorted(each) if isinstance(each, set) else each for name, each in fields.items()}
+
+    def merge(self, tree: Mapping[str, Any]) -> None:
+        """Add the `tree` of another process."""
+        for name, value in tree.items():
+            if isinstance(value, int):
+                setattr(self, name, getattr(self, name) + value)
+            else:
+                getattr(self, name).update(value)
+
+    def lines(self) -> Iterator[str]:
+        """Yield the part of a summary that says what was left out."""
+        skipped = {site: reason for site, reason in self.skipped.items() if site not in self.examined}
+        for verb, noun, entries in ("examine", "request site", skipped), ("finish", "check", self.unfinished):
+            for reason in sorted(set(entries.values())):
+                names = sorted(name for name in entries if entries[name] == reason)
+                yield f"  did not {verb} {counted(len(names), noun)}: {REASONS.get(reason, reason)}"
+                yield from (f"    {printable(name)}" for name in names)
+        yield from (f"  error in chaos: {printable(each)}" for each in sorted(self.errors)[:LISTED_MAX])
+
+
+def name_of(site: Site) -> str:
+    if not site.lines:
+        return f"{site.operation} {site.shape}"
+    caller = f", called from {site.lines[-1]}" if len(site.lines) > 1 else ""
+    return f"{site.operation} at {site.lines[0]}{caller}"

@@ -1,0 +1,29 @@
+"""Words that lower a finding to advice. No word confirms a finding or hides one."""
+
+import re
+from collections.abc import Collection
+from typing import Final
+
+VERSION: Final = frozenset({"version", "revision", "etag", "rev", "ver"})
+"""An attribute with such a name may skip a number without harm."""
+TRY_AGAIN: Final = frozenset(
+    {
+        "again",
+        "busy",
+        "concurrent",
+        "concurrently",
+        "concurrency",
+        "conflict",
+        "contention",
+        "retry",
+        "unavailable",
+    }
+)
+"""An error with such a word may tell its caller to try again."""
+
+_WORD: Final = re.compile(r"[A-Z]?[a-z]+|[A-Z]+(?![a-z])")
+
+
+def mentions(text: str, words: Collection[str]) -> bool:
+    """Whether a text or an identifier has one of the words as a whole word."""
+    return any(word.lower() in words for word in _WORD.findall(text))

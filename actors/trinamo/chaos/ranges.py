@@ -1,0 +1,68 @@
+"""The range of items that a valid Query, Scan or SELECT covers."""
+
+from collections.abc import Iterator
+from typing import Final
+
+from trinamo.access.accesses import Action
+from trinamo.access.operations import Trait, row_of
+from trinamo.access.pages import reads_one_item
+from trinamo.chaos.fillers import varied
+from trinamo.chaos.runs import Request, Tree
+from trinamo.expressions import syntax
+from trinamo.expressions.parser import parse_condition_text
+
+_ANY_VALUE: Final[Tree] = {"S": "filler", "N": "1", "B": "AQ=="}
+
+
+def reads_range(read: Request) -> bool:
+    """Whether a request has read a range that can have more than one page."""
+    if read.error or read.schema is None or Trait.PAGED not in row_of(read.operation).traits:
+        return False
+    part = read.accesses[0]
+    return part.action is Action.SELECT and not reads_one_item(part, read.schema)
+
+
+def cursor_attributes(read: Request) -> tuple[str, ...]:
+    """Return the key attributes of the index and of the table."""
+    assert read.schema is not None
+    index = read.schema.indexes.get(read.accesses[0].index or "")
+    return tuple(dict.fromkeys((*(index.key if index else ()), *read.schema.key)))
+
+
+def made_up_item(read: Request) -> Tree:
+    """Return an item for a range in which the tests have none. It has only its keys."""
+    assert read.schema is not None
+    types = read.schema.types
+    item = {name: {types[name]: _ANY_VALUE[types[name]]} for name in cursor_attributes(read)}
+    return item | {
+        name: varied(value, 1) if test == "begins_with" else value for name, test, value in _terms(read)
+    }
+
+
+def covers(read: Request, item: Tree, *, in_any_partition: bool = False) -> bool:
+    """Whether an item has the keys of the range. Bounds such as dates move, so they do not count."""
+    assert read.schema is not None
+    ignored = read.schema.partition_key(read.accesses[0].index) or () if in_any_partition else ()
+    if not all(name in item for name in cursor_attributes(read)):
+        return False
+    for name, test, value in _terms(read):
+        if test == "=" and name not in ignored and item[name] != value:
+            return False
+        if test == "begins_with" and not item[name].get("S", "").startswith(value.get("S", "")):
+            return False
+    return True
+
+
+def _terms(read: Request) -> Iterator[tuple[str, str, Tree]]:
+    """Yield the attribute, the operator and the first value of each term of the key condition."""
+    parameters = read.parameters
+    for name, legacy in (parameters.get("KeyConditions") or {}).items():
+        operator = legacy["ComparisonOperator"]
+        yield name, "=" if operator == "EQ" else operator.lower(), legacy["AttributeValueList"][0]
+    text, names = parameters.get("KeyConditionExpression"), parameters.get("ExpressionAttributeNames") or {}
+    for term in syntax.nodes(parse_condition_text(text)) if text else ():
+        paths = [str(each.elements[0]) for each in syntax.children(term) if isinstance(each, syntax.Path)]
+        values = [each.placeholder for each in syntax.children(term) if isinstance(each, syntax.Value)]
+        if paths and values:
+            test = getattr(term, "operator", None) or getattr(term, "function", "between")
+            yield names.get(paths[0], paths[0]), str(test), parameters["ExpressionAttributeValues"][values[0]]

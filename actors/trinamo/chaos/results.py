@@ -1,0 +1,83 @@
+"""How a call has ended, in the same form for every language."""
+
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from typing import Any, Final
+
+import attrs
+import orjson
+
+_STATUS_FIELDS: Final = ("statusCode", "status_code", "status", "code")  # of Lambda and of web frameworks
+_SENDING: Final = ("Send", "Publish", "PutEvents", "PutRecord", "Invoke", "Start", "Submit")
+"""Begin the names of the AWS operations that have their effect again each time."""
+
+
+def _unpacked(value: Any) -> Any:
+    """Parse the JSON in strings, such as the body of an HTTP response, so that one random field does not hide the others."""
+    if isinstance(value, Mapping):
+        return {name: _unpacked(each) for name, each in value.items()}
+    if isinstance(value, list | tuple):
+        return [_unpacked(each) for each in value]
+    if isinstance(value, str) and value.startswith(("{", "[")):
+        with suppress(orjson.JSONDecodeError):
+            return _unpacked(orjson.loads(value))
+    return value
+
+
+@attrs.frozen(eq=False)
+class Result:
+    """`value` is plain JSON. If the call has raised, `error` names the class, and `value` has the `message`."""
+
+    value: Any = attrs.field(default=None, converter=_unpacked)
+    error: str = ""
+    is_crash: bool = False
+    """Whether the language or the SDK's validation has raised the error, and not the code on purpose."""
+    has_cause: bool = False
+    """Whether the code has attached another error to its own."""
+    messages: Sequence[Any] = attrs.field(default=(), converter=_unpacked)
+    """The requests to other AWS services, except reads. Each has a `service`, an `operation` and `parameters`."""
+    kept: int = 0
+    """Counts the changes to the program's objects, such as a cursor that is stored in an attribute."""
+    passed: bool | None = None
+    """If the result is unknown, the outcome of the test stands in for it."""
+
+    @property
+    def status(self) -> int | None:
+        """The HTTP status in the result, if it has one."""
+        value = self.value
+        found = [value.get(name) for name in _STATUS_FIELDS] if isinstance(value, dict) else []
+        if isinstance(value, list) and len(value) in (2, 3) and not isinstance(value[0], int):
+            is_view = isinstance(value[1], int)  # a view of Flask returns a body and a status
+            found = [value[1]] if is_view else []
+        texts = (str(each) for each in found)
+        numbers = (int(each) for each in texts if len(each) == 3 and each.isdecimal())
+        return next((each for each in numbers if 200 <= each < 600), None)
+
+    @property
+    def failed(self) -> bool:
+        """Whether the call is known to tell its caller of a failure."""
+        return bool(self.error) or (self.status or 0) >= 400
+
+    @property
+    def is_empty(self) -> bool:
+        return self.passed is None and not self.error and not self.value
+
+    @property
+    def sent(self) -> int:
+        """Counts the messages, emails, events and jobs."""
+        return sum(str(each.get("operation")).startswith(_SENDING) for each in self.messages)
+
+    @property
+    def text(self) -> str:
+        if self.passed is not None:
+            return "passes its test" if self.passed else "fails its test"
+        if not self.error:
+            return f"returns {self.value!r}"
+        message = self.value.get("message", "") if isinstance(self.value, dict) else self.value
+        return f"raises {self.error}: {message}"
+
+    def tree(self) -> dict[str, Any]:
+        """Return what is compared."""
+        if self.passed is not None:
+            return {"passed" if self.passed else "failed": True}
+        return {self.error or "returned": self.value}

@@ -1,0 +1,74 @@
+"""A made-up caller B, for the races that no call of the tests can show. It writes the item that caller A reads."""
+
+from collections.abc import Iterator
+from typing import Self
+
+import attrs
+import orjson
+
+from trinamo.chaos.plans import Ask, Interfere, Perform, Plan, Steps
+from trinamo.chaos.runs import Address, Request, Row, Run, Tree
+from trinamo.model.requests.errors import ApiError
+
+
+@attrs.frozen
+class Rival:
+    """Before A's request `when`, sets an attribute of the item that `read` finds. Without an attribute, it deletes the item."""
+
+    read: Address
+    when: Address
+    attribute: str | None = None
+    value: bytes = b""
+    """An attribute value as JSON."""
+
+    def setting(self, attribute: str, value: Tree) -> Self:
+        return attrs.evolve(self, attribute=attribute, value=orjson.dumps(value))
+
+    def plans(self) -> tuple[Plan, Plan]:
+        """Return the plan in which B comes first, and the plan in which it comes between the read and the write."""
+        return Plan(attrs.evolve(self, when=self.read)), Plan(self)
+
+    def respond(self, request: Request, run: Run) -> Steps:
+        read = run.find(self.read)
+        if request.address == self.when and read is not None and read.schema is not None:
+            response = yield Ask(read.operation, read.parameters)
+            items = (
+                [] if isinstance(response, ApiError) else response.get("Items", [read.accesses[0].attributes])
+            )
+            for item in items[:1]:
+                yield self._write(
+                    {
+                        "TableName": read.accesses[0].name,
+                        "Key": {name: item[name] for name in read.schema.key},
+                    }
+                )
+        return (yield Perform())
+
+    def _write(self, target: Tree) -> Interfere:
+        if self.attribute is None:
+            return Interfere("DeleteItem", target)
+        update = {
+            "UpdateExpression": "SET #name = :value",
+            "ExpressionAttributeNames": {"#name": self.attribute},
+            "ExpressionAttributeValues": {":value": orjson.loads(self.value)},
+        }
+        return Interfere("UpdateItem", target | update)
+
+
+def read_then_written(run: Run) -> Iterator[tuple[Request, Request, Row, Row]]:
+    """Yield a lookup of one item, the call's first write if it keeps that item, and the item before and after it.
+
+    Later writes are left out, because the first write may take a lock.
+    """
+    write = next((each for each in run.requests if each.wrote), None)
+    if write is None:
+        return
+    lookups = [
+        each
+        for each in run.before(write.address)
+        if each.operation in ("GetItem", "Query") and len(each.found) == 1
+    ]
+    for id_, (before, after) in write.changes.items():
+        read = next((each for each in reversed(lookups) if id_ in each.items), None)
+        if read is not None and before.item and after.item:
+            yield read, write, before, after

@@ -1,0 +1,141 @@
+"""Finds code that drops the unprocessed items or keys of a batch, or sends them again wrongly.
+
+They are dropped if the call stops sending them, and does the same as when the response does not mention them. Code that returns
+them or raises an error does something else.
+"""
+
+from collections.abc import Iterator
+from functools import partial
+from typing import Final
+
+import attrs
+
+from trinamo.access.batches import add_unprocessed, has_tables, split_batch
+from trinamo.chaos.behaviours import BATCHES, Behaviour, Explanation, fitting
+from trinamo.chaos.experiments import Call, Check, Experiment, Rule, Trial, Verdict
+from trinamo.chaos.facts import shortened
+from trinamo.chaos.plans import Perform, Plan, Steps
+from trinamo.chaos.runs import (
+    Address,
+    Request,
+    Run,
+    items_written,
+)
+from trinamo.model.requests.errors import ApiError
+
+HOLDS: Final = 2  # so code that tries only once more is found, and a loop of three attempts succeeds
+
+
+@attrs.frozen
+class _Hold:
+    """Holds back all items of a batch but the first, also when they are sent again.
+
+    A batch of one stands for the larger batches of production, so its only item is held back too.
+    """
+
+    address: Address
+    silent_at: int | None = None
+    """The attempt whose response does not mention the items."""
+    in_name_only: bool = False
+    """Whether the items are processed although the response says otherwise."""
+
+    def attempts(self, run: Run) -> list[Request]:
+        later = run.since(self.address)
+        return [each for each in later if each.operation == later[0].operation and _held(each, later[0])]
+
+    def respond(self, request: Request, run: Run) -> Steps:
+        attempts = self.attempts(run)
+        if request not in attempts[:HOLDS]:
+            return (yield Perform())
+        held = _held(request, attempts[0])
+        sent, left = split_batch(request.parameters, lambda *part: part in held)
+        sent = request.parameters if self.in_name_only else sent
+        answer = (yield Perform(sent)) if has_tables(sent) else {}
+        if isinstance(answer, ApiError):
+            return answer
+        add_unprocessed(request.operation, answer, left)
+        return answer | {_member(request): {}} if len(attempts) == self.silent_at else answer
+
+
+def _held(request: Request, batch: Request) -> set[tuple[str, int]]:
+    held = [(each.table, each.attributes) for each in batch.accesses[1:] or batch.accesses]
+    return {(part.name, part.position) for part in request.accesses if (part.table, part.attributes) in held}
+
+
+def _member(batch: Request) -> str:
+    return "UnprocessedKeys" if batch.is_read else "UnprocessedItems"
+
+
+def checks(call: Call) -> Iterator[Check]:
+    for batch in call.first_requests():
+        for kind in () if batch.error else BATCHES.intersection(fitting(batch)):
+            yield Check(kind, batch, partial(_examine, call, batch), batch.amount)
+
+
+def _examine(call: Call, batch: Request) -> Experiment:
+    hold = _Hold(batch.address)
+    run = yield from call.run(Plan(hold))
+    attempts, is_certain = len(hold.attempts(run)), True
+    if 0 < attempts <= HOLDS and (yield from _drops(call, hold, run)):
+        harm = "did not send them again" if attempts == 1 else "gave up after one retry"
+        harm += ", without telling its caller" * call.knows_results
+        is_certain = call.knows_results
+    elif call.crashes(run):
+        harm = shortened(run.result.text)
+    elif attempts > HOLDS and (yield from _loses(call, batch, Plan(hold))):
+        harm = "lost some when it sent them again"
+    else:
+        return None
+    count = len(batch.accesses)
+    text = f"{count - 1 or 1} of {count} items came back as {_member(batch)}, and the call {harm}"
+    return Verdict(batch, text, is_certain, (call.usual, run))
+
+
+def _drops(call: Call, hold: _Hold, run: Run) -> Trial[bool]:
+    if call.knows_results:
+        silent = Plan(attrs.evolve(hold, silent_at=len(hold.attempts(run))))
+        return bool((yield from call.compare(Plan(hold)))) and (
+            yield from call.is_unnoticed(Plan(hold), silent)
+        )
+    batch, *later = run.since(hold.address)
+    if any(
+        _held(each, batch)
+        for each in later
+        if each.is_read == batch.is_read and each.operation != batch.operation
+    ):
+        return False  # it sends them one by one
+    # A test that fails although everything was processed has heard of the unprocessed items.
+    return run.result.passed or bool(
+        (yield from call.run(Plan(attrs.evolve(hold, in_name_only=True)))).result.passed
+    )
+
+
+def _loses(call: Call, batch: Request, plan: Plan) -> Trial[bool]:
+    """Values are not compared, since a result may count the attempts."""
+    run = yield from call.run(plan)
+    if run.result.failed:
+        return False
+    if batch.is_read:
+        return (
+            run.result.passed is False or call.noise.facts(run).total() < call.noise.facts(call.usual).total()
+        )
+    if len(items_written(run.requests)) >= len(items_written(call.usual.requests)):
+        return False
+    return not call.knows_results or not (yield from call.compare(plan)).told
+
+
+RULE: Final = Rule(
+    checks,
+    {
+        Behaviour.UNPROCESSED_ITEMS: Explanation(
+            "a batch is only partly written",
+            "If a partition is busy, BatchWriteItem succeeds but skips some writes. The SDKs do not retry those writes.",
+            "Resend UnprocessedItems with backoff until none are left, or use an SDK helper that does so.",
+        ),
+        Behaviour.UNPROCESSED_KEYS: Explanation(
+            "a batch is only partly read",
+            "If a partition is busy or the items exceed 16 MB, BatchGetItem succeeds but skips some keys.",
+            "Request UnprocessedKeys again with backoff until none are left.",
+        ),
+    },
+)

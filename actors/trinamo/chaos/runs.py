@@ -1,0 +1,201 @@
+"""One run of a call: its requests, what they have changed, and its results.
+
+An `Address` names the same request in every run. It has no values, so random IDs do not change it. It counts the requests of each
+site, so the order of concurrent requests from different sites does not change it.
+"""
+
+from collections import Counter
+from collections.abc import Hashable, Iterable, Mapping, Sequence
+from typing import Any, NamedTuple
+
+import attrs
+
+from trinamo.access.accesses import Access, Action
+from trinamo.access.schemas import TableSchema
+from trinamo.chaos.results import Result
+from trinamo.findings.model import Location
+from trinamo.model.requests.errors import ApiError
+from trinamo.model.tables.specs import TableAddress
+from trinamo.model.values.items import Item
+
+Tree = dict[str, Any]
+Answer = Tree | ApiError
+
+
+class Abandoned(BaseException):
+    """Ends a run that can give no verdict. Its argument is a key of `coverage.REASONS`.
+
+    An adapter may raise it inside the code under test, so `except Exception` must not catch it.
+    """
+
+
+class ItemId(NamedTuple):
+    table: TableAddress
+    id: bytes
+
+
+class Row(NamedTuple):
+    """`item` is None if the table has no item with that key."""
+
+    key: Item
+    item: Item | None
+
+
+Changes = dict[ItemId, tuple[Row, Row]]
+"""Rows as they were, and as they became."""
+
+
+class Sender(NamedTuple):
+    """What an adapter knows about a request. `lines` are the line that sends it and its callers."""
+
+    lines: tuple[Location, ...] = ()
+    caller: str = "A"
+    accepted: frozenset[str] = frozenset()
+    retries_off: bool = False
+    """Whether the code under test has turned off the retries of its client."""
+    waited_s: float = 0.0
+    """How long the caller has slept since its call began, including the sleeps that were skipped."""
+    is_test_code: bool = False
+
+
+class Site(NamedTuple):
+    """Where requests come from, whichever test makes the call. `shape` tells apart sites without `lines`."""
+
+    lines: tuple[Location, ...]
+    operation: str
+    shape: str = ""
+
+
+class Address(NamedTuple):
+    site: Site
+    ordinal: int = 0
+    caller: str = "A"
+
+
+@attrs.define(eq=False)
+class Request:
+    """A request of the code under test. A retry is another request. `answer` is what the client got."""
+
+    address: Address
+    sender: Sender
+    parameters: Tree
+    accesses: Sequence[Access]
+    answer: Answer = attrs.Factory(dict)
+    wrote: bool = False
+    """Whether a write has taken effect, whatever the client was told."""
+    changes: Changes = attrs.Factory(dict)
+    items: set[ItemId] = attrs.Factory(set)
+    """The items that it names or returns."""
+    schema: TableSchema | None = None
+    """The schema of its first table."""
+    expiry: str | None = None
+    """The TTL attribute of its first table."""
+    disturbance: str = ""
+    """What a behavior did to it, in a few words."""
+    missed: "Request | Sender | None" = None
+    """The write that a stale read has missed: a request of this run, or the sender of an earlier request."""
+
+    @property
+    def site(self) -> Site:
+        return self.address.site
+
+    @property
+    def operation(self) -> str:
+        return self.site.operation
+
+    @property
+    def response(self) -> Tree:
+        """Empty after an error."""
+        return {} if isinstance(self.answer, ApiError) else self.answer
+
+    @property
+    def error(self) -> ApiError | None:
+        return self.answer if isinstance(self.answer, ApiError) else None
+
+    @property
+    def is_read(self) -> bool:
+        return bool(self.accesses) and all(
+            part.action in (Action.GET, Action.SELECT) for part in self.accesses
+        )
+
+    @property
+    def found(self) -> list[Item]:
+        """The items in the response. Those that it only counts are empty."""
+        response = self.response
+        parts = response.get("Responses", [response])
+        if isinstance(parts, dict):
+            return [item for items in parts.values() for item in items]
+        singles = [part["Item"] for part in parts if "Item" in part]
+        return singles or list(response.get("Items") or [{}] * response.get("Count", 0))
+
+    @property
+    def amount(self) -> Hashable:
+        """Whether it has no item, one or several, and whether a filter has dropped any."""
+        count = len(self.found)
+        return min(count, 2), min(len(self.accesses), 2), self.response.get("ScannedCount", count) > count
+
+
+@attrs.define(eq=False)
+class Run:
+    """`results` are by caller. `labels` stand for the names of tables that differ from run to run."""
+
+    requests: list[Request] = attrs.Factory(list)
+    results: dict[str, Result] = attrs.Factory(dict)
+    abandoned: str = ""
+    labels: Mapping[str, str] = attrs.Factory(dict)
+    memory: Tree = attrs.Factory(dict)
+    """What the disturbance of this run keeps from one request to the next."""
+
+    @property
+    def result(self) -> Result:
+        return self.results["A"]
+
+    @property
+    def changes(self) -> Changes:
+        return changes_of(self.requests)
+
+    @property
+    def sent(self) -> int:
+        return sum(each.sent for each in self.results.values())
+
+    def of(self, caller: str) -> list[Request]:
+        return [each for each in self.requests if each.address.caller == caller]
+
+    def find(self, address: Address) -> Request | None:
+        return next((each for each in self.requests if each.address == address), None)
+
+    def since(self, address: Address) -> list[Request]:
+        """Return a request and the later ones of its caller. The list is empty if the request was not sent."""
+        requests, first = self.of(address.caller), self.find(address)
+        return [] if first is None else requests[requests.index(first) :]
+
+    def before(self, address: Address) -> list[Request]:
+        requests = self.of(address.caller)
+        return requests[: len(requests) - len(self.since(address))]
+
+
+def path_of(requests: Iterable[Request]) -> frozenset[Hashable]:
+    """Return what is equal for calls that take the same path through the code."""
+    return frozenset((each.site, each.error and each.error.code) for each in requests)
+
+
+def changes_of(requests: Iterable[Request]) -> Changes:
+    """Return the rows that differ after the requests."""
+    found: Changes = {}
+    for request in requests:
+        for id_, (before, after) in request.changes.items():
+            found[id_] = found.get(id_, (before,))[0], after
+    return {id_: (before, after) for id_, (before, after) in found.items() if before != after}
+
+
+def written(requests: Iterable[Request]) -> Counter[Site]:
+    """Count the items that each site has written."""
+    return Counter(each.site for each in requests if each.wrote for part in each.accesses if part.writes)
+
+
+def items_written(requests: Iterable[Request]) -> set[ItemId]:
+    return {id_ for each in requests for id_ in each.changes}
+
+
+def rejected_sites(requests: Iterable[Request]) -> set[Site]:
+    return {each.site for each in requests if each.error}

@@ -1,0 +1,81 @@
+"""What the calls of a test suite share: what the code under test does elsewhere, what was tried, and what was found.
+
+An adapter shows all ordinary calls to `Suite.observe` before it has any call examined.
+"""
+
+from collections import Counter
+from collections.abc import Collection, Hashable, Iterator, Sequence
+from typing import Final
+
+from trinamo.access.accesses import Access, Action
+from trinamo.access.pages import start_of
+from trinamo.chaos.coverage import Coverage
+from trinamo.chaos.runs import Request, Site, path_of
+from trinamo.findings.model import Finding
+
+SAME_PATH_MAX: Final = 2
+WRITES_MAX: Final = 20  # that are kept of one site
+
+
+class Suite:
+    """Its size depends on the number of sites and paths, and not on the number of tests."""
+
+    def __init__(self) -> None:
+        self.coverage = Coverage()
+        self.tried: Counter[Hashable] = Counter()
+        self.finding_items: set[Site] = set()
+        """The reads that have returned an item in some test."""
+        self.resumed: set[Site] = set()
+        """The reads that have continued at a cursor in some test."""
+        self._paths: Counter[Hashable] = Counter()
+        self._writes: dict[Site, list[Access]] = {}
+        self._findings: dict[tuple[str, Site], Finding] = {}
+
+    def observe(self, requests: Sequence[Request], *, arranges: bool = False) -> None:
+        """Take the requests of an ordinary call. It `arranges` if a fixture has made it, so that it is not examined."""
+        for request in requests:
+            site = request.site
+            if request.found and not arranges:
+                self.finding_items.add(site)
+            if start_of(request.parameters):
+                self.resumed.add(site)
+            kept = self._writes.setdefault(site, [])
+            new = (
+                part for part in request.accesses if part.writes and not request.error and part not in kept
+            )
+            kept += list(new)[: min(WRITES_MAX - len(kept), WRITES_MAX // 4)]
+        if not arranges:
+            self.coverage.expect(each.site for each in requests if each.is_read or _writes(each))
+
+    def is_new_path(self, requests: Sequence[Request], context: Hashable = None) -> bool:
+        """Count a call, and return whether it is worth examining. Most calls take a path that another test has taken too.
+
+        `context` tells apart calls with the same path, for example by the previous call that has written.
+        """
+        key = path_of(requests), frozenset((each.site, each.amount) for each in requests), context
+        self._paths[key] += 1
+        return self._paths[key] <= SAME_PATH_MAX
+
+    def writes_to(self, table: str, *actions: Action) -> Iterator[Access]:
+        """Yield examples of what the code under test writes to a table."""
+        for parts in self._writes.values():
+            yield from (
+                each for each in parts if each.action in actions and each.table and each.table.name == table
+            )
+
+    def is_proven(self, kind: str, site: Site) -> bool:
+        found = self._findings.get((kind, site))
+        return found is not None and found.confirmed
+
+    def add(self, site: Site, finding: Finding) -> None:
+        key = finding.kind, site
+        if key not in self._findings or (finding.confirmed and not self.is_proven(*key)):
+            self._findings[key] = finding
+
+    def findings(self, sites: Collection[Site] | None = None) -> list[Finding]:
+        """Return all findings, or those at the sites that one test reaches."""
+        return [each for (_, site), each in self._findings.items() if sites is None or site in sites]
+
+
+def _writes(request: Request) -> bool:
+    return any(part.writes for part in request.accesses)
