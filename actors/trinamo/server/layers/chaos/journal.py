@@ -10,6 +10,8 @@ from typing import Any, Final, NamedTuple
 from trinamo.access.accesses import Access, table_of
 from trinamo.access.operations import changes_tables
 from trinamo.access.schemas import TableSchema
+from trinamo.chaos.runs import ItemId as ItemId
+from trinamo.chaos.runs import Row as Row
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.specs import TableAddress
@@ -19,18 +21,6 @@ from trinamo.server.layers.chaos.engine import Tree, copied
 from trinamo.server.layers.chaos.schemas import id_of, key_of
 
 ENTRIES_MAX: Final = 2_000  # outside a repeat, in which the number of requests is bounded
-
-
-class ItemId(NamedTuple):
-    table: TableAddress
-    id: bytes
-
-
-class Row(NamedTuple):
-    """`item` is None if the table has no item with that key."""
-
-    key: Item
-    item: Item | None
 
 
 class Entry(NamedTuple):
@@ -51,8 +41,9 @@ class Journal:
         self.is_pinned = False
         """Whether somebody needs the present positions."""
         self.engine: Handle
-        self._now = now
+        self.now = now
         self._schemas: dict[TableAddress, TableSchema] = {}
+        self._expiries: dict[TableAddress, str | None] = {}
 
     async def record(self, sender: object, handle: Handle, request: ApiRequest) -> bytes | ApiError:
         """Perform a request, and log what it replaces."""
@@ -64,20 +55,20 @@ class Journal:
         if isinstance(answer, ApiError):
             return answer
         if changes_tables(request.operation) or (len(self.entries) >= ENTRIES_MAX and not self.is_pinned):
-            self.entries, self._schemas, self.epoch = [], {}, self.epoch + 1
+            self.entries, self._schemas, self._expiries, self.epoch = [], {}, {}, self.epoch + 1
         elif parts:
             if any(part.statement for part in parts):
                 after = await self._rows(parts)
                 before = {id_: Row(row.key, None) for id_, row in after.items()} | before
                 before = {id_: row for id_, row in before.items() if after.get(id_) != row}
-            self.entries.append(Entry(before, sender, self._now()))
+            self.entries.append(Entry(before, sender, self.now()))
         return answer
 
     async def rewind(self, position: int) -> None:
         """Put the tables back to a position, by a further entry that can be undone."""
         earlier = self._since(position)
         present = {id_: await self._read(id_.table, row.key) for id_, row in earlier.items()}
-        self.entries.append(Entry(present, None, self._now()))
+        self.entries.append(Entry(present, None, self.now()))
         await self._write(earlier, present)
 
     async def undo(self, position: int) -> dict[ItemId, tuple[Row, Row]]:
@@ -106,10 +97,10 @@ class Journal:
 
     async def expiry_of(self, table: TableAddress) -> str | None:
         """Return the TTL attribute of a table."""
-        name: str | None = (await self._ask("DescribeTimeToLive", table))["TimeToLiveDescription"].get(
-            "AttributeName"
-        )
-        return name
+        if table not in self._expiries:
+            described = await self._ask("DescribeTimeToLive", table)
+            self._expiries[table] = described["TimeToLiveDescription"].get("AttributeName")
+        return self._expiries[table]
 
     def _since(self, position: int) -> dict[ItemId, Row]:
         return {id_: row for entry in reversed(self.entries[position:]) for id_, row in entry.before.items()}
