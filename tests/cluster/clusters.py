@@ -90,4 +90,6 @@ async def crash(cluster: Cluster, name: str) -> None:
 
 
 async def restart(cluster: Cluster, name: str) -> None:
-    await cluster.faults.restart(name)
+    """Start a crashed node. Unlike the control request, this returns before the node has links."""
+    nodes = cluster.require_nodes()
+    await nodes.start_node(nodes.slot(name))

@@ -6,7 +6,7 @@ import pytest
 import trio
 from trio.testing import MockClock
 
-from cluster.clusters import HERE, replica, running, until
+from cluster.clusters import HERE, replica, restart, running, until
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.lsm import Store
 from trinamo.partition.host.membership_changes import LEARNER_LAG_MAX
@@ -69,7 +69,7 @@ async def test_a_node_that_has_just_started_leaves_requests_to_the_others(autoju
         await create_table(cluster)
         await until(cluster, lambda: all(node.has_quorum_contact for node in cluster.nodes))
         await cluster.faults.crash("n1")
-        await cluster.faults.restart("n1")
+        await restart(cluster, "n1")
         assert [node.has_quorum_contact for node in cluster.nodes] == [False, True, True]
         assert [table["name"] for table in cluster_status(cluster)["tables"]] == ["tab"]
         await until(cluster, lambda: cluster.nodes[0].has_quorum_contact)

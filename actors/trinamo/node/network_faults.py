@@ -52,6 +52,16 @@ class InjectedNetworkFaults:
             fault.name in ("partition", "isolate") and _separates(fault, sender, receiver) for fault in faults
         )
 
+    def disturbs(self, one: NodeId, other: NodeId) -> bool:
+        """Whether any fault affects the frames between two nodes."""
+        if not self.reaches(one, other):
+            return True
+        return any(
+            _selects(fault, one, other) or _selects(fault, other, one)
+            for fault in self._faults.of_kind(Kind.NETWORK)
+            if fault.name not in ("partition", "isolate")
+        )
+
     async def wait_awake(self, node: NodeId) -> None:
         while node in self._paused:
             await self._changed.wait()

@@ -17,7 +17,7 @@ from trinamo.actor.link import Deliver, Link, Name
 from trinamo.actor.outbox import Outbox
 from trinamo.base import LinkDown, NodeId, WireError
 from trinamo.wire import Message, decode_frame, decode_payload, encode_frame
-from trinamo.world import Channel, World
+from trinamo.world import Channel, World, move_on_at
 
 PROTOCOL_VERSION = 3
 """There is no version 2, so that version 1 is refused. It was never released, and sent Raft messages in another form."""
@@ -43,6 +43,7 @@ class Peers:
         self._scopes: dict[NodeId, trio.CancelScope] = {}  # of the task that keeps the link to each peer
         self._nursery: trio.Nursery | None = None
         self._early: dict[NodeId, list[tuple[Name, Message]]] = {}
+        self._greeted: dict[NodeId, trio.Event] = {}  # ends the pause before the next attempt to connect
         self._detector = FailureDetector()
 
     def keep_links(self, peers: Sequence[NodeId]) -> None:
@@ -50,6 +51,7 @@ class Peers:
         for peer in [peer for peer in self._scopes if peer not in peers]:
             self._scopes.pop(peer).cancel()
             self._early.pop(peer, None)
+            self._greeted.pop(peer, None)
         for peer in peers:
             if peer not in self._scopes:
                 self._scopes[peer] = trio.CancelScope()
@@ -93,11 +95,12 @@ class Peers:
     async def _link_again_and_again(self, peer: NodeId) -> None:
         clock, pause = self._world.clock, RECONNECT_FIRST_S
         while True:
+            greeted = self._greeted[peer] = trio.Event()
             try:
                 channel = await self._connect(peer)
                 await channel.send(self._greeting())
             except LinkDown:
-                await clock.sleep_until(clock.monotonic() + pause)
+                await move_on_at(clock, clock.monotonic() + pause, greeted.wait)
                 pause = min(2 * pause, RECONNECT_MAX_S)
                 continue
             link = self.links[peer] = Link(
@@ -122,6 +125,8 @@ class Peers:
 
     async def _accept(self, channel: Channel) -> None:
         peer = self._read_greeting(await channel.receive())
+        if peer in self._greeted:
+            self._greeted[peer].set()
         link = Link(self._world, peer, channel, self._detector, self._deliver, self.outbox)
         self._accepted.append(link)
         try:

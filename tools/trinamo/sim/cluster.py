@@ -223,7 +223,8 @@ class SimulatedCluster:
             return
         await self._last_runs[node].ended.wait()
         if node in self.nodes and node not in self._running:
-            await self._control.perform("POST", "faults", {"verb": "restart", "node": node})
+            # The control request would wait for the node's links, and no fault could come before them.
+            await self._engine.start_node(self._engine.slot(node))
 
     async def crash(self, node: NodeId, *, machine: bool) -> None:
         running = self._running.get(node)

@@ -23,6 +23,7 @@ from trinamo.faults.selection import split_table_arn, within
 from trinamo.faults.verbs import VerbMethods, read_verb
 from trinamo.server.control.leader_transfer import transfer_leaders
 from trinamo.server.control.live_cluster import elsewhere
+from trinamo.server.nodes.contacts import wait_connected, wait_disconnected
 from trinamo.server.nodes.deployment import NodeOwner
 from trinamo.server.nodes.engine import Nodes
 from trinamo.server.nodes.fault_injector import FaultInjector
@@ -134,16 +135,18 @@ class ClusterFaults(VerbMethods[Fault]):
             raise InvalidFault(f"{slot.id} is not alive")
         slot.node.crash()
         await slot.node.ended.wait()  # its last task has ended, so the store is no longer in use
+        await wait_disconnected(self._cluster, slot.id)
         return {"node": slot.id, "alive": slot.alive}
 
     async def restart(self, node: str) -> dict[str, Any]:
-        """Start a crashed node again with its storage."""
+        """Start a crashed node again with its storage. Returns when it counts for a quorum again."""
         if (elsewhere := self._process_of(node)) is not None:
             return await elsewhere("restart", node=node)
         slot = self._cluster.require_nodes(f"a fault of {node}").slot(node)
         if slot.alive:
             raise InvalidFault(f"{slot.id} is alive")
         await self._cluster.require_nodes().start_node(slot)
+        await wait_connected(self._cluster, slot.id)
         return {"node": slot.id, "alive": slot.alive}
 
     async def transfer(self, table: str, to: str, key: dict[str, Any] | None = None) -> dict[str, Any]:

@@ -22,6 +22,7 @@ from trinamo.node.node import Node
 from trinamo.server.control.live_cluster import live_node
 from trinamo.server.control.snapshots import Snapshots, reset_catalog
 from trinamo.server.nodes.all_nodes import AllNodes, NodesOnMachines
+from trinamo.server.nodes.contacts import wait_connected
 from trinamo.server.nodes.delegation import answer_in_first_process
 from trinamo.server.nodes.deployment import Deployment, NodeOwner, Slots, change_topology
 from trinamo.server.nodes.machines import Machines
@@ -113,7 +114,7 @@ class Nodes:
         await self._deployment.prepare(nursery)
         for slot in self.slots:
             await self.start_node(slot)
-        with trio.move_on_after(START_MAX_S) as limit:
+        with self._clock.cancel_scope(self._clock.monotonic() + START_MAX_S) as limit:
             for node in self._cluster.nodes[:1]:
                 await node.wait_ready()
         if limit.cancelled_caught:
@@ -134,7 +135,9 @@ class Nodes:
 
         Raises `BadControlRequest`.
         """
-        return await self._deployment.add_node(self.start_node)
+        node = await self._deployment.add_node(self.start_node)
+        await wait_connected(self._cluster, node)
+        return node
 
     async def remove_node(self, name: str) -> None:
         """Move the replicas of a node to others, and remove it. Returns when nothing is left on it. Raises `BadControlRequest`."""

@@ -13,6 +13,7 @@ from trinamo.faults import InvalidFault
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.server.control.live_cluster import LiveCluster, live_node
 from trinamo.server.nodes.cluster_faults import ClusterFaults, ClusterNodes
+from trinamo.server.nodes.contacts import report_contacts
 from trinamo.server.nodes.delegation import perform_for_another
 from trinamo.server.nodes.node_report import report_of
 from trinamo.server.nodes.node_slot import NodeSlot
@@ -212,6 +213,7 @@ _FUNCTIONS: Final[dict[str, Callable[[CalledCluster, Parameters], Awaitable[Any]
     "show": _show,
     "faults": _faults,
     "adopt faults": _adopt_faults,
+    "contacts": report_contacts,
     "crash": _crash,
     "restart": _restart,
     "catch up triggers": _catch_up_triggers,
