@@ -83,7 +83,7 @@ class RequestLog:
         self.durations = Durations()
         self.begun = clock.monotonic()
         """Tells it from the log of an earlier process."""
-        self._clock = clock
+        self.clock = clock
         self._observe = observe
         self._last = 0
         self._entries: deque[Entry] = deque(maxlen=ENTRIES_MAX)
@@ -96,7 +96,7 @@ class RequestLog:
 
     async def perform(self, handle: Handle, body: bytes, request: ApiRequest) -> bytes | ApiError:
         """Perform an operation with `handle`, and record it."""
-        started = self._clock.monotonic()
+        started = self.clock.monotonic()
         subject = subject_of(request)
         outcome: Outcome = None
         try:
@@ -124,7 +124,7 @@ class RequestLog:
         advice_id: str = "",
     ) -> None:
         """Record a request that began at `started` and has ended now."""
-        ended = self._clock.monotonic()
+        ended = self.clock.monotonic()
         failure = None if isinstance(outcome, bytes) else _describe(outcome)
         small = request if len(request) <= SMALL_REQUEST_MAX else b""
         self._entries.append((started, ended, subject, failure, notes, receipt, advice_id, small))
@@ -155,9 +155,9 @@ class RequestLog:
 
         `dropped` counts those that the log does not have any more. `account` limits the requests to those of one account.
         """
-        now = self._clock.monotonic()
+        now = self.clock.monotonic()
         self._watched_until = now + WATCHED_S
-        started = self._clock.wall() - now
+        started = self.clock.wall() - now
         first = self._last - len(self._entries) + 1
         new = [
             self._tree(number, entry, started)

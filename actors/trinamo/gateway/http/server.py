@@ -102,6 +102,7 @@ class HttpServer(ConnectionServer[HttpConnection]):
     ) -> None:
         super().__init__(clock, budget, connections_max)
         self._request_log = request_log
+        self._log_clock = clock if request_log is None else request_log.clock
         self._web_policy = web_policy
         self._refused_pages: set[str] = set()
         self._admission = admission
@@ -114,7 +115,7 @@ class HttpServer(ConnectionServer[HttpConnection]):
             self._fast_server = FastServer(
                 self,
                 start_fast,
-                clock=clock,
+                clock=self._log_clock,
                 budget=self._budget,
                 admission=admission,
                 renderer=self._renderer,
@@ -232,7 +233,7 @@ class HttpServer(ConnectionServer[HttpConnection]):
         content_type = json_type(request.headers.get(layout.content_type, b"")) or auto_scaling_type(request)
         headers = b""
         subject = asked = None
-        started, result = connection.started or self._clock.monotonic(), connection.result
+        started, result = connection.started or self._log_clock.monotonic(), connection.result
         connection.started = connection.result = None
         outcome: bytes | ApiError | Answer | ApiRequest
         try:

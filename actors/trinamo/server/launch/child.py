@@ -31,6 +31,7 @@ from trinamo.server.nodes.directory import new_storage
 from trinamo.server.nodes.single_node import SingleNode
 from trinamo.world import Address, TcpPort
 from trinamo.world.listener import TcpListener
+from trinamo.world.timekeeper import MachineClock, ProcessTime
 
 READY: Final = "ready"
 DRAINED: Final = "drained"
@@ -61,6 +62,7 @@ class NodeSettings:
     node: NodeId
     port: TcpListener
     """For connections from other nodes. It listens already."""
+    time: ProcessTime
     topology: Topology
     addresses: Addresses
     tables: Sequence[InitialTable]
@@ -84,7 +86,7 @@ def run_node(settings: NodeSettings, launcher: Connection, prepare: Callable[[],
     gc.disable()  # as in `trinamo dev`
     prepare()
     try:
-        trio.run(_serve, settings, launcher)
+        trio.run(_serve, settings, launcher, clock=MachineClock())
     except StartFailed as error:
         launcher.send(Failure(str(error), isinstance(error, DataDamaged)))
     except Exception as error:  # noqa: BLE001 - the launcher starts the process again
@@ -116,6 +118,7 @@ async def _serve(settings: NodeSettings, launcher: Connection) -> None:
             settings.topology,
             follow=report,
             restarted=settings.restarted,
+            clock=settings.time.make_clock(),
         ),
     )
 

@@ -43,6 +43,7 @@ from trinamo.server.launch.serve import DataDamaged, StartFailed, listening, sin
 from trinamo.server.nodes.directory import new_storage, record_new_stores, storages, topology_of
 from trinamo.world import SystemClock, new_secret
 from trinamo.world.listener import TcpListener, open_listener
+from trinamo.world.timekeeper import ProcessTime, Timekeeper
 
 DRAIN_MAX_S: Final = STOP_GRACE_S + 0.2
 END_MAX_S: Final = 1.0  # to close the stores; a process that takes longer is killed
@@ -114,6 +115,7 @@ class Child:
 
     process: ForkServerProcess
     connection: Connection
+    time: ProcessTime
 
     async def receive(self) -> object:
         """Return the next message, None when the process has ended."""
@@ -158,6 +160,7 @@ class Launcher:
         self._context = get_context("forkserver")
         self._context.set_forkserver_preload([run_node.__module__])
         self._clock = SystemClock()
+        self._timekeeper = Timekeeper()
         self._children: dict[NodeId, Child] = {}
         self._waiting: dict[NodeId, Child] = {}  # those that are READY or DRAINED, and wait for the others
         self._serving = False
@@ -172,6 +175,7 @@ class Launcher:
         try:
             async with trio.open_nursery() as nursery:
                 self._nursery = nursery
+                nursery.start_soon(self._timekeeper.run)
                 for node in self._topology.node_ids:
                     await self._open_port(node)
                 first, *others = self._topology.node_ids
@@ -221,7 +225,10 @@ class Launcher:
             child = self._children[node] = self._start(
                 node, creates_tables=creates_tables, restarted=restarted
             )
+            if not self._serving:  # later, requests must not wait while a process opens its store
+                self._timekeeper.watched[node] = child.time
             failure = await self._attend(node, child)
+            self._timekeeper.watched.pop(node, None)
             await child.end()
             del self._children[node]
             self._waiting.pop(node, None)
@@ -248,6 +255,7 @@ class Launcher:
             service=self._service,
             node=node,
             port=self._ports[node],
+            time=ProcessTime(self._timekeeper.time),
             topology=self._topology,
             addresses=self._addresses,
             tables=self._tables,
@@ -260,7 +268,7 @@ class Launcher:
         )
         process.start()
         there.close()  # so that `here` ends with the process
-        return Child(process, here)
+        return Child(process, here, settings.time)
 
     async def _attend(self, node: NodeId, child: Child) -> Failure | None:
         """Answer the messages of a process until it ends. Returns the reason if it reported one."""
@@ -272,6 +280,7 @@ class Launcher:
                 self._follow(message)
             elif message == READY and self._serving:
                 _log.warning("node runs", node=node, pid=child.process.pid)
+                self._timekeeper.watched[node] = child.time
                 child.send(GO)
             elif message == DRAINED and not self._stopping:
                 child.send(GO)  # it was removed, or somebody has sent a signal to this process only

@@ -176,7 +176,7 @@ async def _run(
     )
     if credentials is not None:
         policy = with_signatures(policy, config, admission, entrance.keyring)
-    request_log = RequestLog(cluster.clock, service.observe)
+    request_log = RequestLog(cluster.machine_clock, service.observe)
     control = make_router(cluster, policy, lambda: server.statistics(), request_log)
     budget = MemoryBudget(cluster.clock, config.memory)
     connections_max = min(CONNECTIONS_MAX, raise_descriptor_limit() // DESCRIPTOR_SHARES)

@@ -21,7 +21,7 @@ class AllNodes(Deployment):
 
     def __init__(self, cluster: NodeOwner, slots: Slots) -> None:
         super().__init__(cluster, slots, Topology.of_new_cluster(()))
-        self._timeline = SharedTimeline(cluster.clock)
+        self._timeline = SharedTimeline(cluster.machine_clock)
         self._config = cluster.config
         self._hub = MemoryHub()
         self._port = TcpPort({}, new_secret()) if self._config.transport == "tcp" else None

@@ -25,7 +25,7 @@ from trinamo.server.nodes.fault_injector import FaultInjector
 from trinamo.server.nodes.machines import Disk
 from trinamo.server.nodes.node_slot import NodeSlot
 from trinamo.server.rpc import Processes
-from trinamo.world import Random, World
+from trinamo.world import Clock, Random, World
 
 Slots = dict[NodeId, NodeSlot]
 
@@ -34,6 +34,7 @@ class NodeOwner(LiveCluster, Protocol):
     """The part of `Cluster` that its nodes use."""
 
     config: Config
+    machine_clock: Clock
     node_config: NodeConfig
     injector: FaultInjector
     layers: Layers

@@ -20,6 +20,7 @@ from trinamo.server.nodes.node_slot import NodeSlot
 from trinamo.server.nodes.recovery import recover
 from trinamo.server.rpc import SERVICE, Processes
 from trinamo.world import TcpNetwork, TcpPort, World
+from trinamo.world.stalls import ActiveClock
 
 _log = Logger("trinamo.node")
 
@@ -41,6 +42,8 @@ class SingleNode:
     topology: Topology
     follow: Callable[[Topology], None]
     restarted: bool = False
+    clock: ActiveClock | None = None
+    """The clock that the processes of one launcher share."""
 
 
 class LaunchedNode(Deployment):

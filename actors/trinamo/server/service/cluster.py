@@ -36,6 +36,17 @@ from trinamo.server.triggers.checkpoints import Checkpoints
 from trinamo.server.triggers.shard_reader import RemoteStreams, TriggerContext
 from trinamo.server.triggers.triggers import Triggers, TriggerSpec
 from trinamo.world import Clock, Random, SystemClock, seeded_random, system_random
+from trinamo.world.stalls import ActiveClock
+
+
+def _active_clock(machine: Clock, config: Config, single: SingleNode | None) -> ActiveClock | None:
+    """Return a clock that leaves out stalls, if all nodes can share it. Virtual time has no stalls."""
+    if single is not None:
+        return single.clock
+    is_virtual = not isinstance(machine, SystemClock) or hasattr(trio.lowlevel.current_clock(), "jump")
+    if is_virtual or config.upstream is not None:
+        return None
+    return ActiveClock.of_one_process(machine)
 
 
 class Cluster:
@@ -54,7 +65,10 @@ class Cluster:
         self.config = config
         self.account = initial_account({} if config.auth is None or config.shared else config.auth)
         """The account of `--init` and of triggers."""
-        self.clock = clock or SystemClock()
+        self.machine_clock = clock or SystemClock()
+        """Measures the durations that users see. Unlike `clock`, it includes stalls."""
+        self._active_clock = _active_clock(self.machine_clock, config, single)
+        self.clock: Clock = self._active_clock or self.machine_clock
         self.random = system_random() if config.seed is None else seeded_random(config.seed)
         alone = single is not None and not config.processes
         self.node_config = config.node_config(
@@ -129,6 +143,8 @@ class Cluster:
     async def run(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
         """Start the engine and run until cancelled. Reports `started` when it can serve requests."""
         async with self.engine.open(), trio.open_nursery() as nursery:
+            if self._active_clock is not None:
+                await nursery.start(self._active_clock.run)
             nursery.start_soon(keep_running, "fault injector", self.injector.run, self.clock)
             nursery.start_soon(self.triggers.run, self._initial_triggers())
             await self.engine.start(nursery)

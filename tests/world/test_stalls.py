@@ -1,0 +1,42 @@
+"""Claims about the clock that leaves out stalls. A jump of Trio's time is a stall: no task runs in it."""
+
+import pytest
+import trio
+
+from trinamo.world import SystemClock
+from trinamo.world.stalls import LEAD_S, ActiveClock
+
+
+async def start_clock(nursery):
+    clock = ActiveClock.of_one_process(SystemClock())
+    await nursery.start(clock.run)
+    return clock
+
+
+@pytest.mark.parametrize("seconds", [0, 0.001, 0.19, 0.21, 3])
+async def test_without_a_stall_a_sleep_takes_its_time(seconds, nursery, autojump_clock):
+    clock = await start_clock(nursery)
+    await clock.sleep_until(seconds)
+    assert seconds <= clock.monotonic() == trio.current_time() < seconds + 1e-4
+
+
+async def test_a_stall_delays_a_deadline_that_was_set_before(nursery, autojump_clock):
+    clock = await start_clock(nursery)
+    with clock.cancel_scope(2):
+        autojump_clock.jump(600)
+        assert clock.monotonic() == LEAD_S
+        await trio.sleep_forever()
+    assert clock.monotonic() == pytest.approx(2, abs=1e-4)
+    assert trio.current_time() == pytest.approx(602 - LEAD_S)
+
+
+async def test_a_deadline_can_be_extended_among_many_that_have_ended(nursery, autojump_clock):
+    clock = await start_clock(nursery)
+    with clock.cancel_scope(2) as lease:
+        for _ in range(5000):
+            with clock.cancel_scope(86_400):
+                await trio.lowlevel.checkpoint()
+        assert len(clock._parked) < 2500  # Trio itself keeps a thousand
+        lease.deadline += 3
+        await trio.sleep_forever()
+    assert clock.monotonic() == pytest.approx(5, abs=1e-4)
