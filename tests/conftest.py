@@ -1,11 +1,18 @@
-"""The garbage collector, logging, clocks, and the summary of a whole run. The main process of pytest-xdist loads only this file."""
+"""Collection, caches, logging, clocks, and the summary of a run. The main process of pytest-xdist loads only this file."""
 
+import fcntl
+import functools
 import gc
 import inspect
+import time
+from contextlib import contextmanager, nullcontext
 from typing import Any
 
 import pytest
 import structlog
+import time_machine
+from botocore.loaders import JSONFileLoader
+from hypothesis import settings
 
 import toolchains
 from dynamodb.facts import facts
@@ -14,10 +21,37 @@ from trinamo.base.log import load_structlog
 _passed: set[str] = set()
 _held: set[str] = set()
 
+# `tools/test --slow` runs the property tests again, with all 100 examples.
+settings.register_profile("quick", settings.get_profile("ci"), max_examples=10)
+
 
 def pytest_configure() -> None:
     """Collect garbage rarely. With thousands of tests in memory, a full collection takes a second."""
     gc.set_threshold(50_000)
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_collection(session: pytest.Session) -> Any:
+    """Modules and tests are never freed, so the garbage collector need not visit them."""
+    is_worker = hasattr(session.config, "workerinput")
+    gc.disable()
+    try:
+        with _first_worker_alone() if is_worker else nullcontext():
+            return (yield)
+    finally:
+        gc.freeze()
+        gc.enable()
+
+
+@contextmanager
+def _first_worker_alone():
+    """Make the other workers wait for the bytecode that the first one caches. Otherwise each would compile every module."""
+    with open(__file__) as lock:
+        try:
+            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except OSError:
+            fcntl.flock(lock, fcntl.LOCK_SH)
+        yield
 
 
 def pytest_runtest_setup(item: Any) -> None:
@@ -30,12 +64,30 @@ def pytest_runtest_setup(item: Any) -> None:
         )
 
 
+@pytest.fixture(scope="session", autouse=True)
+def _botocore_models_are_shared():
+    """Each new session would parse the same JSON files again, which takes longer than most tests."""
+    with pytest.MonkeyPatch.context() as patch:
+        load = functools.cache(JSONFileLoader().load_file)
+        patch.setattr(JSONFileLoader, "load_file", lambda _loader, file_path: load(file_path))
+        yield
+
+
+@pytest.fixture
+def frozen_wall_clock():
+    """Keep real time out of a cluster's timestamps, so that a test can compare them on a busy machine."""
+    with time_machine.travel(time.time(), tick=False):
+        yield
+
+
 @pytest.fixture(autouse=True)
 def _logging_is_restored():
     """Commands that run in this process configure structlog, and later tests would miss events."""
-    configured = structlog.get_config()
+    was_configured, configuration = structlog.is_configured(), structlog.get_config()
     yield
-    load_structlog().configure(**configured)
+    load_structlog().configure(**configuration)
+    if not was_configured:
+        structlog.reset_defaults()  # once configured, it draws each traceback with all local variables
 
 
 def pytest_runtest_logreport(report: pytest.TestReport) -> None:
