@@ -75,12 +75,19 @@ async def main(db: Client) -> None:
 """
 
 
+@pytest.fixture(scope="module")
+def mypy_cache(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    return tmp_path_factory.mktemp("mypy")
+
+
 @pytest.mark.parametrize(
     ("source", "faults"),
     [(Path(program.__file__).read_text(), []), (WRONG, [5, 7, 8, 9, 10, 12])],
     ids=["right", "wrong"],
 )
-def test_mypy_finds_the_errors_of_a_program(source: str, faults: list[int], tmp_path: Path) -> None:
+def test_mypy_finds_the_errors_of_a_program(
+    source: str, faults: list[int], tmp_path: Path, mypy_cache: Path
+) -> None:
     (tmp_path / "users.py").write_text(source)
     command = [
         sys.executable,
@@ -90,7 +97,7 @@ def test_mypy_finds_the_errors_of_a_program(source: str, faults: list[int], tmp_
         "--config-file",
         "",
         "--cache-dir",
-        str(tmp_path / "cache"),
+        str(mypy_cache),
     ]
     ended = subprocess.run(
         [*command, "users.py"], cwd=tmp_path, capture_output=True, text=True, timeout=180, check=False

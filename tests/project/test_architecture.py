@@ -38,10 +38,18 @@ def sources() -> dict[str, Path]:
     }
 
 
+text_of = cache(Path.read_text)
+
+
+def defines(path: Path, name: str) -> bool:
+    """Search the text first, so that few files are parsed."""
+    return all(word in text_of(path) for word in name.split(".")) and name in defined_in(path)
+
+
 @cache
 def defined_in(path: Path) -> frozenset[str]:
     """The names that a file defines: `function`, `CONSTANT`, `Class`, `Class.member`."""
-    return frozenset(definitions(ast.parse(path.read_text()).body))
+    return frozenset(definitions(ast.parse(text_of(path)).body))
 
 
 def definitions(body: list[ast.stmt], prefix: str = "") -> Iterator[str]:
@@ -97,7 +105,7 @@ def exists(name: str) -> bool:
     return (
         name in modules()
         or name in OPERATIONS
-        or any(name in defined_in(path) for path in (*sources().values(), *IN_TESTS))
+        or any(defines(path, name) for path in (*sources().values(), *IN_TESTS))
     )
 
 

@@ -169,8 +169,14 @@ class Import:
 
 
 @pytest.fixture(scope="module")
-def project() -> Sequence[Source]:
-    return list(sources(ROOT))
+def project() -> Iterator[Sequence[Source]]:
+    yield list(sources(ROOT))
+    parse.cache_clear()
+
+
+@functools.cache
+def parse(module: str, text: str, is_package: bool) -> Source:
+    return Source(module, ast.parse(text, module), is_package)
 
 
 def sources(root: Path) -> Iterator[Source]:
@@ -179,7 +185,7 @@ def sources(root: Path) -> Iterator[Source]:
             parts = path.relative_to(root / source_root).with_suffix("").parts
             is_package = parts[-1] == "__init__"
             module = ".".join(parts[:-1] if is_package else parts)
-            yield Source(module, ast.parse(path.read_text(), str(path)), is_package)
+            yield parse(module, path.read_text(), is_package)
 
 
 def imports(source: Source) -> Iterator[Import]:

@@ -1,9 +1,13 @@
 """Of two errors in a request, the one that the operation checks first is reported. The orders are in `dynamodb.checks`."""
 
 from collections.abc import Iterator
+from contextlib import closing
 from typing import Any
 
 import pytest
+from botocore.exceptions import ClientError
+from botocore.parsers import create_parser
+from botocore.serialize import create_serializer
 
 from dynamodb.checks import (
     Check,
@@ -19,7 +23,8 @@ from dynamodb.checks import (
     transactions,
 )
 from dynamodb.facts import fact
-from dynamodb.support.calls import TABLE, code_and_text, for_table, refusal
+from dynamodb.support import raw
+from dynamodb.support.calls import TABLE, code_and_text, for_table
 from dynamodb.support.compatibility import BULK_OPERATIONS
 from trinamo.gateway.operations.registry import OPERATIONS
 
@@ -90,6 +95,24 @@ def provisioned(client: Any) -> Iterator[str]:
     client.delete_table(TableName=name)
 
 
+@pytest.fixture
+def refusal(client, url, audit):
+    """Send a request that must fail. Only botocore's encoding is used, because the rest of a client takes longer than the server."""
+    serializer, parser = create_serializer("json", include_validation=False), create_parser("json")
+
+    def send(operation, request):
+        model = client.meta.service_model.operation_model(operation)
+        body = serializer.serialize_to_request(request, model)["body"]
+        answer = raw.ask(connection, body, raw.target(operation))
+        assert answer.status >= 400, request
+        response = {"status_code": answer.status, "headers": answer.headers, "body": answer.body}
+        audit.check(model, response)
+        return ClientError(parser.parse(response, None), operation)
+
+    with closing(raw.connect(url)) as connection:
+        yield send
+
+
 def rows() -> list[Any]:
     return [
         pytest.param(
@@ -105,13 +128,13 @@ def rows() -> list[Any]:
 
 @pytest.mark.parametrize(("order", "check"), rows())
 def test_the_error_of_the_earlier_check_is_reported(
-    client: Any, request: pytest.FixtureRequest, order: Order, check: Check
+    refusal: Any, request: pytest.FixtureRequest, order: Order, check: Check
 ) -> None:
     table: str = request.getfixturevalue(order.table)
     reported, expected = {}, {}
     for name, invalid in order.requests(check).items():
         invalid = for_table(table, invalid)
-        reported[name] = code_and_text(refusal(client, order.operation, invalid))
+        reported[name] = code_and_text(refusal(order.operation, invalid))
         text = check.expected_text(invalid)
         expected[name] = check.code, reported[name][1] if text is None else text.replace(TABLE, table)
     assert reported == expected

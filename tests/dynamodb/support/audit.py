@@ -103,9 +103,9 @@ class Audit:
         self.found: list[str] = []
         self.seen: set[str] = set()
         for client in clients:
-            client.meta.events.register("before-parse", self._look)
+            client.meta.events.register("before-parse", self.check)
 
-    def _look(self, operation_model: Any, response_dict: dict[str, Any], **_: Any) -> None:
+    def check(self, operation_model: Any, response_dict: dict[str, Any], **_: Any) -> None:
         name = operation_model.name
         if response_dict["headers"].get("x-amzn-requestid") is None:
             self.found.append(f"{name} has no request id")
