@@ -87,6 +87,7 @@ async def test_an_item_expires_at_its_time_and_a_trigger_sees_it(autojump_clock:
         assert times == [pytest.approx(30 * HOUR, abs=5 + time.time() - began)]  # real time counts too
 
 
+@pytest.mark.usefixtures("frozen_wall_clock")
 async def test_a_batching_window_ends_at_its_time(autojump_clock: MockClock) -> None:
     async with with_table() as cluster:
         times = await times_of_calls(cluster, batching_window_s=25)

@@ -57,6 +57,7 @@ async def test_large_old_items_are_returned_in_several_answers(autojump_clock):
         assert await table.scan(EU) == {}
 
 
+@pytest.mark.usefixtures("frozen_wall_clock")
 async def test_the_latency_is_a_metric_of_the_source_by_receiving_region(autojump_clock):
     async with global_table(EU, AP) as table:
         table.faults.replication_lag(to=EU, lag_ms=3_000)

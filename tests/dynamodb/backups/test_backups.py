@@ -18,6 +18,7 @@ NOT_FOUND, IN_USE = "BackupNotFoundException", "BackupInUseException"
 DENIED = "AccessDeniedException", "Access is denied"
 
 
+@pytest.mark.usefixtures("frozen_wall_clock")
 @fact(
     "backups.1",
     "backups.2",

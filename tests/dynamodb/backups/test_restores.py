@@ -35,6 +35,7 @@ def index_names(table):
     return [index["IndexName"] for kind in kinds for index in table.get(kind, ())]
 
 
+@pytest.mark.usefixtures("frozen_wall_clock")
 @fact("backups.52", "backups.53", "backups.54")
 async def test_the_window_follows_the_period_and_regains_nothing(autojump_clock):
     async with database() as db:

@@ -113,6 +113,7 @@ async def test_expiry_and_streams(autojump_clock):
         assert found["returned_bytes"]["plain GetRecords"] > 600
 
 
+@pytest.mark.usefixtures("frozen_wall_clock")
 @fact("metrics.14")
 async def test_replication(autojump_clock):
     async with global_table(EU) as table:
