@@ -154,6 +154,7 @@ async def test_messages_too_large_for_one_frame_are_sent_in_several(autojump_clo
         assert [message.text for message in heard if isinstance(message, Word)] == ["0", "1", "2", "3"]
 
 
+@pytest.mark.slow
 async def test_a_message_too_large_for_any_frame_is_dropped_and_the_link_stays(
     autojump_clock: MockClock,
 ) -> None:

@@ -100,6 +100,7 @@ async def test_an_optimistic_loop_that_repeats_its_change_after_a_lost_response_
         assert places(await box.delete()) == [("applied-twice", "src/app.ts:1", "t")]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("has_sandboxes", [True, False])
 async def test_twenty_tests_at_once_are_judged_apart_and_share_their_findings(autojump_clock, has_sandboxes):
     async def run(number):
@@ -131,6 +132,7 @@ async def test_twenty_tests_at_once_are_judged_apart_and_share_their_findings(au
     assert "called from app.test.ts:7" in text
 
 
+@pytest.mark.slow
 async def test_the_adviser_remembers_a_bounded_number_of_tests(autojump_clock):
     async with outside(nodes=1) as out:
         await out.control("POST", "advice")

@@ -224,6 +224,7 @@ def test_appending_without_an_end_makes_an_item_grow(cluster, table):
     assert rules(cluster) == ["applied-twice", "growing-item"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("hot_of_ten", "found"), [(7, ["hot-key"]), (3, []), (10, [])])
 def test_a_key_is_hot_if_it_gets_most_of_the_requests_of_many(cluster, table, hot_of_ten, found):
     for number in range(210):

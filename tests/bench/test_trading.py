@@ -2,11 +2,13 @@
 
 import json
 
+import pytest
 from click.testing import CliRunner
 
 from trinamo.bench.cli import bench
 
 
+@pytest.mark.slow
 def test_totals_of_index_and_stream_are_exact() -> None:
     result = CliRunner().invoke(bench, ["trading", "--trades", "500", "--json"])
     assert result.exit_code == 0, result.output

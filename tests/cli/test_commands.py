@@ -62,6 +62,7 @@ def test_version_is_that_of_the_project() -> None:
     assert f'version = "{ended.stdout.split()[1]}"' in project
 
 
+@pytest.mark.slow
 def test_bench_is_a_command() -> None:
     ended = call("bench", "http", "--operations", "nothing")
     assert ended.returncode == 2

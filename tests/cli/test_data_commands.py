@@ -637,6 +637,7 @@ def test_control_characters_in_items_do_not_reach_the_terminal(cluster: Server) 
     assert "\x9b" not in shown
 
 
+@pytest.mark.slow
 def test_a_terminal_shows_the_first_100_items(airports: Server) -> None:
     shown = on_terminal("scan", "airports", "--select", "iata")
     assert shown.endswith("the first 100 items; --limit shows more\n")

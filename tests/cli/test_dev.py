@@ -133,6 +133,7 @@ def test_requests_are_written_to_stderr_with_a_summary() -> None:
     assert [line[:3] for line in lines[-2:]] == [["CreateTable", "1", "0"], ["Scan", "2", "2"]]
 
 
+@pytest.mark.slow
 def test_dev_listens_on_both_loopback_addresses_by_default() -> None:
     if not _has_ipv6():
         pytest.skip("no IPv6 here")
@@ -150,6 +151,7 @@ def _has_ipv6() -> bool:
     return True
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT])
 def test_a_signal_stops_it_with_status_0_despite_idle_connections(number: signal.Signals) -> None:
     with running() as dev:
@@ -166,6 +168,7 @@ def test_an_incomplete_request_does_not_delay_the_stop() -> None:
         dev.stop()
 
 
+@pytest.mark.slow
 def test_a_second_signal_does_not_disturb_the_stop() -> None:
     with running() as dev, contextlib.ExitStack() as stack:
         unfinished, idle = (
@@ -273,6 +276,7 @@ def test_the_template_of_a_project_is_an_initial_file_with_parameters(tmp_path: 
         assert dev.call("ListTables", {}) == {"TableNames": ["airports-test"]}
 
 
+@pytest.mark.slow
 def test_an_invalid_initial_file_is_an_error(tmp_path: Path) -> None:
     path = tmp_path / "wrong.json"
     path.write_text('{"TableName": "t"}')

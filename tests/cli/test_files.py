@@ -64,6 +64,7 @@ class Endless(io.RawIOBase):
         return len(buffer)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "begin", [b'["', b'{"id": {"S": "', b'{"id":\n"', b'{"Item": {"id": {"S": "a"}}}\n"']
 )

@@ -53,6 +53,7 @@ def check(seed, directory, db):
     return True
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seeds", [range(30), pytest.param(range(30, 250), marks=pytest.mark.slow)], ids=str)
 def test_each_row_is_in_the_table_or_named(seeds, cluster, tmp_path):
     db, outcomes = clients.connect(cluster.url), set()

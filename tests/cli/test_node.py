@@ -10,6 +10,7 @@ COMMAND = [sys.executable, "-m", "trinamo.cli.main", "node", "--id", "n1", "--li
 EXIT_SECONDS_MAX = 20.0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("flags", "error"),
     [

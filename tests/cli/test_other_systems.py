@@ -74,6 +74,7 @@ def test_every_module_can_be_imported_and_the_help_is_shown() -> None:
     assert "Start with:" in python("-c", EVERY_MODULE_AND_HELP)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("flags", [(), pytest.param(("--processes",), marks=pytest.mark.soak)], ids=str)
 def test_a_server_with_a_data_directory_answers(tmp_path: Path, flags: tuple[str, ...]) -> None:
     item = {"pk": {"S": "a"}, "sk": {"N": "1"}}

@@ -54,6 +54,7 @@ async def line():
         yield line
 
 
+@pytest.mark.slow
 async def test_changes_are_applied_although_their_json_exceeds_the_size_of_a_request(line):
     copy = await line.open()
     for number in range(8):
@@ -141,6 +142,7 @@ async def test_only_an_item_that_has_expired_may_differ(line, seconds, ours, the
     assert (await copy.verify(repair=False)).differing == differing
 
 
+@pytest.mark.slow
 async def test_changes_that_have_not_reached_the_target_are_applied_by_the_next_run(line):
     await line.put("orders", "gone")
     copy = await line.open()

@@ -80,6 +80,7 @@ def mypy_cache(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return tmp_path_factory.mktemp("mypy")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("source", "faults"),
     [(Path(program.__file__).read_text(), []), (WRONG, [5, 7, 8, 9, 10, 12])],

@@ -193,6 +193,7 @@ async def test_each_change_increments_the_version_of_the_catalog(autojump_clock:
         assert versions == [0, 3]
 
 
+@pytest.mark.slow
 async def test_a_table_without_a_leader_does_not_delay_other_tables(
     autojump_clock: MockClock,
 ) -> None:

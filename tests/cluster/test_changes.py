@@ -108,6 +108,7 @@ async def declare(cluster: Cluster, count: int, status: TableStatus) -> None:
     await node(cluster, "n1").catalog.change(lambda _counters, _tables: CatalogChange(records, []))
 
 
+@pytest.mark.slow
 async def test_an_account_has_at_most_2500_tables_in_a_region(autojump_clock: MockClock) -> None:
     async with running(nodes=1) as cluster:
         await declare(cluster, 2_499, TableStatus.ACTIVE)

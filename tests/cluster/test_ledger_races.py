@@ -162,6 +162,7 @@ async def test_a_failed_condition_is_reported_although_the_abort_reaches_nobody(
         assert (await one.values(), await recorded(one)) == ([0] * PARTITIONS, None)
 
 
+@pytest.mark.slow
 async def test_a_transaction_that_a_split_keeps_rejecting_fails_in_time(autojump_clock, monkeypatch):
     call = Router.call
 

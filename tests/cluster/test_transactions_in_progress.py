@@ -21,6 +21,7 @@ async def transact(cluster, pk, tables=("tab", "other")):
     await cluster.ask("TransactWriteItems", {"TransactItems": puts})
 
 
+@pytest.mark.slow
 async def test_a_partition_with_steady_transactions_is_split_on_a_slow_network(autojump_clock, monkeypatch):
     monkeypatch.setattr(SystemClock, "wall", lambda clock: 2e9 + clock.monotonic())
     async with running() as cluster, trio.open_nursery() as nursery:
@@ -64,6 +65,7 @@ async def test_a_transaction_keeps_no_locks_while_it_waits_for_a_split(autojump_
         assert (await one.values())[:2] == [1, 1]
 
 
+@pytest.mark.slow
 async def test_a_split_that_waits_for_an_abandoned_transaction_lets_others_through(autojump_clock):
     async with running() as cluster, trio.open_nursery() as nursery:
         await create(cluster)
@@ -113,6 +115,7 @@ async def test_a_repeated_token_after_an_advance_of_the_clock_does_not_abort_the
         assert outcomes == [(True, False), (True, True)]
 
 
+@pytest.mark.slow
 async def test_a_decision_is_forgotten_only_when_its_request_is_no_longer_repeated(autojump_clock):
     async with table() as one:
         first, later = (1).to_bytes(8) + b"first   ", (10**10).to_bytes(8)  # the clock was advanced between

@@ -34,6 +34,7 @@ async def test_a_node_without_the_catalog_notices_that_it_has_no_quorum(autojump
         assert not node(cluster, "n4").has_quorum_contact
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("replicas", "name"), [(3, "n5"), (3, "n2"), (5, "n2")])
 @pytest.mark.parametrize("both_ways", [True, False])
 async def test_a_node_that_reaches_all_but_the_leader_of_the_catalog_has_no_contact_to_a_quorum(

@@ -376,6 +376,7 @@ async def test_a_write_whose_replica_fails_in_its_evaluation_has_an_unknown_outc
         assert await cluster.handle(increment()) == b"{}"
 
 
+@pytest.mark.slow
 async def test_an_index_keeps_up_with_all_writes_that_a_node_accepts(autojump_clock: MockClock) -> None:
     """Otherwise many connections would be throttled after some seconds."""
     async with running() as cluster:

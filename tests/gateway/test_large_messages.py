@@ -49,6 +49,7 @@ async def sizes(cluster):
     return [len((await cluster.ask("GetItem", key))["Item"]["note"]["S"]) for key in keys]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("old_size", "new_size"), [(SIZE, 1), (1, SIZE)])
 async def test_puts_that_arrive_together_succeed(autojump_clock, old_size, new_size):
     async with running() as cluster:

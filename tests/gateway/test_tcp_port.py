@@ -193,6 +193,7 @@ async def test_anything_but_a_call_gets_a_farewell_with_the_reason(sent: bytes, 
         assert site.server.statistics().refusals == 1
 
 
+@pytest.mark.slow
 async def test_an_answer_larger_than_a_frame_arrives() -> None:
     async with running() as site:
         peer = await site.greeted()
@@ -219,6 +220,7 @@ async def test_calls_are_performed_after_the_caller_has_left(autojump_clock: obj
         assert (site.server.statistics().requests, site.server.statistics().connections) == (1, 0)
 
 
+@pytest.mark.slow
 async def test_calls_in_flight_are_bounded(autojump_clock: object) -> None:
     async with running() as site:
         peer = await site.greeted()
@@ -232,6 +234,7 @@ async def test_calls_in_flight_are_bounded(autojump_clock: object) -> None:
         assert trio.current_time() >= 2
 
 
+@pytest.mark.slow
 async def test_the_answers_of_a_caller_that_does_not_read_are_bounded() -> None:
     async with running() as site:
         ours, theirs = trio.testing.lockstep_stream_pair()  # nothing is sent before it is read

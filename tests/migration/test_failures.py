@@ -52,6 +52,7 @@ DAMAGES: dict[str, Callable[[Path], None]] = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("damage", DAMAGES)
 async def test_the_data_of_a_damaged_node_comes_from_the_others(
     damage: str, tmp_path: Path, autojump_clock: MockClock
@@ -67,6 +68,7 @@ async def test_the_data_of_a_damaged_node_comes_from_the_others(
     await assert_whole(directory)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("node", ["n1", "n3"])
 async def test_a_missing_node_is_written_again(node: str, tmp_path: Path, autojump_clock: MockClock) -> None:
     directory = unpack("format1-killed", tmp_path)
@@ -106,6 +108,7 @@ def _error_of_dev(path: Path, prepare: Callable[[], None] | None = None) -> str:
     return error
 
 
+@pytest.mark.slow
 def test_a_directory_that_the_old_release_has_open_is_left_alone(tmp_path: Path) -> None:
     path = unpack("format1-stopped", tmp_path).path
     engine = RocksEngine(path / "n2")
@@ -148,6 +151,7 @@ def _grow(path: Path, count: int) -> None:
     engine.close()
 
 
+@pytest.mark.slow
 def test_a_large_directory_shows_progress_and_takes_little_memory(tmp_path: Path) -> None:
     path = unpack("format1-one-node", tmp_path).path
     _grow(path, 3_000)

@@ -86,6 +86,7 @@ async def test_a_migration_that_is_killed_again_and_again_ends_whole(
     await assert_whole(directory)
 
 
+@pytest.mark.slow
 def test_the_old_release_can_still_be_used_until_the_first_new_store_is_in_place(
     calls: Sequence[str], tmp_path: Path
 ) -> None:
@@ -104,6 +105,7 @@ def test_the_old_release_can_still_be_used_until_the_first_new_store_is_in_place
     assert rows(path)["n1", Family.LOG, b"h" + (1).to_bytes(8)].startswith((777).to_bytes(8))
 
 
+@pytest.mark.slow
 def test_a_store_that_appears_during_an_interrupted_exchange_is_not_overwritten(
     calls: Sequence[str], tmp_path: Path
 ) -> None:

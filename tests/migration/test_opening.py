@@ -119,6 +119,7 @@ async def test_a_trigger_and_a_destination_continue_where_they_were(name: str, t
     assert set(events) == delivered() == {"3", "4", "5"}, "at least once, and none that was taken before"
 
 
+@pytest.mark.slow
 async def test_a_transaction_in_doubt_is_decided_and_a_split_ends(
     tmp_path: Path, autojump_clock: MockClock
 ) -> None:
@@ -134,6 +135,7 @@ async def test_a_transaction_in_doubt_is_decided_and_a_split_ends(
             await db.call(HOME, "DeleteItem", {"TableName": IN_DOUBT, "Key": {"id": {"N": str(number)}}})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["format4-stopped", "format4-killed"])
 async def test_tokens_are_remembered(name: str, tmp_path: Path, autojump_clock: MockClock) -> None:
     directory = unpack(name, tmp_path)
@@ -155,6 +157,7 @@ async def test_a_migrated_cluster_loses_a_node_and_gains_one(
         assert await read_everything(db.call) == directory.answers
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "loaded"), [("format1-one-node", True), ("format4-stopped", False)])
 def test_the_migration_is_imported_only_if_it_is_needed(name: str, loaded: bool, tmp_path: Path) -> None:
     program = (
@@ -165,6 +168,7 @@ def test_the_migration_is_imported_only_if_it_is_needed(name: str, loaded: bool,
     assert subprocess.run(command, capture_output=True, text=True, check=True).stdout == f"{loaded}\n"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["format6-stopped", "format6-killed"])
 async def test_a_region_gets_the_writes_that_it_lacked(name, tmp_path, autojump_clock):
     async with opened(unpack(name, tmp_path)) as db:

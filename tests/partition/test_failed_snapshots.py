@@ -96,6 +96,7 @@ async def test_a_transfer_that_the_follower_never_gets_times_out_and_begins_agai
         assert first.count(3) == pytest.approx(SILENCE_MAX_S / RESEND_S, abs=1)
 
 
+@pytest.mark.slow
 async def test_a_slow_installation_does_not_time_out(autojump_clock, monkeypatch):
     finish = SnapshotInstall.finish
 

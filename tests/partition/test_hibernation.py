@@ -127,6 +127,7 @@ async def test_followers_wake_when_the_replica_of_their_leader_fails_in_its_slee
         assert await read(cluster, "a")
 
 
+@pytest.mark.slow
 async def test_when_a_node_dies_groups_that_are_used_elect_their_leaders_before_the_others(
     autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -183,6 +183,7 @@ async def test_the_pause_after_a_failure_grows_to_a_bound(
         await one.until_equal()
 
 
+@pytest.mark.slow
 async def test_a_node_that_was_emptied_does_not_vote_before_it_has_rejoined(autojump_clock: object) -> None:
     async with table() as one:
         cluster = one.cluster
@@ -239,6 +240,7 @@ async def test_a_table_that_was_created_while_a_node_was_down_starts_there_as_us
         assert core.membership_at(core.log.truncated_index) == core.membership, "nobody had to rejoin"
 
 
+@pytest.mark.slow
 async def test_a_replica_whose_vote_is_not_readable_rejoins(autojump_clock: object) -> None:
     async with table() as one:
         await crash(one.cluster, "n3")

@@ -47,6 +47,7 @@ async def test_a_transfer_of_several_minutes_ends(autojump_clock: MockClock) -> 
         assert trio.current_time() > begin + 150
 
 
+@pytest.mark.slow
 async def test_a_transfer_ends_although_chunks_are_lost(autojump_clock: MockClock) -> None:
     async with lagging(200) as (cluster, partition):
         cluster.faults.delay_frames(ms=20, node="n3")
@@ -55,6 +56,7 @@ async def test_a_transfer_ends_although_chunks_are_lost(autojump_clock: MockCloc
         await _wait_for_items(cluster, partition, 200, 60)
 
 
+@pytest.mark.slow
 async def test_a_follower_discards_the_chunks_of_a_transfer_that_has_stopped(
     autojump_clock: MockClock,
 ) -> None:

@@ -112,6 +112,7 @@ async def test_the_leader_continues_alone_when_the_other_voter_loses_its_data(
         await one.check_recovers(KEYS)
 
 
+@pytest.mark.slow
 async def test_a_follower_continues_alone_when_the_learner_confirms_that_it_never_voted(
     autojump_clock: MockClock,
 ) -> None:
@@ -146,6 +147,7 @@ async def test_a_follower_does_not_continue_alone_if_the_learner_has_become_a_vo
         await one.check_recovers({*KEYS, "unknown to n2"})
 
 
+@pytest.mark.slow
 async def test_a_follower_does_not_continue_alone_if_the_learner_has_lost_its_data_again(
     autojump_clock: MockClock,
 ) -> None:
@@ -274,6 +276,7 @@ async def test_a_learner_has_no_log_until_it_has_all_that_was_committed(autojump
         assert one.core("n3").last_index >= committed
 
 
+@pytest.mark.slow
 async def test_a_replica_that_is_dismissed_while_it_is_accepted_leaves_no_keyspace(
     autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -297,6 +300,7 @@ async def test_a_replica_that_is_dismissed_while_it_is_accepted_leaves_no_keyspa
         assert not list(old.scan(Kind.ITEM, b"", b""))
 
 
+@pytest.mark.slow
 async def test_a_survivor_does_not_lead_alone_while_it_writes_its_log(autojump_clock, monkeypatch):
     async with group() as one:
         await one.demote_n3(accepted=True)

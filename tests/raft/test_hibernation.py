@@ -26,6 +26,7 @@ def test_groups_that_hibernate_again_and_again_keep_the_invariants(block: int) -
     assert sum(simulation.checker.reads_checked for simulation in runs) > 200
 
 
+@pytest.mark.slow
 def test_members_that_hibernate_may_be_replaced() -> None:
     for seed in range(20):
         Simulation(seed, hibernates=True).run(SECONDS)
@@ -60,6 +61,7 @@ def test_lease_of_a_hibernating_leader_is_caught(monkeypatch: pytest.MonkeyPatch
     assert is_caught()
 
 
+@pytest.mark.slow
 def test_followers_that_hibernate_without_the_last_entries_are_caught(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

@@ -47,6 +47,7 @@ def test_invariants_hold_under_faults_for_many_seeds(block: int) -> None:
         Simulation(seed).run(SECONDS)
 
 
+@pytest.mark.slow
 def test_runs_check_reads_and_survive_elections() -> None:
     checkers = []
     for seed in range(5):

@@ -56,6 +56,7 @@ async def test_the_crash_of_a_follower_delays_at_most_one_write_by_a_tick(
     assert max(later) == 0
 
 
+@pytest.mark.slow
 async def test_leadership_returns_to_a_preferred_node_outside_the_quorum(autojump_clock: MockClock) -> None:
     async with running() as cluster:
         partition = await create_table(cluster)

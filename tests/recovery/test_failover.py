@@ -120,6 +120,7 @@ def test_each_node_may_crash_in_turn_and_all_that_was_acknowledged_stays(togethe
     client.delete_table(TableName="turns")
 
 
+@pytest.mark.slow
 def test_tables_are_created_and_deleted_while_a_node_is_down(together: Server) -> None:
     client = connect(together.url)
     together.change("faults", verb="crash", node="n3")

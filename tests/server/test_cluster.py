@@ -76,6 +76,7 @@ async def test_a_node_that_has_just_started_leaves_requests_to_the_others(autoju
         assert cluster.nodes[0].view.tables
 
 
+@pytest.mark.slow
 async def test_five_replicas_stay_five_and_survive_two_crashes(autojump_clock: MockClock) -> None:
     async with running(nodes=6, replicas=5) as cluster:
         await create_table(cluster)

@@ -155,6 +155,7 @@ async def test_unprocessed_items_are_written_again(tmp_path: Path, autojump_cloc
     assert service.operations.count("BatchWriteItem") == 2
 
 
+@pytest.mark.slow
 async def test_waiting_for_an_active_table_has_a_limit(tmp_path: Path, autojump_clock: object) -> None:
     service = Service()
 

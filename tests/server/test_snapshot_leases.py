@@ -105,6 +105,7 @@ async def test_concurrent_snapshots_succeed_up_to_the_limit(autojump_clock: Mock
     assert errors == [f"there are already {SNAPSHOTS_MAX} snapshots; a reset removes them"]
 
 
+@pytest.mark.slow
 async def test_only_a_control_request_has_no_time_limit(autojump_clock: MockClock) -> None:
     async def slow(_: dict[str, Any]) -> None:
         await trio.sleep(CALL_MAX_S + 1)

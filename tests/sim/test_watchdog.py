@@ -79,12 +79,14 @@ def test_a_block_that_ends_in_time_has_no_failure() -> None:
     assert run_deterministically("1", partial(watch, partial(trio.sleep, 9))) is None
 
 
+@pytest.mark.slow
 def test_the_time_of_the_faults_does_not_count(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("trinamo.sim.run.HANG_S", 20.0)
     settings = RunSettings(0, chaos_s=25.0, clients=1, faults=("heal",), workload="register")
     assert run_seed(settings, SimulatedGroup).failures == ()
 
 
+@pytest.mark.slow
 def test_a_seed_fails_if_a_task_of_a_node_never_ends(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(SplitBySize, "run", wait_shielded)
     report = run_seed(RunSettings(0, nodes=3, chaos_s=1.0), SimulatedCluster)

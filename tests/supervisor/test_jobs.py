@@ -66,6 +66,7 @@ def assert_exact(jobs, done, expected):
     assert sums == {file["dataFileS3Key"]: file["md5Checksum"] for file in jobs.files(done)}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("stalled", [1, 4, 9], ids=["at the start", "in the data", "in the manifests"])
 async def test_an_export_continues_after_a_crash_and_a_split(autojump_clock, stalled):
     store = StallingStore(stalled)
@@ -129,6 +130,7 @@ async def test_an_import_continues_after_a_crash(autojump_clock, monkeypatch, is
         assert len(sent) <= 400 + 150
 
 
+@pytest.mark.slow
 async def test_a_bulk_put_continues_after_all_nodes_have_crashed(autojump_clock, monkeypatch):
     async with with_bucket(nodes=3) as jobs:
         await jobs.create()

@@ -117,6 +117,7 @@ async def test_a_replica_that_does_not_fit_on_a_node_is_placed_on_another(
         await one.until(lambda: N3 not in one.cluster.nodes[0].view.topology.node_ids)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("dead", "target"), [(N3, (N1, N2, N4)), (N1, (N2, N3, N4)), (N1, (N1, N2, N4))], ids=str
 )
@@ -129,6 +130,7 @@ async def test_a_move_continues_when_its_source_or_leader_dies(
         await one.until_on(*target)
 
 
+@pytest.mark.slow
 async def test_a_slow_move_that_makes_progress_is_not_cancelled(autojump_clock: MockClock) -> None:
     async with group() as one:
         one.cluster.faults.delay_frames(ms=450, node="n4")
@@ -136,6 +138,7 @@ async def test_a_slow_move_that_makes_progress_is_not_cancelled(autojump_clock: 
         await one.until_on(N1, N2, N4)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("target_dies", [False, True])
 async def test_a_move_ends_although_another_replica_has_lost_its_vote_for_good(
     autojump_clock: MockClock, target_dies: bool
@@ -150,6 +153,7 @@ async def test_a_move_ends_although_another_replica_has_lost_its_vote_for_good(
         await one.until_on(N1, N3, N5 if target_dies else N4, voters_min=2)
 
 
+@pytest.mark.slow
 async def test_partitions_that_have_no_leader_do_not_delay_the_repair_of_others(
     autojump_clock: MockClock,
 ) -> None:
@@ -224,6 +228,7 @@ async def test_a_node_that_learns_of_its_replica_only_when_it_moves_away_still_v
         assert "Item" in await cluster.ask("GetItem", key)
 
 
+@pytest.mark.slow
 async def test_a_replica_that_was_deleted_by_an_old_catalog_returns_as_a_new_member(
     autojump_clock, monkeypatch
 ):

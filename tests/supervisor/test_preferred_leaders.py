@@ -13,6 +13,7 @@ def led(cluster: Cluster, name: str) -> int:
     return sum(replica.core.leads for replica in node(cluster, name).host.replicas.values())
 
 
+@pytest.mark.slow
 async def test_a_node_that_returns_leads_some_of_its_partitions_first_and_all_in_the_end(
     autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -69,6 +69,7 @@ async def test_the_index_and_the_stream_have_every_change_once(autojump_clock, m
         assert table["ItemCount"] == table["GlobalSecondaryIndexes"][0]["ItemCount"] == len(pks)
 
 
+@pytest.mark.slow
 async def test_an_index_that_is_added_meanwhile_gets_all_items(autojump_clock, monkeypatch):
     async with running() as cluster:
         await create(cluster)

@@ -658,6 +658,7 @@ async def test_an_index_has_new_writes_soon_after_a_split(autojump_clock: MockCl
         assert cluster.clock.monotonic() - begin < 0.05
 
 
+@pytest.mark.slow
 async def test_stale_reads_return_the_items_that_a_split_has_moved(autojump_clock: MockClock) -> None:
     async with running() as cluster:
         await create(cluster)

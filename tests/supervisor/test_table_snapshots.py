@@ -199,6 +199,7 @@ async def test_two_restores_at_once_do_not_disturb_each_other(autojump_clock: Mo
         assert only_shown(cluster)
 
 
+@pytest.mark.slow
 async def test_the_tables_of_a_restore_whose_node_crashed_are_removed(autojump_clock: MockClock) -> None:
     async with running() as cluster:
         indexed = attrs.evolve(spec(), attributes=(*spec().attributes, G), global_indexes=(BY_G,))
@@ -220,6 +221,7 @@ async def test_the_tables_of_a_restore_whose_node_crashed_are_removed(autojump_c
         assert view.tables[HERE].status is TableStatus.ACTIVE
 
 
+@pytest.mark.slow
 async def test_a_long_restore_is_not_taken_for_an_abandoned_one(autojump_clock: MockClock) -> None:
     async with running() as cluster:
         indexed = attrs.evolve(spec(), attributes=(*spec().attributes, G), global_indexes=(BY_G,))

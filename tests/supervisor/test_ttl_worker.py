@@ -206,6 +206,7 @@ async def test_an_item_is_deleted_by_an_entry_later_than_its_expiry(autojump_clo
                 assert int(decode_item(change.old)["at"]["N"]) * 1_000_000 < change.clock
 
 
+@pytest.mark.slow
 async def test_the_next_leader_continues_deleting(
     monkeypatch: pytest.MonkeyPatch, autojump_clock: MockClock
 ) -> None:

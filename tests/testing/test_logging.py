@@ -45,6 +45,7 @@ log.warning("stopped waiting")
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("project", "prints_retries"), [("plain", False), ("configured", True)])
 def test_routine_retries_are_printed_only_if_the_project_configures_logging(project, prints_retries):
     """They depend on timing, so they would appear at random in the output of a user's tests."""

@@ -62,6 +62,7 @@ async def times_of_calls(cluster: TrioCluster, **settings: Any) -> list[float]:
     return times
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("crashed", [[], pytest.param(["n1"], marks=pytest.mark.soak)])
 async def test_hours_are_less_work_than_a_minute(crashed: list[str], autojump_clock: MockClock) -> None:
     async with with_table(nodes=3) as cluster:
@@ -87,6 +88,7 @@ async def test_an_item_expires_at_its_time_and_a_trigger_sees_it(autojump_clock:
         assert times == [pytest.approx(30 * HOUR, abs=5 + time.time() - began)]  # real time counts too
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("frozen_wall_clock")
 async def test_a_batching_window_ends_at_its_time(autojump_clock: MockClock) -> None:
     async with with_table() as cluster:
@@ -103,6 +105,7 @@ async def test_a_delayed_request_is_answered_before_a_later_timeout(autojump_clo
             await put(cluster)
 
 
+@pytest.mark.slow
 async def test_a_fault_ends_during_a_long_sleep(autojump_clock: MockClock) -> None:
     async with with_table() as cluster:
         cluster.faults.throttle(seconds=35)

@@ -224,6 +224,7 @@ async def test_each_setting_that_the_engine_lacks_is_named_and_the_others_are_ma
 # -- triggers -------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("temporary", [False, True])
 async def test_a_trigger_has_caught_up_only_when_the_late_records_have_come(
     autojump_clock, tmp_path, temporary
@@ -235,6 +236,7 @@ async def test_a_trigger_has_caught_up_only_when_the_late_records_have_come(
         assert sorted(seen) == [f"i{number}" for number in range(9)]
 
 
+@pytest.mark.slow
 async def test_the_delay_of_streams_can_be_set(autojump_clock, tmp_path, monkeypatch):
     monkeypatch.setenv("TRINAMO_STREAM_DELAY", "16")
     async with fronted(tmp_path, shards=1, delay_s=15) as (engine, cluster):
@@ -288,6 +290,7 @@ async def test_a_trigger_that_cannot_find_the_current_stream_has_not_caught_up(a
         assert waiting.cancelled_caught
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("shards", "reads_max"), [(1, 5), (40, 100)])
 async def test_a_trigger_keeps_to_its_rates_while_records_arrive(autojump_clock, tmp_path, shards, reads_max):
     async with fronted(tmp_path, shards=shards, delay_s=0) as (engine, cluster):

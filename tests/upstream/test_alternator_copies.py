@@ -150,6 +150,7 @@ async def test_a_copy_follows_late_changes_until_it_is_verified(autojump_clock):
         assert await sides.target.ids("parcels") == ["i1", "last"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("late", "scans"), [(0, 0), (1, 4)]
 )  # a verification is two passes over two segments

@@ -103,6 +103,7 @@ async def test_a_role_that_cannot_create_tables_starts_with_those_that_exist(aut
             await cluster.load(table("routes"))
 
 
+@pytest.mark.slow
 async def test_a_trigger_without_a_grant_for_the_log_says_so_once_and_recovers(autojump_clock, tmp_path):
     roles = granting("CREATE", "MODIFY", "SELECT parcels")
     async with (

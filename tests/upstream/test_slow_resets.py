@@ -37,6 +37,7 @@ async def test_a_reset_tries_again_while_the_engine_is_busy(autojump_clock, tmp_
         assert await remains(relay) == ([], [])
 
 
+@pytest.mark.slow
 async def test_a_table_that_stays_busy_is_named_and_removed_by_the_next_reset(autojump_clock, tmp_path):
     async with relayed() as relay, in_front_of(relay, tmp_path) as front:
         for name in "orders", "users":
@@ -111,6 +112,7 @@ async def test_a_reset_returns_when_the_name_of_a_table_is_free(autojump_clock, 
         assert await relay.names() == []
 
 
+@pytest.mark.slow
 async def test_a_reset_fails_if_a_deletion_does_not_end_in_time(autojump_clock, tmp_path):
     async with relayed() as relay, in_front_of(relay, tmp_path) as front:
         await front.call("CreateTable", table("orders"))
@@ -215,6 +217,7 @@ async def test_the_items_of_a_fixture_wait_until_their_table_is_active(autojump_
         assert await ids(front) == ["i0", "i1", "i2"]
 
 
+@pytest.mark.slow
 async def test_a_reset_warns_if_the_table_of_a_fixture_does_not_become_active(autojump_clock, tmp_path):
     async with relayed() as relay, in_front_of(relay, tmp_path, temporary=True) as front:
         await front.call("CreateTable", table("orders"))

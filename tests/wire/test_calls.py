@@ -38,11 +38,13 @@ def test_a_message_that_the_other_side_does_not_send_is_an_error(accepted: froze
         MessageReader(accepted).feed(encode_messages([message]))
 
 
+@pytest.mark.slow
 def test_any_number_of_short_calls_can_be_sent_at_once() -> None:
     calls = [Call(number, "ListTables", b"{}") for number in range(50_000)]
     assert MessageReader(FROM_CALLERS).feed(encode_messages(calls)) == calls
 
 
+@pytest.mark.slow
 def test_a_frame_with_millions_of_values_is_an_error_before_they_take_memory() -> None:
     frame = encode_frame(cbor2.dumps([["call.call", 1, "PutItem", [[]] * 1_000_000]]))
     with pytest.raises(WireError, match="more than 32768 values"):

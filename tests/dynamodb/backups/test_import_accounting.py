@@ -46,6 +46,7 @@ async def check(seed, jobs):
     return done["ImportStatus"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seeds", [range(25), pytest.param(range(25, 200), marks=pytest.mark.slow)], ids=str)
 async def test_each_row_is_in_the_table_or_a_logged_error(seeds, autojump_clock):
     outcomes = set()

@@ -273,6 +273,7 @@ def test_csv_has_six_delimiters(delimiter):
     assert read(content, "CSV", delimiter=delimiter) == [A, A]
 
 
+@pytest.mark.slow
 def test_a_line_may_be_longer_than_any_item_but_a_value_may_not():
     large = {"a": {"S": "ü" * 150_000}}
     line = json.dumps({"Item": large}, ensure_ascii=False).encode()

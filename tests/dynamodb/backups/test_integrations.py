@@ -212,6 +212,7 @@ def test_exports_that_cannot_begin_are_refused(client: Any, table: str) -> None:
     assert (code, unknown in text) == ("ExportNotFoundException", True)
 
 
+@pytest.mark.slow
 def test_the_oldest_exports_are_forgotten(client: Any, table: str, export: dict[str, Any]) -> None:
     def begun(number: int, size: int) -> str:
         request = {
@@ -422,6 +423,7 @@ def test_there_are_no_global_tables(client: Any) -> None:
         assert (code, text) == ("GlobalTableNotFoundException", "Global table not found: no.such")
 
 
+@pytest.mark.slow
 @fact("integrations.152", "integrations.53")
 async def test_insights_need_an_active_table_and_are_listed_past_a_hundred_tables_without(autojump_clock):
     keys = {

@@ -60,6 +60,7 @@ def test_restore_brings_back_settings_but_not_the_table_id(server: Server, db: A
     assert table["TableId"] != created["TableId"]
 
 
+@pytest.mark.slow
 def test_a_snapshot_is_consistent(server: Server, db: Any) -> None:
     """Item a is always written before item b, so no snapshot has b without its a."""
     clients.create_table(db, "orders", sort_type="N")
@@ -90,6 +91,7 @@ def test_a_snapshot_is_consistent(server: Server, db: Any) -> None:
         assert len(firsts) - len(seconds) <= 1
 
 
+@pytest.mark.slow
 def test_requests_during_a_restore_get_retryable_errors(server: Server, db: Any) -> None:
     clients.create_table(db, "orders", sort_type="N")
     clients.load(db, "orders", [item(sk) for sk in range(200)])

@@ -93,6 +93,7 @@ async def test_capacity_grows_after_two_minutes_and_shrinks_after_fifteen(table,
     assert await table.units() == 2
 
 
+@pytest.mark.slow
 async def test_a_long_advance_decides_each_minute_and_a_new_leader_continues(table, autojump_clock):
     await table.minutes(300)
     await table.cluster.faults.crash(node="n1")
@@ -118,11 +119,13 @@ async def test_the_load_still_counts_when_the_usage_was_cleared(table, autojump_
     assert await table.units() == 2
 
 
+@pytest.mark.slow
 async def test_without_an_advance_the_minutes_pass_by_themselves(table, autojump_clock):
     await trio.sleep(16 * 60)
     assert await table.units() == 2
 
 
+@pytest.mark.slow
 async def test_cooldowns_and_suspensions_hold_the_capacity(table, autojump_clock):
     await table.track(ScaleOutCooldown=180, DisableScaleIn=True)
     await table.minutes(180, 180, 240, 240)
@@ -236,6 +239,7 @@ async def test_a_throttled_table_takes_more_once_it_has_scaled(autojump_clock):
         assert taken[1] <= 6 < 11 <= taken[-1] <= 13, taken
 
 
+@pytest.mark.slow
 @fact("scaling.18")
 async def test_an_index_scales_once_it_is_filled(autojump_clock):
     async with cluster(mode="realistic") as running:

@@ -50,6 +50,7 @@ async def test_idle_capacity_is_paid(autojump_clock, settings, write, read):
         )
 
 
+@pytest.mark.slow
 @fact("prices.6")
 async def test_capacity_is_for_the_busiest_minute_and_pays_above_29_percent_of_use(autojump_clock):
     async with running() as cluster:

@@ -270,6 +270,7 @@ async def test_one_item_takes_1000_write_and_3000_read_units_a_second(autojump_c
             assert body["message"].endswith(HOT_KEY)
 
 
+@pytest.mark.slow
 @fact("throttling.8")
 async def test_two_hot_items_are_moved_apart_and_a_single_one_stays_throttled(autojump_clock):
     async with table(nodes=3, partition_limit=10, **units(100, 100)) as t:
@@ -329,6 +330,7 @@ async def units_in_a_second(t, kb=400):
     return taken, last
 
 
+@pytest.mark.slow
 @fact("throttling.12", "throttling.13", "throttling.30")
 async def test_an_on_demand_table_begins_warm_and_grows_to_twice_its_peak_after_30_minutes(autojump_clock):
     async with table() as t:
@@ -343,6 +345,7 @@ async def test_an_on_demand_table_begins_warm_and_grows_to_twice_its_peak_after_
         assert (await units_in_a_second(t))[0] == 8000
 
 
+@pytest.mark.slow
 @fact("throttling.11", "throttling.28", "throttling.37")
 async def test_a_table_warmed_to_the_quota_takes_that_at_once_and_never_more(autojump_clock):
     warm = {"WarmThroughput": {"ReadUnitsPerSecond": 40_000, "WriteUnitsPerSecond": 40_000}}

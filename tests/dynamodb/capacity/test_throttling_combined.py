@@ -91,6 +91,7 @@ async def test_the_clock_does_not_wait_for_a_split_that_an_isolated_node_cannot_
         assert trio.current_time() - before < 5
 
 
+@pytest.mark.slow
 async def test_a_table_that_is_restored_or_made_again_has_no_debt_and_no_reserve(autojump_clock):
     async with table(**units(1, 5)) as t:
         snapshot = await t.cluster.snapshot()

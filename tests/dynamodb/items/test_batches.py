@@ -137,6 +137,7 @@ def test_a_batch_returns_16_mb_and_leaves_the_rest_unprocessed(client: Any, tabl
     assert left.get(other, {"Keys": [item(1)]})["Keys"] == [item(1)]
 
 
+@pytest.mark.slow
 @fact("batches.14")
 def test_a_batch_returns_exactly_16_mb(client: Any, table: str) -> None:
     for first in range(11, 75, 16):

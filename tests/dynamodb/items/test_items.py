@@ -293,6 +293,7 @@ def test_an_update_that_fails_does_not_change_the_item(client: Any, standing: st
     assert client.get_item(TableName=standing, Key=item(1))["Item"] == item(1, n={"S": "text"})
 
 
+@pytest.mark.slow
 @fact("items.80")
 def test_concurrent_increments_all_count(client: Any, table: str) -> None:
     request = {

@@ -142,6 +142,7 @@ def test_a_transaction_writes_and_reads_several_tables(client: Any, table: str, 
     }
 
 
+@pytest.mark.slow
 @fact("transactions.3", "transactions.4", "transactions.72")
 def test_a_transaction_has_1_to_100_elements(client: Any, older: Any, standing: str) -> None:
     least = f"{E}Value '[]' at 'transactItems' failed to satisfy constraint: Member must have length greater than or equal to 1"
@@ -265,6 +266,7 @@ def test_several_operations_on_an_item_and_missing_tables_are_refused(client: An
         assert refused(client, mistaken, away) == (RNF, NOT_FOUND)
 
 
+@pytest.mark.slow
 @fact("transactions.9", "transactions.73", "batches.9", "batches.35")
 def test_an_item_is_the_same_whatever_its_table_is_called(name: str) -> None:
     """With `--shared`, all accounts have the same tables, and an ARN has only one of them."""

@@ -395,6 +395,7 @@ def test_commands_sign_control_requests(guarded: str, monkeypatch: pytest.Monkey
     assert "need a valid signature" in error_of("transactions", "--url", guarded, status=1)
 
 
+@pytest.mark.slow
 def test_advancing_the_clock_does_not_expire_signatures(operated: str) -> None:
     assert operate(operated, "clock", advance="3d") == 200
     assert post(operated, LASTING.sign(operated, "ListTables")).status == 200

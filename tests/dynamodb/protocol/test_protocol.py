@@ -304,6 +304,7 @@ def test_answers_allow_any_origin(
     assert {"x-amzn-requestid", "x-amzn-errortype", "x-amzn-errormessage", "date"} <= set(exposed)
 
 
+@pytest.mark.slow
 @fact("protocol.27")
 def test_a_body_is_at_most_16_mb(url: str) -> None:
     body = b'{"Unknown":"' + b"x" * (BODY_SIZE_MAX - 14) + b'"}'

@@ -358,6 +358,7 @@ def test_segments_cover_the_table_without_splitting_partition_key_values(client:
     )
 
 
+@pytest.mark.slow
 @fact("items.82", "items.83", "reading.3")
 @pytest.mark.parametrize("consistent", [True, False])
 def test_every_read_sees_acknowledged_writes(client: Any, table: str, consistent: bool) -> None:

@@ -322,6 +322,7 @@ async def test_table_is_made_and_ended_and_keeps_all_items(regions, witness, opt
         await table.call(A, "DeleteTable")
 
 
+@pytest.mark.slow
 async def test_writes_during_the_making_and_the_ending_are_kept_or_refused(autojump_clock):
     async with global_table(nodes=3) as table:
         done = {}
@@ -512,6 +513,7 @@ async def test_region_that_is_reset_becomes_the_witness_and_a_second_one_ends_th
         assert not await journals(table)
 
 
+@pytest.mark.slow
 async def test_snapshot_restores_a_strong_table_even_if_a_region_lacked_writes(autojump_clock):
     async with strong_table() as table:
         table.faults.partition_regions([C], [A, B])

@@ -245,6 +245,7 @@ def test_a_missing_stream_makes_enabling_fail(db: Any, orders: str) -> None:
     assert shown_now[ORDERS] == "ACTIVE"
 
 
+@pytest.mark.slow
 def test_without_an_endpoint_enabling_fails_with_a_description() -> None:
     with serving("--nodes", "1") as running:
         client = clients.connect(running.url)

@@ -145,6 +145,7 @@ def test_pages_end_with_their_limit(client: Any, streams: Any, stream: StreamRea
     assert sizes == [3, 3, 3, 1]
 
 
+@pytest.mark.slow
 @fact("streams.71")
 def test_pages_hold_a_thousand_records_or_a_megabyte(client: Any, streams: Any, name: str) -> None:
     with streamed(client, streams, name) as reader:

@@ -231,6 +231,7 @@ def without_times(table):
 HOTTER = {"WarmThroughput": {"ReadUnitsPerSecond": 20_000}}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("settings", "changes"),
     [
@@ -408,6 +409,7 @@ async def test_time_to_live_changes_once_in_half_an_hour(autojump_clock):
         assert await refused(with_time_to_live(db)) == too_soon
 
 
+@pytest.mark.slow
 @fact("tables.276")
 async def test_encryption_changes_four_times_a_day_and_then_every_six_hours(autojump_clock):
     async with realistic() as db:
@@ -442,6 +444,7 @@ async def test_after_two_changes_of_the_class_the_present_one_is_refused_too(aut
         )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("config", [{"mode": "realistic"}, {"throttling": True}, {}], ids=str)
 @fact("tables.116", "tables.263")
 async def test_each_index_has_its_own_decreases(autojump_clock, config):

@@ -226,6 +226,7 @@ async def test_an_unknown_encoding_of_a_plain_body_is_ignored() -> None:
     assert (await ask(post(headers=("Content-Encoding: identity",)))).status == 200
 
 
+@pytest.mark.slow
 async def test_a_decompressed_body_has_at_most_16_mb() -> None:
     def packed(size: int) -> bytes:
         return post(body=gzipped(b'{"a": "' + b"x" * (size - 9) + b'"}'), headers=(GZIP,))
