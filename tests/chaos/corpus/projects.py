@@ -1,6 +1,7 @@
 """Writes a user's project: the functions of one language in `app/`, and a test for each row of the table."""
 
 import json
+import re
 from pathlib import Path
 
 from chaos.corpus.model import OWNER, RANDOM, REFUSED, camel_case
@@ -21,9 +22,18 @@ def write_project(folder, runner, table, *, renamed=False):
     files = {f"app/{path.name}": path.read_text() for path in sources(runner)}
     files["template.yaml"] = (HERE / "template.yaml").read_text()
     files |= _python_files(table, literal) if runner == "python" else _javascript_files(table, literal)
+    if runner == "jest":
+        files |= {name: _as_commonjs(text) for name, text in files.items() if name.endswith(".js")}
     (folder / "app").mkdir()
     for name, text in files.items():
         (folder / name).write_text(reworded(text) if renamed else text)
+
+
+def _as_commonjs(text):
+    """Jest gets CommonJS, so that both module systems are covered. Every line keeps its number."""
+    exported = re.findall(r"(?m)^export (?:async )?\w+ (\w+)", text)
+    text = re.sub(r"(?m)^import (?:\* as )?(.+) from (.+);", r"const \1 = require(\2);", text)
+    return re.sub(r"(?m)^export ", "", text) + f"\nmodule.exports = {{ {', '.join(exported)} }};\n"
 
 
 def _items(case):
@@ -82,7 +92,6 @@ def _javascript_files(table, literal):
     manifest = {
         "trinamo": {"init": "template.yaml"},
         "jest": {"setupFilesAfterEnv": ["trinamo/jest"]},
-        "babel": {"presets": [["@babel/preset-env", {"targets": {"node": "current"}}]]},
     }
     return {
         "package.json": json.dumps(manifest),
