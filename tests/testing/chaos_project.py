@@ -1,8 +1,7 @@
 """A user's project for `test_chaos.py`. A test that must have a finding has the behaviour in its name, and the line has it in a comment."""
 
 APP = """
-import asyncio, os, time
-from concurrent.futures import ThreadPoolExecutor
+import _thread, asyncio, os, queue, time
 from contextlib import suppress
 from time import sleep
 
@@ -127,9 +126,10 @@ def with_paginator():
 
 
 def in_a_thread():
-    "Its requests have no line of a test, so only whole tests can be repeated."
-    with ThreadPoolExecutor() as pool:
-        return pool.submit(lambda: with_paginator()).result()
+    "The worker belongs to no call, so only whole tests can be repeated."
+    results = queue.Queue()
+    _thread.start_new_thread(lambda: results.put(with_paginator()), ())
+    return results.get()
 
 
 def with_batch_writer(numbers):

@@ -20,4 +20,4 @@ def test_exactly_the_faulty_calls_are_reported_with_their_line_and_kind(tmp_path
     assert sorted(found) == sorted(marked), archive.output
     blamed = {test.rpartition("[")[2].rstrip("]") for each in archive.findings for test in each.tests}
     assert blamed == set(re.findall(r"def (faulty_\w+)", FILES["archive.py"])), archive.output
-    assert "did not repeat" not in archive.output
+    assert "did not examine" not in archive.output

@@ -2,18 +2,18 @@
 
 import subprocess
 import sys
-import time
-import uuid
 from collections import deque
 from dataclasses import dataclass
-from datetime import UTC, datetime
+from decimal import Decimal
+from pathlib import Path
 from unittest.mock import Mock
 
 import pytest
 
-from trinamo.chaos.facts import differing
+from trinamo.testing.chaos.arguments import as_json, edited
 from trinamo.testing.chaos.objects import Snapshot
-from trinamo.testing.chaos.outcomes import ending_of
+from trinamo.testing.chaos.outcomes import result_of_error
+from trinamo.testing.stacks import Sources
 
 
 @dataclass(slots=True)
@@ -38,16 +38,23 @@ def test_a_snapshot_restores_instances_closures_and_mocks_in_place():
     assert mock() == 1
 
 
-def test_outcomes_differ_in_data_but_not_in_ids_times_or_order():
-    def facts(total, tags, later=0):
-        at = datetime.fromtimestamp(time.time() + later, UTC)
-        body = f'{{"id": "order#{uuid.uuid4()}", "total": {total}}}'
-        return ending_of(
-            {"body": body, "at": at, "ttl": int(at.timestamp()), "tags": tags}, raised=False
-        ).facts
+def test_changed_arguments_keep_their_types_and_their_other_objects():
+    client = object()
+    given = {"lines": ({"price": Decimal("1.5"), "by": client},), "tags": {"a"}}
+    assert as_json(given) == {"lines": [{"price": 1.5, "by": None}], "tags": ["a"]}
+    longer = edited(given, ["lines"], [{"price": 0.1, "by": None}] * 2)
+    assert longer["lines"] == ({"price": Decimal("0.1"), "by": client},) * 2
+    assert edited(given, ["tags", 0], "b")["tags"] == {"b"}
+    assert (len(given["lines"]), given["tags"]) == (1, {"a"})
 
-    assert not differing(facts(5, ["a", "b"]), facts(5, ["b", "a"], later=90))
-    assert differing(facts(5, []), facts(6, [])) == {("result", "body", "total")}
+
+def test_an_error_is_a_crash_unless_the_project_raises_it():
+    with pytest.raises(KeyError) as missing:
+        {}["Item"]
+    with pytest.raises(KeyError) as deliberate:
+        raise KeyError("Item")
+    sources = Sources(Path(), [])
+    assert [result_of_error(each.value, sources).is_crash for each in (missing, deliberate)] == [True, False]
 
 
 GUARDED = """
@@ -55,8 +62,9 @@ import sys
 from pathlib import Path
 from trinamo.testing.chaos.callers import Abandoned, Caller
 from trinamo.testing.chaos.invocations import Invocation
-from trinamo.testing.chaos.waiting import Waiting
-from trinamo.testing.stacks import Sources
+from trinamo.server.layers.chaos.sessions import Order
+from trinamo.testing.senders import Calls
+from trinamo.testing.stacks import Line, Sources
 
 def look_up(host):
     sys.audit("socket.getaddrinfo", host, 80, 0, 0, 0)  # only the event: nothing is sent
@@ -64,7 +72,9 @@ def look_up(host):
 
 sources = Sources(Path(), [])
 for host in "localhost", "mail.invalid":
-    caller = Caller("A", Invocation(look_up(host), (), [], sources), Waiting(sources, skips_back_off=True), 1)
+    frame = look_up(host)
+    invocation = Invocation(frame, (Line("a.py", 1, False, frame.f_code, {}),), [], sources)
+    caller = Caller(Order(1, "A", None, (), 1), invocation, None, Calls(sources))
     try:
         print(caller.run().failed)
     except Abandoned as reason:

@@ -20,6 +20,11 @@ REASONS: Final = {
     "tables": "the call creates, changes or deletes a table; create the table in a fixture",
     "network": "the call connects to another host; mock that connection",
     "blocked": "the call waits for a lock or does not end; check that its loops have a limit",
+    "exempt": "a marker exempts the test; remove the marker, or add another test",
+    "faults": "the test injects faults itself; add a test without faults",
+    "repeats itself": "Hypothesis or the flaky marker repeats the test; add a plain test",
+    "fixture": "only fixtures make the call; make it in a test",
+    "stopped": "the run stopped at a failure or a timeout; run it again without that limit",
     "error": "chaos itself failed; please report the error below",
 }
 """Why a site was not examined, and what the user can do about it."""

@@ -19,6 +19,11 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+if not hasattr(pytest, "StashKey"):  # the next imports would fail with a traceback
+    raise pytest.UsageError(
+        f"Trinamo does not support pytest {pytest.__version__}: install pytest 7.0 or later, or add -p no:trinamo"
+    )
+
 from trinamo.testing.pytest_hooks.detection import FIXTURES, Project
 from trinamo.testing.pytest_hooks.marks import CHAOS_MARK, MARK, has_own_mark, uses_cluster
 from trinamo.testing.pytest_hooks.repeated import Options, warn_of_repeated
@@ -141,7 +146,8 @@ def _configure_finders(config: pytest.Config) -> None:
 
         hooks = ChaosHooks(config, _run_of(config).shared, calls_of(config))
         config.pluginmanager.register(hooks, "trinamo-chaos")
-        finders.append(summary := Summary())
+        has_all_kinds = config.getoption("--dynamodb-chaos-only") is None
+        finders.append(summary := Summary(hooks.suite.coverage, has_all_kinds=has_all_kinds))
         config.pluginmanager.register(summary, "trinamo-chaos-summary")
     if getattr(config.option, "dynamodb_advice", False):
         from trinamo.testing.pytest_hooks import advice as in_process
@@ -257,6 +263,9 @@ def pytest_collection_finish(session: pytest.Session) -> None:
 
 def _run_of(config: pytest.Config, project: Project | None = None, *, only_moto: bool = False) -> "Run":
     if _RUN not in config.stash:
+        from trinamo.testing.pytest_hooks.unsupported import UnsupportedLibraries
+
+        config.pluginmanager.register(UnsupportedLibraries(), "trinamo-unsupported")  # before pluggy can fail
         from trinamo.testing.pytest_hooks.freezing import Freezing
         from trinamo.testing.pytest_hooks.run import Run
         from trinamo.testing.routing.patches import CannotRoute

@@ -1,6 +1,6 @@
 """Tells a layer of the cluster which line has sent a request.
 
-The calls of botocore, aiobotocore and `trinamo.client` are noted in the caller's thread while they last. A layer finds the
+The calls of botocore, aiobotocore, PynamoDB 5 and `trinamo.client` are noted in the caller's thread while they last. A layer finds the
 call that has the parameters of its request, so nothing is added to requests for it. The patches stay for the life of the process.
 """
 
@@ -9,36 +9,23 @@ import os
 from collections.abc import AsyncIterator, Callable, Iterator, Mapping
 from contextlib import asynccontextmanager, contextmanager
 from contextvars import ContextVar
-from typing import Any, Final, Protocol
+from typing import Any, Final
 
 import attrs
 import orjson
 
+from trinamo.testing.causes import cause_at, current_caller, follow_work
 from trinamo.testing.routing.import_hooks import when_imported
+from trinamo.testing.routing.support import patch_when_imported, version_of
 from trinamo.testing.stacks import Sources, Stack
 
-_SERVICES: Final = ("dynamodb", "dynamodbstreams")
+SERVICES: Final = ("dynamodb", "dynamodbstreams")
 _MAKER: Final = "_trinamo_made_under_test"
 
 latest_call: ContextVar["Call | None"] = ContextVar("latest_call", default=None)
 """That of this thread or task."""
 
-current_caller: ContextVar["Repeating | None"] = ContextVar("current_caller", default=None)
-"""Set in the thread in which chaos repeats a call of the code under test."""
-
 _calls: "Calls | None" = None
-
-
-class Repeating(Protocol):
-    """One of the callers of a repeat."""
-
-    name: str
-
-    def before_request(self, stack: Stack) -> Stack:
-        """Return the stack with the lines of the test, which runs in another thread. Another caller may run first."""
-
-    def sleep(self, seconds: float) -> None:
-        """Count a sleep that is skipped."""
 
 
 @attrs.define(eq=False)
@@ -52,7 +39,8 @@ class Call:
     """Whether the code under test has turned off the retries of its client."""
     may_back_off: bool = False
     """Whether chaos has given the caller a reason for its next sleep."""
-    caller: Repeating | None = None
+    caller: Any = None
+    """The `Caller` of a repeat."""
 
 
 class Calls:
@@ -61,6 +49,7 @@ class Calls:
     def __init__(self, sources: Sources) -> None:
         global _calls
         self.sources = sources
+        sources.cause_at = cause_at
         self.repeating = False
         """Whether a test is running again, for chaos."""
         self.headers_for: Callable[[Call, str], Mapping[str, str]] = lambda _call, _endpoint: {}
@@ -75,11 +64,21 @@ class Calls:
             _calls = None
 
     def find(self, operation: str, parameters: Mapping[str, Any]) -> Call | None:
-        """Return the call of a request that no engine has changed yet. Of several, that of a test comes first."""
+        """Return the call of a request that no engine has changed yet. Of several, that of a test comes first.
+
+        Then comes that of caller B, since the same request of A is being held.
+        """
         found = [
             each for each in list(self._open) if (each.operation, each.parameters) == (operation, parameters)
         ]
-        return min(found, key=lambda call: call.stack.under_test, default=None)
+        return min(
+            found,
+            key=lambda call: (call.stack.under_test, getattr(call.caller, "name", "") != "B"),
+            default=None,
+        )
+
+    def is_sending(self, caller: object) -> bool:
+        return any(each.caller is caller for each in list(self._open))
 
     @contextmanager
     def noted(self, operation: str, body: bytes, *, retries_off: bool = False) -> Iterator[Call]:
@@ -100,14 +99,22 @@ class Calls:
 
 @functools.cache
 def _patch_clients() -> None:
-    when_imported("botocore.client", _patch_botocore)
-    when_imported("aiobotocore.client", _patch_aiobotocore)
+    effect = "chaos and advice cannot find the lines that send its requests"
+    patch_when_imported("botocore.client", _patch_botocore, effect)
+    patch_when_imported("aiobotocore.client", _patch_aiobotocore, effect)
+    patch_when_imported("pynamodb.connection.base", _patch_pynamodb, effect)
     when_imported("trinamo.client.calls.caller", _patch_own_client)
+    follow_work(_stack_under_test)
+
+
+def _stack_under_test() -> Stack | None:
+    stack = None if _calls is None else _calls.sources.stack()
+    return stack if stack is not None and stack.entry is not None else None
 
 
 @contextmanager
 def _noted_in_botocore(client: Any, model: Any, request: Mapping[str, Any]) -> Iterator[None]:
-    if _calls is None or model.service_model.service_name not in _SERVICES:
+    if _calls is None or model.service_model.service_name not in SERVICES:
         yield
         return
     once = (client.meta.config.retries or {}).get("total_max_attempts") == 1
@@ -117,20 +124,20 @@ def _noted_in_botocore(client: Any, model: Any, request: Mapping[str, Any]) -> I
         yield
 
 
-def _replace(owner: type, name: str) -> Callable[[Callable[..., Any]], None]:
+def replace(owner: type, name: str) -> Callable[[Callable[..., Any]], None]:
     return lambda method: setattr(owner, name, functools.wraps(getattr(owner, name))(method))
 
 
 def _patch_botocore(module: Any) -> None:
     send, make = module.BaseClient._make_request, module.BaseClient.__init__
 
-    @_replace(module.BaseClient, "_make_request")
+    @replace(module.BaseClient, "_make_request")
     def make_request(client: Any, model: Any, request: Any, *more: Any, **named: Any) -> Any:
         __tracebackhide__ = True
         with _noted_in_botocore(client, model, request):
             return send(client, model, request, *more, **named)
 
-    @_replace(module.BaseClient, "__init__")
+    @replace(module.BaseClient, "__init__")
     def initialize(client: Any, *more: Any, **named: Any) -> None:
         make(client, *more, **named)
         vars(client)[_MAKER] = _calls is not None and _calls.sources.stack().entry is not None
@@ -139,7 +146,7 @@ def _patch_botocore(module: Any) -> None:
 def _patch_aiobotocore(module: Any) -> None:
     send = module.AioBaseClient._make_request
 
-    @_replace(module.AioBaseClient, "_make_request")
+    @replace(module.AioBaseClient, "_make_request")
     async def make_request(client: Any, model: Any, request: Any, *more: Any, **named: Any) -> Any:
         __tracebackhide__ = True
         with _noted_in_botocore(client, model, request):
@@ -152,7 +159,7 @@ async def _in_this_loop(client: Any, model: Any) -> AsyncIterator[Any]:
     """A repeat has its own event loop, in which the connections of the test's client do not work. So it gets new ones."""
     from trinamo.testing.routing import transports
 
-    is_repeat = current_caller.get() is not None and model.service_model.service_name in _SERVICES
+    is_repeat = current_caller.get() is not None and not model.has_streaming_output
     is_plain = client.meta.endpoint_url.startswith("http://")
     if not is_repeat or transports.is_replaced(client):
         yield client
@@ -162,10 +169,37 @@ async def _in_this_loop(client: Any, model: Any) -> AsyncIterator[Any]:
         yield transports._with_endpoint(client, http_session=session)
 
 
+def _patch_pynamodb(module: Any) -> None:
+    """Before version 6, PynamoDB sends and retries requests itself."""
+    if version_of("pynamodb") >= (6,):
+        return
+    from botocore.serialize import create_serializer
+
+    send, serializer = module.Connection._make_api_call, create_serializer("json", include_validation=False)
+
+    @replace(module.Connection, "_make_api_call")
+    def make_api_call(connection: Any, operation: str, parameters: Any, *more: Any, **named: Any) -> Any:
+        __tracebackhide__ = True
+        attempt = functools.partial(send, connection, operation, parameters, *more, **named)
+        if _calls is None:
+            return attempt()
+        model = connection.client.meta.service_model.operation_model(operation)
+        body = serializer.serialize_to_request(parameters, model)["body"]
+        with _calls.noted(operation, body, retries_off=not connection._max_retry_attempts_exception) as call:
+            try:
+                return attempt()
+            except module.VerboseClientError as error:
+                # It does not retry a response that an event handler gives, as with --trinamo. On AWS it would.
+                is_retried = error.response["Error"]["Code"] == "InternalServerError" and not call.retries_off
+                if call.caller is None or not is_retried:
+                    raise
+            return attempt()
+
+
 def _patch_own_client(module: Any) -> None:
     send = module.Caller.call
 
-    @_replace(module.Caller, "call")
+    @replace(module.Caller, "call")
     async def call(client: Any, operation: str, parameters: Mapping[str, Any]) -> Any:
         from trinamo.client.network.transport import dump
 

@@ -12,7 +12,7 @@ import os
 import re
 import sys
 import sysconfig
-from collections.abc import Generator, Sequence
+from collections.abc import Callable, Generator, Sequence
 from enum import Enum, auto
 from pathlib import Path
 from types import CodeType, FrameType
@@ -107,6 +107,8 @@ class Sources:
         self._files: dict[str, tuple[Origin, str]] = {}
         self._modules: dict[str, bool] = {}
         self._fixtures: set[CodeType] = set()
+        self.cause_at: Callable[[FrameType, str], Stack | None] = lambda _frame, _module: None
+        """Returns the stack that has started a thread or task, given its first frame and that frame's module."""
 
     @pytest.hookimpl(wrapper=True)
     def pytest_fixture_setup(self, fixturedef: Any) -> Generator[None, object, object]:
@@ -126,6 +128,10 @@ class Sources:
             if module.startswith("_pytest."):  # what is further out has started pytest
                 arranges |= module == "_pytest.fixtures"
                 break
+            if (cause := self.cause_at(frame, module)) is not None:
+                return attrs.evolve(
+                    cause, lines=(*lines, *cause.lines), entry=entry if in_test else cause.entry
+                )
             line = self.line(code, frame.f_lineno, frame.f_globals)
             if line is not None:
                 lines.append(line)

@@ -1,15 +1,14 @@
 """`pytest --dynamodb-chaos`: repeats calls of the code under test under disturbances (docs/design/finding-bugs.md).
 
     hooks, attempts             the plugin with its two passes; runs a test without telling pytest
-    selection, examination      which calls are worth repeating; what is tried with each
+    visits, selection           records the calls of a test; which of them are worth repeating
+    examination                 offers a call to the engine, and obeys its orders
     invocations, callers        catches a call at its entry; makes it again in a thread
-    objects                     snapshots of Python objects
-    repeats, trial, outcomes    one repeat; its layer, which disturbs and records requests; how two repeats are compared
-    races, stale_data, failures, pages, batches, expiry     the verdicts, each a `discoveries.Discovery`
-    page_layers, probes         the pages that `pages` makes up; how such repeats are compared
+    arguments, outcomes         the arguments and the result of a call, as JSON
+    objects, services           restore Python objects and other AWS services after a repeat
     search, excuses, syntax     runs a whole test again, if its calls cannot be repeated
     waiting                     the sleeps of a test, of which back-off is skipped
     report, summary             findings and counts for the report
 
-Of its sibling packages it may import none.
+Of its sibling packages it may import `routing`.
 """

@@ -6,12 +6,22 @@ from contextlib import AbstractContextManager
 from typing import Any, Final
 
 import pytest
-from _pytest.runner import call_and_report
+from _pytest import runner
+
+from trinamo.testing.routing.support import changed
 
 TIMEOUT: Final = pytest.StashKey[Any]()
 """The settings with which pytest-timeout has started a timer for a test and its fixtures."""
 
 _HELD: Final = ("pytest_runtest_logreport", "pytest_exception_interact")
+
+
+def check_pytest(item: pytest.Function) -> None:
+    """Raises `pytest.UsageError` if pytest lacks a private name that this module uses."""
+    needed = [(runner, "call_and_report"), (item.session, "gethookproxy")]
+    for owner, name in [*needed, (item, "_initrequest"), (item, "_request"), (item, "_report_sections")]:
+        if not hasattr(owner, name):
+            raise pytest.UsageError(changed("pytest", name, "chaos cannot run tests again"))
 
 
 class NotRepeatable(Exception):
@@ -126,7 +136,7 @@ class Attempts:
         self._hooks.outcome = outcome = Outcome()
         self._item.session.gethookproxy = lambda _: self._hooks
         try:
-            call_and_report(self._item, when, **arguments)
+            runner.call_and_report(self._item, when, **arguments)
         finally:
             del self._item.session.gethookproxy
         return outcome

@@ -1,112 +1,127 @@
 """Makes one call again, in a thread of its own, so that a call which blocks cannot hang the test run.
 
-Only one caller runs at a time. A second caller runs from start to end while the first is about to send a request.
+Only one caller runs at a time. A second caller runs from start to end while the first waits for a response.
 """
 
 import functools
 import inspect
 import sys
 import threading
-from collections.abc import Callable
+from concurrent.futures import Future
 from itertools import islice
 from typing import Any, Final
 
 import attrs
 
+from trinamo.chaos.results import Result
+from trinamo.chaos.runs import Abandoned
+from trinamo.server.layers.chaos.sessions import Order
+from trinamo.testing.causes import Work, current_caller
 from trinamo.testing.chaos.invocations import Invocation
-from trinamo.testing.chaos.outcomes import Ending, ending_of
-from trinamo.testing.chaos.waiting import Waiting
-from trinamo.testing.senders import current_caller
+from trinamo.testing.chaos.outcomes import result_of, result_of_error
+from trinamo.testing.chaos.services import Services
+from trinamo.testing.senders import Calls
 from trinamo.testing.stacks import Stack
 
 POLL_S: Final = 0.25
 STILL_POLLS_MAX: Final = 4  # at one instruction outside the SDK: the caller waits for a lock
-LOOP_POLLS_MAX: Final = 20  # an event loop is also still while it waits for the cluster
 POLLS_MAX: Final = 120
 YIELDS_MAX: Final = 10_000
 
 _THIS_MACHINE: Final = (None, "", "localhost", "127.0.0.1", "::1", "0.0.0.0")
 
 
-class Abandoned(BaseException):
-    """Ends a repeat that can give no verdict. Its argument is a key of `SKIPS`. `except Exception` does not catch it."""
-
-
 class Caller:
-    """Makes a call, with at most `requests_max` requests. `pause` is called before the request with the index `pause_at`."""
+    """Two callers are like two processes: neither sees what the other does to Python objects."""
 
-    def __init__(self, name: str, invocation: Invocation, waiting: Waiting, requests_max: int) -> None:
-        self.name = name
-        self.invocation = invocation
-        self.pause_at: int | None = None
-        self.pause: Callable[[], None] = lambda: None
+    def __init__(self, order: Order, invocation: Invocation, services: Services, calls: Calls) -> None:
+        self.name = order.caller
+        self.services = services
+        self.messages: list[Any] = []
+        self.waited_s = 0.0
         self.abandoned: str | None = None
-        self._waiting = waiting
-        self._requests_max = requests_max
+        self._order = order
+        self._invocation = invocation
+        self._calls = calls
         self._requests = 0
-        self._is_paused = False
-        self._ending: Ending | None = None
+        self._work: list[Work] = []
+        self._result: Result | None = None
 
-    def run(self) -> Ending:
+    def run(self) -> Result:
         """Raises `Abandoned`."""
         _guard_network()
-        self.invocation.objects.restore()
-        context = self.invocation.context.copy()
-        thread = threading.Thread(target=context.run, args=[self._work], name="trinamo-caller", daemon=True)
-        thread.start()
-        places: list[object] = []
-        still = LOOP_POLLS_MAX if self.invocation.code.co_flags & inspect.CO_COROUTINE else STILL_POLLS_MAX
+        objects, context = self._invocation.objects, self._invocation.context.copy()
+        present = objects.again()
+        objects.restore()
+        try:
+            thread = threading.Thread(
+                target=context.run, args=[self._call], name="trinamo-caller", daemon=True
+            )
+            thread.start()
+            self._wait_for(thread)
+            if self.abandoned is not None or self._result is None:
+                raise Abandoned(self.abandoned or "error")
+            return attrs.evolve(
+                self._result, messages=self.messages, kept=self._result.kept + objects.changes()
+            )
+        finally:
+            present.restore()
+
+    def _wait_for(self, thread: threading.Thread) -> None:
+        states: list[object] = []
         thread.join(POLL_S)
         while thread.is_alive():
-            places.append(object() if self._is_paused else _place_of(thread))
-            if len(places) > POLLS_MAX or places[-still:].count(places[-1]) == still:
+            states.append(self._state(thread, *(each.thread for each in self._work)))
+            if len(states) > POLLS_MAX or states[-STILL_POLLS_MAX:].count(states[-1]) == STILL_POLLS_MAX:
                 self.abandoned = "blocked"
-                break
+                return
             thread.join(POLL_S)
-        if self.abandoned is not None or self._ending is None:
-            raise Abandoned(self.abandoned or "different")
-        return self._ending
 
-    def _work(self) -> None:
+    def _state(self, *threads: threading.Thread | None) -> object:
+        """Return what stays equal while threads are blocked. A wait for the cluster ends by itself."""
+        if self._calls.is_sending(self):
+            return object()
+        frames = sys._current_frames()
+        running = (frames.get(each.ident or 0) for each in threads if each is not None)
+        return self._requests, [(frame, frame.f_lasti) for frame in running if frame is not None]
+
+    def _call(self) -> None:
         current_caller.set(self)
         try:
-            value = self.invocation()
+            value = self._invocation(self._order.arguments)
             if inspect.iscoroutine(value):
                 import asyncio
 
                 value = asyncio.run(value)
             elif inspect.isgenerator(value):
                 value = list(islice(value, YIELDS_MAX))
+            elif type(value) is Future:
+                value = value.result()
         except BaseException as error:  # noqa: BLE001  # an exception is a result like any other
-            self._ending = ending_of(error, raised=True)
+            self._result = result_of_error(error, self._calls.sources)
         else:
-            self._ending = ending_of(value, raised=False)
+            self._result = result_of(value)
 
     def before_request(self, stack: Stack) -> Stack:
-        if self._requests == self.pause_at:
-            self._is_paused = True
-            try:
-                self.pause()
-            except Abandoned as reason:
-                self.abandoned = str(reason)
-            self._is_paused = False
+        """Return the stack with the lines of the test, which runs in another thread."""
         self._requests += 1
-        if self._requests > self._requests_max:
+        if self._requests > self._order.requests_max:
             self.abandoned = "blocked"
-        if self.abandoned is not None:
-            raise Abandoned(self.abandoned)
-        return attrs.evolve(stack, lines=stack.lines + self.invocation.outer)
+        self.stop_if_abandoned()
+        return attrs.evolve(stack, lines=stack.lines + self._invocation.outer)
 
-    def sleep(self, seconds: float) -> None:
-        self._waiting.add(seconds)
+    def stop_if_abandoned(self) -> None:
+        if self.abandoned is not None or self._result is not None:
+            raise Abandoned(self.abandoned or "background")
 
-
-def _place_of(thread: threading.Thread) -> object:
-    """Return what stays equal while a thread is blocked. A wait for the cluster ends by itself."""
-    frame = sys._current_frames().get(thread.ident or 0)
-    if frame is None or str(frame.f_globals.get("__name__")).startswith("trinamo."):
-        return object()
-    return frame, frame.f_lasti
+    def follow(self, work: Work) -> None:
+        """Let the work of another thread run first, until it ends or blocks. So each repeat has the same order of requests."""
+        self._work.append(work)
+        state = None
+        while self.abandoned is None and not work.done.wait(POLL_S):
+            previous, state = state, self._state(work.thread)
+            if state == previous:
+                return
 
 
 @functools.cache

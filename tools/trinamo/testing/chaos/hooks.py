@@ -6,7 +6,7 @@
    tests again, examines their calls, and publishes the held reports with the findings.
 """
 
-from collections.abc import Awaitable, Callable, Collection, Generator, Hashable, Iterable, Iterator
+from collections.abc import Awaitable, Callable, Collection, Generator, Iterable, Iterator
 from contextlib import contextmanager, nullcontext
 from functools import partial
 from typing import Any, Final
@@ -16,31 +16,36 @@ import pytest
 
 from trinamo.access.accesses import writes_items
 from trinamo.access.operations import changes_tables
+from trinamo.chaos import rules
 from trinamo.chaos.behaviours import Behaviour
-from trinamo.chaos.reports import EXPLANATIONS
+from trinamo.chaos.coverage import name_of
+from trinamo.chaos.experiments import Subject
+from trinamo.chaos.runs import Site
+from trinamo.chaos.suite import Suite
 from trinamo.findings.names import event_names
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.chain import Place
 from trinamo.server.layers.chaos.journal import Journal
 from trinamo.server.service.cluster import Cluster
-from trinamo.testing.chaos.attempts import TIMEOUT, Attempts, NotRepeatable, Outcome
-from trinamo.testing.chaos.discoveries import Discovery
-from trinamo.testing.chaos.examination import Examination, Partners
+from trinamo.testing.chaos.attempts import TIMEOUT, Attempts, NotRepeatable, Outcome, check_pytest
+from trinamo.testing.chaos.examination import Examination, Process
 from trinamo.testing.chaos.invocations import Tracer
-from trinamo.testing.chaos.repeats import Proven, Stage
 from trinamo.testing.chaos.report import failure_text, finding_of, finding_of_test
 from trinamo.testing.chaos.sdk_models import shared_models
 from trinamo.testing.chaos.search import Finding, Run, Search
-from trinamo.testing.chaos.selection import Choice, Selection
+from trinamo.testing.chaos.selection import Choice, choose
+from trinamo.testing.chaos.services import watch_services
 from trinamo.testing.chaos.trial import Trial, TrialPlan
+from trinamo.testing.chaos.visits import Visits
+from trinamo.testing.locations import locations
 from trinamo.testing.senders import Calls
 from trinamo.testing.shared_cluster import SharedCluster
 from trinamo.testing.stacks import Line
 from trinamo.testing.threaded import ThreadCluster
 from trinamo.testing.used import on_read
 
-KINDS: Final = (*Behaviour, *EXPLANATIONS)
+KINDS: Final = tuple(dict.fromkeys([*map(str, Behaviour), *rules.KINDS]))
 
 _NOTE: Final = "dynamodb_chaos"
 """The name of the mark, and the attribute of a report that says what chaos did to its test."""
@@ -71,18 +76,19 @@ class ChaosHooks:
         self._kinds, self._number = _read_only(config.getoption("--dynamodb-chaos-only"))
         self._shared = shared
         self._calls = calls
-        self._selection = Selection()
-        self._partners = Partners()
+        self.suite = Suite()
+        self._process = Process(self.suite, calls, self._wait)
         self._tracer = Tracer()
         self._proven: set[tuple[Behaviour, Line]] = set()
-        self._confirmed: Proven = {}
-        self._examined: set[Hashable] = set()  # the sites of requests
-        self._known: dict[Hashable, list[Discovery]] = {}  # by the shape of the call
+        self._arranged: set[Site] = set()
+        self._tested: set[Site] = set()
         self._waiting: list[_Test] = []
         self._test: _Test | None = None
         self._trial: Trial | None = None
-        self._stage: Stage | None = None
+        self._visits: Visits | None = None
+        self._examination: Examination | None = None
         self._cluster: Cluster | None = None
+        watch_services()
         shared.on_start.append(self._attach)
 
     # -- in the cluster's thread ------------------------------------------------------------------------------
@@ -93,7 +99,7 @@ class ChaosHooks:
         cluster.triggers.around = self._deliver
 
     def _answer(self, cluster: Cluster, handle: Handle, request: ApiRequest) -> Awaitable[bytes | ApiError]:
-        config, test, stage = cluster.config, self._test, self._stage
+        config, test, examination = cluster.config, self._test, self._examination
         if test is not None:
             test.sends = True
             test.writes |= (
@@ -102,12 +108,13 @@ class ChaosHooks:
             # An undo would reach triggers and other engines, and a lagging replica could miss it.
             if cluster.triggers._all or config.mode != "settled" or config.upstream or config.compare:
                 test.can_repeat_calls = False
-        if stage is not None and not request.background:
-            stage.journal.engine = cluster.layers.engine
-            if stage.trial is not None:
-                return stage.answer(cluster, handle, request)
-            sender = self._calls.find(request.operation, request.parameters)
-            handle = partial(stage.journal.record, sender, handle)
+        if (recorder := examination or self._visits) is not None and not request.background:
+            if examination is not None:
+                examination.journal.engine = cluster.layers.engine
+            call = self._calls.find(request.operation, request.parameters)
+            handle = partial(recorder.answer, call, handle)
+            if call is not None and call.caller is not None:
+                return handle(request)
         if (trial := self._trial) is None:
             return handle(request)
         if config.throttling or cluster.faults.show() or len(cluster.nodes) < len(cluster.slots):
@@ -122,6 +129,8 @@ class ChaosHooks:
     def pytest_collection_modifyitems(self, items: list[pytest.Item]) -> None:
         for item in items:
             _accepted(item)
+            if isinstance(item, pytest.Function):
+                check_pytest(item)
 
     @pytest.hookimpl(wrapper=True, trylast=True)
     def pytest_runtestloop(self, session: pytest.Session) -> Generator[None, object, object]:
@@ -131,7 +140,12 @@ class ChaosHooks:
             return result
         finally:
             for test in self._waiting:  # the run was stopped
+                self.suite.coverage.skip(test.choice.sites, "stopped")
                 self._publish(test, stopped=True)
+            tested = {site.lines[0] for site in self._tested}
+            self.suite.coverage.skip(
+                (each for each in self._arranged if each.lines[0] not in tested), "fixture"
+            )
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtest_protocol(self, item: pytest.Item, nextitem: pytest.Item | None) -> bool | None:
@@ -140,6 +154,7 @@ class ChaosHooks:
             return True
         if not isinstance(item, pytest.Function) or item.config.getoption("setuponly", False):
             return None
+        self._visits = Visits()
         if _repeats_itself(item):
             return None
         item.ihook.pytest_runtest_logstart(nodeid=item.nodeid, location=item.location)
@@ -150,7 +165,7 @@ class ChaosHooks:
         try:
             self._run_first(test, nextitem)
         finally:
-            self._test = None
+            self._test = self._visits = None
         item.ihook.pytest_runtest_logfinish(nodeid=item.nodeid, location=item.location)
         return True
 
@@ -159,6 +174,7 @@ class ChaosHooks:
         report = yield
         if report.when == "call" and isinstance(item, pytest.Function) and _repeats_itself(item):
             setattr(report, _NOTE, {"reason": "repeats itself"})
+            self._choose([], "repeats itself")
         return report
 
     @pytest.hookimpl(wrapper=True)
@@ -186,11 +202,11 @@ class ChaosHooks:
             self._begin()
             test.held.append(self._call_first(test))
             setattr(test.held[-1].reports[-1], _NOTE, test.note)
-        if not test.choice.keys and not test.choice:
+        if not test.choice.sites and not test.choice:
             _release(test)  # while the fixtures are alive, as --pdb needs
         teardown = attempts.tear_down(nextitem)
         test.held.append(teardown)
-        if teardown.failed or len(test.held) == 1:
+        if _is_urgent(teardown, test.item) or len(test.held) == 1:
             test.choice = Choice()
             _release(test)
         if test.held or (test.shares_data and test.writes and test.kinds):
@@ -204,25 +220,33 @@ class ChaosHooks:
         assert test.blocks is not None
         in_block, fresh_blocks = test.blocks
         test.shares_data = in_block or fresh_blocks == self._shared.fresh_blocks
-        if not outcome.passed or not test.sends:
+        if not test.sends:
             return outcome
-        if not test.kinds:
-            test.note["reason"] = "exempt"
-        elif not usual.sent and not usual.candidates:
+        if reason := _reason_to_skip(test, usual, outcome):
+            test.note["reason"] = reason
+            self._choose([], reason)
+            return outcome
+        choice = test.choice = self._choose(test.kinds, None if test.can_repeat_calls else "environment")
+        choice.needs_whole_runs = outcome.passed and any(
+            function is None or function in choice.unrepeatable for function in usual.candidates.values()
+        )
+        if not choice.sites and not choice:
             test.note["reason"] = "no requests"
-        elif usual.has_faults:
-            test.note["reason"] = "faults"
-        else:
-            test.choice = self._selection.choose(usual, test.kinds, can_repeat_calls=test.can_repeat_calls)
-            test.note["skipped"] = dict(test.choice.skipped)
         return outcome
+
+    def _choose(self, kinds: list[str], obstacle: str | None) -> Choice:
+        visits, self._visits = self._visits or Visits(), None
+        for visit in list(visits.by_entry.values()):
+            (self._arranged if visit.stack.arranges else self._tested).update(visit.sites)
+        return choose(self.suite, visits, kinds, obstacle)
 
     def _run_once(self, test: _Test, number: int) -> Outcome:
         behaviour = Behaviour(self._kinds[0])
         trial = Trial(self._calls, numbered=(behaviour, number))
         outcome = test.attempts.call(self._running(trial))
         if trial.disturbances:
-            test.note |= {"shown": [str(behaviour)], "runs": 1}
+            test.note["examined"] = True
+            self.suite.coverage.kinds.add(str(behaviour))
             if outcome.failed:
                 self._blame(test, Finding(trial.disturbances[0], Run(trial, outcome)))
         return outcome
@@ -232,7 +256,7 @@ class ChaosHooks:
     def _second_pass(self, session: pytest.Session) -> None:
         runs = _to_run_again(self._waiting)
         following = dict(zip(runs, [*(test.item for test in runs[1:]), None], strict=False))
-        self._calls.repeating = True
+        self._calls.repeating, self._visits = True, None
         try:
             with self._tracer.in_new_threads(), shared_models():
                 while self._waiting and not (session.shouldfail or session.shouldstop):
@@ -252,47 +276,45 @@ class ChaosHooks:
             if test.choice and outcome is not None:
                 self._search(test, usual, outcome)
         except NotRepeatable:
-            if not test.note.get("calls"):
+            if not test.note.get("examined"):
                 test.note["reason"] = "not repeatable"
         finally:
             test.attempts.tear_down(nextitem)
 
     def _examine(self, test: _Test) -> tuple[Trial, Outcome | None]:
         """Run a test again, and repeat its chosen calls. There is no outcome if its fixtures fail."""
-        usual, choice = Trial(self._calls), test.choice
-        now = partial(self._seconds, usual)
-        stage = Stage(self._calls, Journal(now), self._wait, test.kinds, self._confirmed)
-        examination = Examination(stage, choice, usual, self._partners, now, test.attempts.restart_timer)
+        usual, choice, coverage = Trial(self._calls), test.choice, self.suite.coverage
+        calls = coverage.calls
+
+        def on_pause() -> None:
+            test.attempts.restart_timer()
+            usual.waiting.resume()
+
+        subject, journal = Subject(test.item.nodeid, "", test.kinds), Journal(partial(self._seconds, usual))
+        examination = Examination(self._process, subject, choice, journal, on_pause)
 
         @contextmanager
         def examining() -> Iterator[None]:
             with (
                 self._running(usual),
-                usual.waiting.watching(choice.modules.values()),
+                usual.waiting.watching(choice.modules),
                 self._tracer.watching(choice.functions, examination.on_entry)
-                if choice.paths
+                if choice.calls
                 else nullcontext(),
             ):
                 yield
 
-        self._stage = stage if choice.paths else None
+        if self._cluster is not None:
+            journal.engine = self._cluster.layers.engine
+        self._examination = examination if choice.calls else None
         try:
             outcome = (
                 test.attempts.call(examining(), is_shown=False) if test.attempts.set_up().passed else None
             )
         finally:
-            self._stage = None
-        examination.finish()
-        self._examined |= examination.sites
-        for shape, found in examination.discoveries:
-            self._known.setdefault(shape, []).append(found)
-        test.note |= {
-            "shown": sorted(stage.shown),
-            "runs": stage.repeats,
-            "calls": examination.calls,
-            "sites": sorted({str(site[0]) for site in examination.sites}),
-            "skipped": dict(choice.skipped + examination.skipped),
-        }
+            self._examination = None
+        examination.record_calls()
+        test.note["examined"] = coverage.calls > calls
         return usual, outcome
 
     def _seconds(self, usual: Trial) -> float:
@@ -305,23 +327,32 @@ class ChaosHooks:
 
     def _search(self, test: _Test, usual: Trial, outcome: Outcome) -> None:
         """Run the whole test under the behaviours that no repeat of a call has covered. Raises `NotRepeatable`."""
+        coverage = self.suite.coverage
+
+        def site_of(plan: TrialPlan) -> Site:
+            return Site(locations(plan.place.site), plan.place.operation)
+
         usual.candidates = {
             plan: function
             for plan, function in usual.candidates.items()
-            if plan.behaviour in test.kinds and (function is None or plan.place.site not in self._examined)
+            if plan.behaviour in test.kinds and (function is None or not coverage.has_examined(site_of(plan)))
         }
         if not outcome.passed:
             raise NotRepeatable
         if not usual.candidates:
             return
         if test.shares_data or usual.counts_requests:
-            if not test.note["calls"]:
+            if not test.note["examined"]:
                 test.note["reason"] = "shared data" if test.shares_data else "counts"
             return
         search = Search(usual, partial(self._repeat, test.attempts, usual), self._proven)
         finding = search.find([each for each in Behaviour if each in test.kinds])
-        test.note["shown"] = sorted({*test.note["shown"], *map(str, search.shown)})
-        test.note["runs"] += test.attempts.repeats - 1
+        test.note["examined"] |= bool(search.shown)
+        coverage.kinds.update(map(str, search.shown))
+        coverage.examined.update(
+            name_of(site_of(each)) for each in usual.candidates if each.behaviour in search.shown
+        )
+        coverage.runs += test.attempts.repeats - 1
         if finding is not None:
             self._blame(test, finding)
 
@@ -356,15 +387,14 @@ class ChaosHooks:
         item, note = test.item, test.note
         if not test.held:
             return
-        known = (each for shape in test.choice.keys for each in self._known.get(shape, ()))
-        found = {
-            (each.kind, each.lines[0], each.confirmed): each for each in known if each.kind in test.kinds
-        }
+        # A repeat can reach sites that the test itself does not.
+        own = [each for each in self.suite.findings() if each.test == item.nodeid]
+        others = [each for each in self.suite.findings(test.choice.sites) if each not in own]
         note.setdefault("findings", []).extend(
-            finding_of(each, item.nodeid).tree() for each in found.values()
+            finding_of(each, item.nodeid).tree() for each in own + others if each.kind in test.kinds
         )
-        if not note.get("calls") and not note.get("shown"):
-            is_covered = any(site in self._examined for site in test.choice.sites)
+        if not note.get("examined"):
+            is_covered = any(map(self.suite.coverage.has_examined, test.choice.sites))
             note.setdefault("reason", "stopped" if stopped else "covered" if is_covered else "calls skipped")
         for plugin in item.config.pluginmanager.get_plugins():
             if type(plugin).__name__ == "WorkerInteractor":  # xdist expects the reports of its current test
@@ -372,6 +402,21 @@ class ChaosHooks:
         item.ihook.pytest_runtest_logstart(nodeid=item.nodeid, location=item.location)
         _release(test)
         item.ihook.pytest_runtest_logfinish(nodeid=item.nodeid, location=item.location)
+
+
+def _reason_to_skip(test: _Test, usual: Trial, outcome: Outcome) -> str | None:
+    if not test.kinds:
+        return "exempt"
+    if usual.has_faults:
+        return "faults"
+    return "stopped" if _is_urgent(outcome, test.item) else None
+
+
+def _is_urgent(outcome: Outcome, item: pytest.Item) -> bool:
+    """Whether pytest must learn of a failure now, to stop the run or to start the debugger."""
+    return outcome.failed and any(
+        item.config.getoption(name, None) for name in ("maxfail", "usepdb", "stepwise")
+    )
 
 
 def _release(test: _Test) -> None:

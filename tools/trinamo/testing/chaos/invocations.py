@@ -8,13 +8,14 @@ import contextvars
 import inspect
 import sys
 import threading
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from types import CellType, CodeType, FrameType, FunctionType
 from typing import Any, Final
 
+from trinamo.testing.causes import current_caller
+from trinamo.testing.chaos.arguments import edited
 from trinamo.testing.chaos.objects import Snapshot
-from trinamo.testing.senders import current_caller
 from trinamo.testing.stacks import Line, Sources
 
 _RESUMABLE: Final = inspect.CO_GENERATOR | inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR
@@ -24,18 +25,26 @@ class Invocation:
     """A function with its arguments, its context variables and the objects that it can reach, as they were at its entry."""
 
     def __init__(
-        self, frame: FrameType, outer: tuple[Line, ...], modules: list[Any], sources: Sources
+        self, frame: FrameType, lines: tuple[Line, ...], modules: list[Any], sources: Sources
     ) -> None:
-        """`outer` are the lines of the test. `modules` are the globals of other modules that the call uses."""
+        """`lines` are the entry and the lines of the test. `modules` are the globals of other modules that the call uses."""
         self.code = frame.f_code
-        self.outer = outer
+        self.name = f"{lines[0].path}:{self.code.co_qualname}"
+        self.outer = lines[1:]
         self.context = contextvars.copy_context()
         self._globals = frame.f_globals
         self._locals = dict(frame.f_locals)
         self.objects = Snapshot.of([*self._locals.values(), self._globals, *modules], sources.is_own)
 
-    def __call__(self) -> Any:
-        code, values = self.code, self._locals
+    @property
+    def arguments(self) -> dict[str, Any]:
+        return {name: each for name, each in self._locals.items() if name not in self.code.co_freevars}
+
+    def __call__(self, edits: Iterable[tuple[Sequence[str | int], Any]] = ()) -> Any:
+        arguments = self.arguments
+        for path, new in edits:
+            arguments = edited(arguments, path, new)
+        code, values = self.code, self._locals | arguments
         cells = tuple(CellType(values[name]) if name in values else CellType() for name in code.co_freevars)
         names = inspect.getargs(code)
         positional = [values[name] for name in names.args[: code.co_argcount]]

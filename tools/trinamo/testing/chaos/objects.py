@@ -4,9 +4,10 @@ Objects are restored in place. The snapshot covers the built-in containers, mock
 instances of the project. Objects of libraries, such as clients and connections, are left as they are.
 """
 
-from collections import deque
+from collections import OrderedDict, deque
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
+from functools import cache
 from itertools import zip_longest
 from operator import is_
 from types import CellType, FunctionType, MemberDescriptorType, MethodType, ModuleType, SimpleNamespace
@@ -17,6 +18,7 @@ OBJECTS_MAX: Final = 5_000  # the nearest ones; more would cost as much as the c
 _ATOMS: Final = frozenset({str, bytes, int, float, bool, type(None)})
 _ITERATORS: Final[tuple[type, ...]] = type(iter([])), type(iter(())), type(iter(range(0)))
 _MOCKS: Final = ("unittest.mock", "mock.mock")
+_CACHE: Final = type(cache(len))
 _EMPTY: Final = object()
 
 IsOwn = Callable[[str], bool]
@@ -28,17 +30,21 @@ class Snapshot:
 
     def __init__(self, objects: Iterable[Any]) -> None:
         self._saved = [(each, _contents(each)) for each in objects]
+        self.reached: list[Any] = []
+        self._caches: list[Any] = []
 
     @classmethod
-    def of(cls, roots: Iterable[Any], is_own: IsOwn) -> "Snapshot":
+    def of(cls, roots: Iterable[Any], is_own: IsOwn, limit: int = OBJECTS_MAX) -> "Snapshot":
         seen: dict[int, Any] = {}
         waiting = deque(roots)
-        while waiting and len(seen) < OBJECTS_MAX:
+        while waiting and len(seen) < limit:
             each = waiting.popleft()
             if type(each) not in _ATOMS and id(each) not in seen:
                 seen[id(each)] = each
                 waiting.extend(_children(each, is_own))
-        return cls(each for each in seen.values() if _is_mutable(type(each), is_own))
+        snapshot = cls(each for each in seen.values() if _is_mutable(type(each), is_own))
+        snapshot.reached = list(seen.values())
+        return snapshot
 
     def again(self) -> "Snapshot":
         """Return a snapshot of the same objects as they are now."""
@@ -49,7 +55,14 @@ class Snapshot:
         pairs = (zip_longest(_contents(each), contents, fillvalue=_EMPTY) for each, contents in self._saved)
         return sum(present is not saved for pair in pairs for present, saved in pair)
 
+    def include_caches(self) -> bool:
+        """Let `restore` empty the caches of `functools`, which cannot be copied. Return whether there is one."""
+        self._caches = [each for each in self.reached if type(each) is _CACHE]
+        return bool(self._caches)
+
     def restore(self) -> None:
+        for each in self._caches:
+            each.cache_clear()
         for each, contents in self._saved:
             present = _contents(each)
             if len(present) != len(contents) or not all(map(is_, present, contents)):
@@ -129,12 +142,15 @@ def _fill(value: Any, contents: list[Any]) -> None:
     if issubclass(kind, dict):
         half = len(contents) // 2
         saved = dict(zip(contents[:half], contents[half:], strict=True))
-        for name in [name for name in value if name not in saved]:
-            if type(value[name]) is not ModuleType:  # Python would not repeat the import
-                del value[name]
+        base: Any = OrderedDict if issubclass(kind, OrderedDict) else dict  # a subclass may convert values
+        for name, each in list(dict.items(value)):
+            if name not in saved and type(each) is not ModuleType:  # Python would not repeat the import
+                base.__delitem__(value, name)
+        if "__name__" not in saved and list(dict.keys(value)) != list(saved):
+            base.clear(value)  # to restore the order; other threads may be reading a module's globals
         for name, each in saved.items():
             if dict.get(value, name, _EMPTY) is not each:
-                value[name] = each
+                base.__setitem__(value, name, each)
     elif issubclass(kind, (list, set, deque)):
         value.clear()
         (value.update if issubclass(kind, set) else value.extend)(contents)

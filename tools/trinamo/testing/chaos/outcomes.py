@@ -1,57 +1,64 @@
-"""Reduces the result of a call to facts (`trinamo.chaos.facts`), so that two repeats can be compared."""
+"""Turns what a call returns or raises into a `Result`. It is read at once, since later repeats change the objects in it."""
 
 import datetime
+import dis
 import enum
-from collections import Counter
 from collections.abc import Mapping
-from contextlib import suppress
 from decimal import Decimal
-from typing import Any, Final, NamedTuple
+from typing import Any, Final
 from uuid import UUID
 
-import orjson
-
-from trinamo.chaos.facts import Facts, facts_in, shortened
+from trinamo.chaos.results import Result
+from trinamo.testing.stacks import Sources
 
 DEPTH_MAX: Final = 12
 
 _NOISE: Final = frozenset({"ResponseMetadata", "ConsumedCapacity"})
 _STATUS: Final = ("statusCode", "status_code", "status", "code")
 _SCALARS: Final = (int, float, Decimal, UUID, datetime.date, enum.Enum, type(None))
+_CRASHES: Final = (
+    TypeError,
+    LookupError,
+    AttributeError,
+    NameError,
+    ValueError,
+    ArithmeticError,
+    StopIteration,
+)
+_INVALID: Final = ("ParamValidationError", "ValidationException", "SerializationException")
 
 
-class Ending(NamedTuple):
-    """How a call has ended. `status` is the HTTP status in its result, if it has one."""
-
-    facts: Facts
-    text: str
-    error: BaseException | None
-    status: int | None
-    is_empty: bool
-    attributes: int = 0
-    """Counts the attributes of the result that are set, also private ones, which `facts` leaves out."""
-
-    @property
-    def failed(self) -> bool:
-        """Whether it tells its caller of a failure."""
-        return self.error is not None or (self.status or 0) >= 400
-
-
-def ending_of(value: Any, *, raised: bool) -> Ending:
-    """Read a result at once, since later repeats change the objects in it."""
-    try:
-        plain = _plain(value, DEPTH_MAX)
-    except Exception:  # noqa: BLE001  # an object of the project or a library that cannot be read
-        plain = type(value).__name__
-    text = f"raises {type(value).__name__}: {plain['message']}" if raised and isinstance(plain, dict) else ""
-    return Ending(
-        Counter(facts_in(("result",), plain)),
-        shortened(text or f"{'raises' if raised else 'returns'} {plain!r}"),
-        value if raised else None,
-        _status_of(plain),
-        not plain,
-        sum(each is not None for each in getattr(value, "__dict__", {}).values()),
+def result_of(value: Any) -> Result:
+    """A private attribute is no part of the value, but it may keep a cursor."""
+    return Result(
+        plain(value), kept=sum(each is not None for each in getattr(value, "__dict__", {}).values())
     )
+
+
+def result_of_error(error: BaseException, sources: Sources) -> Result:
+    kind, value = type(error), plain(error)
+    is_invalid = any(name in f"{kind.__name__} {value}" for name in _INVALID)
+    is_of_python = isinstance(error, _CRASHES) and kind.__module__ in ("builtins", "decimal")
+    is_crash = is_invalid or (is_of_python and not _is_deliberate(error, sources))
+    return Result(value, kind.__name__, is_crash, has_cause=error.__cause__ is not None)
+
+
+def _is_deliberate(error: BaseException, sources: Sources) -> bool:
+    """Whether an error began at a `raise` statement of the project."""
+    last = error.__traceback__
+    assert last is not None
+    while last.tb_next is not None:
+        last = last.tb_next
+    code = last.tb_frame.f_code
+    is_own = sources.line(code, last.tb_lineno, last.tb_frame.f_globals) is not None
+    return is_own and dis.opname[code.co_code[last.tb_lasti]] == "RAISE_VARARGS"
+
+
+def plain(value: Any) -> Any:
+    try:
+        return _plain(value, DEPTH_MAX)
+    except Exception:  # noqa: BLE001  # an object of the project or a library that cannot be read
+        return type(value).__name__
 
 
 def _plain(value: Any, depth: int) -> Any:
@@ -59,11 +66,9 @@ def _plain(value: Any, depth: int) -> Any:
     if isinstance(value, bytes):
         value = value.decode(errors="replace")
     if isinstance(value, str):
-        with suppress(orjson.JSONDecodeError):  # such as the body of a Lambda function's response
-            return orjson.loads(value) if value.startswith(("{", "[")) else value
         return value
-    if isinstance(value, Decimal) and value == value.to_integral_value():
-        return int(value)
+    if isinstance(value, Decimal) and value.is_finite():
+        return int(value) if value == value.to_integral_value() else float(value)
     if isinstance(value, _SCALARS):
         return value if isinstance(value, int | float | None) else str(value)
     if depth == 0:
@@ -80,7 +85,7 @@ def _members(value: Any) -> Mapping[str, Any]:
     kind = type(value)
     if isinstance(value, BaseException):
         status = {name: getattr(value, name) for name in _STATUS if hasattr(value, name)}
-        return {"exception": kind.__name__, "message": str(value), **status}
+        return {"message": str(value), **status}
     if kind.__module__.startswith(("unittest.", "boto")):
         return {}
     if hasattr(value, "status_code"):  # a response of Flask, Starlette or Django
@@ -88,10 +93,3 @@ def _members(value: Any) -> Mapping[str, Any]:
         return {"status_code": value.status_code, "body": next(bodies, None)}
     names = [*getattr(value, "__dict__", ()), *getattr(kind, "__slots__", ())]
     return {name: getattr(value, name, None) for name in names if not name.startswith("_")}
-
-
-def _status_of(plain: Any) -> int | None:
-    found = [plain.get(name) for name in _STATUS] if isinstance(plain, dict) else []
-    if isinstance(plain, list) and len(plain) in (2, 3) and not isinstance(plain[0], int):
-        found = [plain[1]]  # a view of Flask returns a body and a status
-    return next((each for each in found if isinstance(each, int) and 200 <= each < 600), None)

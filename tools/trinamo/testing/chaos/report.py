@@ -3,40 +3,22 @@
 import os
 import shlex
 
+import attrs
 import pytest
 
 from trinamo.chaos.reports import finding_of_kind, shown_request
 from trinamo.findings import model
-from trinamo.testing.chaos.discoveries import Discovery
 from trinamo.testing.chaos.search import Finding
-from trinamo.testing.locations import location, locations
+from trinamo.testing.locations import locations
 
 
-def finding_of(found: Discovery, test: str) -> model.Finding:
-    """Return the finding of a repeated call."""
-    first_lines = {step.caller: step.line for step in reversed(found.steps) if step.line is not None}
+def finding_of(found: model.Finding, test: str) -> model.Finding:
+    """Return a finding of the engine for one of the tests that reach it."""
+    first_lines = {step.caller: step.location for step in reversed(found.steps) if step.location is not None}
     # A second caller that begins at another line may come from another test.
     is_one_call = len(set(first_lines.values())) <= 1
-    return finding_of_kind(
-        str(found.kind),
-        confirmed=found.confirmed,
-        evidence=found.text,
-        lines=locations(found.lines),
-        related=locations(found.related),
-        request="" if found.request is None else shown_request(*found.request),
-        steps=tuple(
-            model.Step(
-                step.caller,
-                f"{step.operation} {step.text}".strip(),
-                location(step.line) if step.line else None,
-            )
-            for step in found.steps
-        ),
-        expected=found.expected,
-        actual=found.actual,
-        test=test,
-        repeat=shlex.join(["pytest", *[test] * is_one_call, f"--dynamodb-chaos-only={found.kind}"]),
-    )
+    command = ["pytest", *[found.test] * is_one_call, f"--dynamodb-chaos-only={found.kind}"]
+    return attrs.evolve(found, test=test, repeat=shlex.join(command))
 
 
 def finding_of_test(found: Finding, item: pytest.Item, seed: int | None) -> model.Finding:

@@ -1,14 +1,13 @@
 """Says what chaos has examined in a run, and what it has skipped and why."""
 
-from collections import Counter
 from collections.abc import Iterator
-from typing import Final
+from typing import Any, Final
 
 import pytest
 
 from trinamo.base.text import printable
+from trinamo.chaos.coverage import Coverage
 from trinamo.findings.text import LISTED_MAX, counted
-from trinamo.testing.chaos.discoveries import SKIPS
 
 REASONS: Final = {
     "exempt": "exempt by a marker",
@@ -25,6 +24,7 @@ REASONS: Final = {
 }
 """Why a test was not examined."""
 
+_OUTPUT: Final = "dynamodb_chaos"  # of a worker of xdist
 _EXAMINED: Final = (None, "covered")
 
 
@@ -33,23 +33,24 @@ class Summary:
 
     name = "chaos"
 
-    def __init__(self) -> None:
-        self._shown: Counter[str] = Counter()
-        self._skipped_calls: Counter[str] = Counter()
+    def __init__(self, coverage: Coverage, *, has_all_kinds: bool) -> None:
+        self._coverage = coverage
+        self._has_all_kinds = has_all_kinds
         self._reasons: dict[str, str | None] = {}
-        self._sites: set[str] = set()
-        self._calls = self._runs = 0
+
+    def pytest_sessionfinish(self, session: pytest.Session) -> None:
+        if (output := getattr(session.config, "workeroutput", None)) is not None:
+            output[_OUTPUT] = self._coverage.tree()
+
+    @pytest.hookimpl(optionalhook=True)
+    def pytest_testnodedown(self, node: Any) -> None:
+        self._coverage.merge(getattr(node, "workeroutput", {}).pop(_OUTPUT, {}))
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
         note = getattr(report, "dynamodb_chaos", None)
         if note:
             self._reasons[report.nodeid] = note.get("reason")
-            self._shown.update(note.get("shown", ()))
-            self._skipped_calls.update(note.get("skipped", {}))
-            self._sites.update(note.get("sites", ()))
-            self._calls += note.get("calls", 0)
-            self._runs += note.get("runs", 0)
         elif report.failed and report.when != "teardown":
             self._reasons[report.nodeid] = "failed"
         elif report.passed and report.when == "call":
@@ -57,21 +58,21 @@ class Summary:
 
     @property
     def tests(self) -> int:
+        """A run that has disturbed nothing fails. With one kind that is usual, since a fix may leave nothing to disturb."""
+        if self._has_all_kinds and not self._coverage.kinds:
+            return 0
         return sum(reason in _EXAMINED for reason in self._reasons.values())
 
     def summary(self) -> Iterator[str]:
+        coverage = self._coverage
         yield (
-            f"chaos examined {counted(self.tests, 'test')}, {counted(self._calls, 'call')} and"
-            f" {counted(len(self._sites), 'request site')} in {counted(self._runs, 'extra run')}"
+            f"chaos examined {counted(self.tests, 'test')}, {counted(coverage.calls, 'call')} and"
+            f" {counted(len(coverage.examined), 'request site')} in {counted(coverage.runs, 'extra run')}"
         )
-        if self._shown:
-            yield "  tests per behavior: " + ", ".join(
-                f"{kind} {n}" for kind, n in sorted(self._shown.items())
-            )
+        yield f"  tried: {', '.join(sorted(coverage.kinds))}" if coverage.kinds else "  disturbed no request"
         for reason in sorted(each for each in set(self._reasons.values()) if each and each not in _EXAMINED):
             tests = [test for test, each in self._reasons.items() if each == reason]
             yield f"  skipped {counted(len(tests), 'test')}: {REASONS.get(reason, reason)}"
             if reason == "not repeatable":
                 yield from (f"    {printable(test)}" for test in tests[:LISTED_MAX])
-        for reason, calls in sorted(self._skipped_calls.items()):
-            yield f"  did not repeat {counted(calls, 'call')}: such calls {SKIPS.get(reason, reason)}"
+        yield from coverage.lines()

@@ -1,4 +1,4 @@
-"""One run of a test or one repeat of a call, as the cluster sees it. The usual run only finds out which behaviours are worth a run, and where.
+"""One run of a test, as the cluster sees it. The usual run only finds out which behaviours are worth a run, and where.
 
 A *place* is an operation with the lines that led to it. A *visit* is one call from a test into the code under test.
 All of this runs in the cluster's thread.
@@ -21,7 +21,6 @@ from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.chaos import pages
 from trinamo.server.layers.chaos.chaos import Chaos
 from trinamo.server.layers.chaos.engine import can_be_copied
-from trinamo.server.layers.chaos.recent_writes import Write
 from trinamo.server.layers.chaos.writes import is_relative
 from trinamo.server.service.cluster import Cluster
 from trinamo.server.triggers.functions import reports_failures
@@ -34,9 +33,6 @@ _ONCE: Final = frozenset({Behaviour.LOST_ANSWER, Behaviour.THROTTLE, Behaviour.T
 _SAME_PAGE_MAX: Final = 5
 """So often a page is cut short. A loop that forgets ExclusiveStartKey would otherwise never end."""
 _DELIVERY: Final = "a batch of stream records"
-
-Refusal = Callable[[ApiRequest], ApiError]
-OwnLayer = Callable[[Handle, ApiRequest, "Sent"], Awaitable[bytes | ApiError]]
 
 
 class Place(NamedTuple):
@@ -100,14 +96,6 @@ class Sent:
         return orjson.loads(self.answer) if self.answer and isinstance(self.answer, bytes) else {}
 
 
-def shape_of(requests: Sequence[Sent]) -> tuple[Hashable, ...]:
-    """Return what is equal for calls that take the same path."""
-    return tuple(
-        (sent.call.operation, sent.site, sent.answer.code if isinstance(sent.answer, ApiError) else None)
-        for sent in requests
-    )
-
-
 @attrs.frozen(eq=False)
 class Disturbance:
     """`sent` is None for a delivery of records."""
@@ -133,7 +121,6 @@ class Trial:
         *,
         numbered: tuple[Behaviour, int] | None = None,
         skips_back_off: bool = False,
-        of_call: bool = False,
     ) -> None:
         self.behaviours = {plan.behaviour for plan in plans} if numbered is None else {numbered[0]}
         self.candidates: dict[TrialPlan, CodeType | None] = {}
@@ -148,13 +135,6 @@ class Trial:
         self.counts_requests = False
         """Whether the test has read a `Usage`."""
         self.waiting = Waiting(calls.sources, skips_back_off=skips_back_off)
-        self.earlier_writes: list[Write] = []
-        """Those from before the repeat of a call, which its reads may miss."""
-        self.refusal: tuple[Place, Refusal] | None = None
-        """A place whose requests all fail."""
-        self.layer: OwnLayer | None = None
-        """Answers the requests of the code under test in place of a plan."""
-        self._of_call = of_call
         self._calls = calls
         self._plans = plans
         self._number = None if numbered is None else numbered[1]
@@ -177,8 +157,6 @@ class Trial:
         chaos = self._chaos = self._chaos or Chaos(
             lambda: self.waiting.seconds(wall.now(), clock.monotonic())
         )
-        while self.earlier_writes:
-            chaos._recent.add(self.earlier_writes.pop(0))
         call = self._calls.find(request.operation, request.parameters)
         if call is None or not call.stack.under_test or not can_be_copied(call.parameters):
             for part in request.accesses if self._recent else ():
@@ -189,14 +167,7 @@ class Trial:
         accesses = attrs.evolve(request, parameters=call.parameters).accesses
         sent = Sent(call, accesses, Place(call.operation, call.stack.lines), self._visit(call))
         self.sent.append(sent)
-        if self.refusal is not None and self.refusal[0] == sent.place:
-            sent.answer = self.refusal[1](request)
-            return sent.answer
-        sent.fits = fits = [each for each in fitting(request) if _is_worth_showing(each, sent, self._of_call)]
-        if self.layer is not None:
-            sent.answer = await self.layer(handle, request, sent)
-            self._record(sent, [], sent.answer)
-            return sent.answer
+        sent.fits = fits = [each for each in fitting(request) if _is_worth_showing(each, sent)]
         plan = next(filter(None, (self._plan_for(each, sent) for each in fits)), None)
         result = await chaos.perform(
             handle,
@@ -239,7 +210,7 @@ class Trial:
 
     def _unless_repeated(self, sent: Sent, answer: bytes | ApiError, lost: bytes | None) -> bytes | ApiError:
         """Return the lost answer if a condition refuses the repeat. The code has then guarded its write, and cannot do better."""
-        if self._of_call or Behaviour.LOST_ANSWER not in self.behaviours:
+        if Behaviour.LOST_ANSWER not in self.behaviours:
             return answer
         write = sent.place, orjson.dumps(sent.call.parameters.get("Key"))
         if lost is not None:
@@ -319,7 +290,7 @@ def _page_of(sent: Sent) -> Hashable:
     return sent.place, orjson.dumps(sent.call.parameters)
 
 
-def _is_worth_showing(behaviour: Behaviour, sent: Sent, of_call: bool) -> bool:
+def _is_worth_showing(behaviour: Behaviour, sent: Sent) -> bool:
     """An SDK's retry hides a throttle, and also a lost answer unless the write has an effect each time."""
     call = sent.call
     if any(behaviour in line.accepted for line in call.stack.lines):
@@ -328,7 +299,7 @@ def _is_worth_showing(behaviour: Behaviour, sent: Sent, of_call: bool) -> bool:
         return call.retries_off
     if behaviour is Behaviour.TRANSACTION_CONFLICT:
         return not _claims_keys(sent.accesses)
-    return behaviour is not Behaviour.LOST_ANSWER or of_call or is_relative(sent.accesses[0])
+    return behaviour is not Behaviour.LOST_ANSWER or is_relative(sent.accesses[0])
 
 
 def _claims_keys(parts: Sequence[Access]) -> bool:

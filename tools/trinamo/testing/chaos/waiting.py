@@ -9,7 +9,8 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from typing import Any, Final
 
-from trinamo.testing.senders import current_caller, latest_call
+from trinamo.testing.causes import current_caller
+from trinamo.testing.senders import latest_call
 from trinamo.testing.stacks import Sources
 
 WORK_SHARE: Final = 0.1
@@ -37,9 +38,6 @@ class Waiting:
         moved, real = wall - last_wall, monotonic - last_monotonic
         self._passed_s += moved if moved > real + JUMP_MIN_S else real * WORK_SHARE
         return self._passed_s + self._slept_s
-
-    def add(self, slept_s: float) -> None:
-        self._slept_s += slept_s
 
     def resume(self) -> None:
         """Leave out the time since the last reading."""
@@ -80,7 +78,8 @@ class Waiting:
         call, frame = latest_call.get(), sys._getframe(2)
         line = self._sources.line(frame.f_code, frame.f_lineno, frame.f_globals)
         if (caller := current_caller.get()) is not None:
-            caller.sleep(0 if line is None else arguments[0])
+            caller.stop_if_abandoned()
+            caller.waited_s += 0 if line is None else arguments[0]
             return (0, *arguments[1:])
         if line is not None:
             self._slept_s += arguments[0]

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any, Final, Protocol
 
-from trinamo.testing.routing.import_hooks import when_imported
+from trinamo.testing.routing.support import patch_when_imported, version_of
 
 _BACKENDS: Final = ("moto.dynamodb.models", "moto.dynamodb2.models")
 
@@ -41,9 +41,18 @@ def followed_by(follower: Follower) -> Iterator[None]:
 
 @functools.cache
 def _patch_moto() -> None:
-    when_imported("moto.core.base_backend", _watch_resets)
-    when_imported("botocore.handlers", _watch_requests)
-    when_imported("moto.moto_server.threaded_moto_server", _watch_servers)
+    patch_when_imported("moto.core.base_backend", _watch_resets, "tables outlive their mock")
+    patch_when_imported("moto", _check_resets, "tables outlive their mock")
+    patch_when_imported("botocore.handlers", _watch_requests, "PynamoDB 5 is not routed")
+    patch_when_imported(
+        "moto.moto_server.threaded_moto_server", _watch_servers, "its servers are not replaced"
+    )
+
+
+def _check_resets(moto: Any) -> None:
+    """moto has no version yet while its backends are imported."""
+    if version_of("moto") >= (5,):
+        _ = moto.core.base_backend.BackendDict.reset
 
 
 def _watch_resets(module: Any) -> None:

@@ -1,0 +1,158 @@
+"""Links the work of threads, pools and asyncio tasks to the call of the code under test that started it.
+
+The patches stay for the life of the process. They pass on no context variable of the project.
+"""
+
+import functools
+import sys
+import threading
+from collections.abc import Callable
+from contextvars import ContextVar
+from types import FrameType
+from typing import Any, Final
+
+from trinamo.chaos.runs import Abandoned
+from trinamo.testing.routing.import_hooks import when_imported
+from trinamo.testing.stacks import Stack
+
+_POOL_METHODS: Final = (
+    "apply_async",
+    "map",
+    "map_async",
+    "starmap",
+    "starmap_async",
+    "imap",
+    "imap_unordered",
+)
+_SHARED_WORKERS: Final = ("concurrent.", "multiprocessing.", "anyio.", "trio.", "trinamo.")
+"""The threads and tasks that these modules start also work for later calls."""
+
+current_caller: ContextVar[Any] = ContextVar("current_caller", default=None)
+"""The `Caller`, in the threads in which chaos repeats a call of the code under test."""
+
+_tasks: dict[Any, Stack] = {}
+
+ReadStack = Callable[[], Stack | None]
+
+
+class Work:
+    """A function that the code under test hands to another thread."""
+
+    def __init__(self, function: Callable[..., Any], cause: Stack, *, is_thread: bool = False) -> None:
+        self.cause = cause
+        self.is_thread = is_thread
+        self.thread: threading.Thread | None = None
+        self.done = threading.Event()
+        self._function = function
+        self._caller = current_caller.get()
+
+    def __call__(self, /, *arguments: Any, **named: Any) -> Any:
+        __tracebackhide__ = True
+        self.thread = threading.current_thread()
+        token = current_caller.set(self._caller)
+        try:
+            return self._function(*arguments, **named)
+        except BaseException as error:
+            if self._caller is not None and self.is_thread:
+                return None  # pytest would warn of an error that only chaos has caused
+            if isinstance(error, Abandoned):
+                raise RuntimeError("chaos abandoned this repeat") from None  # a pool must keep its thread
+            raise
+        finally:
+            current_caller.reset(token)
+            self.done.set()
+
+    def on_started(self) -> None:
+        if self._caller is not None:
+            self._caller.follow(self)
+
+
+def cause_at(frame: FrameType, module: str) -> Stack | None:
+    """Return the stack that continues that of this thread or task, if a frame is where its work begins."""
+    if frame.f_code is Work.__call__.__code__:
+        work: Work = frame.f_locals["self"]
+        # A thread that outlives its call is a background worker.
+        return None if work.is_thread and not _is_running(work.cause.entry) else work.cause
+    if module == "asyncio.events" and _tasks:
+        asyncio = sys.modules["asyncio"]
+        task = asyncio._get_running_loop() and asyncio.current_task()
+        return None if task is None else _tasks.get(task)
+    return None
+
+
+def _is_running(wanted: FrameType | None) -> bool:
+    frame: FrameType | None
+    for frame in sys._current_frames().values():
+        while frame is not None:
+            if frame is wanted:
+                return True
+            frame = frame.f_back  # it walks the stack
+    return False
+
+
+def follow_work(read_stack: ReadStack) -> None:
+    """Install the patches. `read_stack` returns the present stack if the code under test is running."""
+
+    def patch_thread_pool(module: Any) -> None:
+        for name in _POOL_METHODS:
+            _patch_pool(read_stack, module.ThreadPool, name)
+
+    _patch_threads(read_stack)
+    when_imported("multiprocessing.pool", patch_thread_pool)
+    when_imported(
+        "concurrent.futures.thread",
+        lambda module: _patch_pool(read_stack, module.ThreadPoolExecutor, "submit"),
+    )
+    when_imported("asyncio.base_events", lambda module: _patch_tasks(read_stack, module.BaseEventLoop))
+
+
+def _starts_shared_worker() -> bool:
+    frame = sys._getframe(2)
+    while frame.f_back is not None and str(frame.f_globals.get("__name__")).startswith("asyncio."):
+        frame = frame.f_back
+    return str(frame.f_globals.get("__name__")).startswith(_SHARED_WORKERS)
+
+
+def _patch_threads(read_stack: ReadStack) -> None:
+    original = threading.Thread.start
+
+    @functools.wraps(original)
+    def start(thread: threading.Thread) -> None:
+        cause = None if _starts_shared_worker() else read_stack()
+        if cause is None:
+            return original(thread)
+        work = vars(thread)["run"] = Work(thread.run, cause, is_thread=True)
+        original(thread)
+        return work.on_started()
+
+    threading.Thread.start = start  # type: ignore[method-assign, assignment]  # that is the patch
+
+
+def _patch_pool(read_stack: ReadStack, pool_class: type, name: str) -> None:
+    original = getattr(pool_class, name)
+
+    @functools.wraps(original)
+    def submit(pool: Any, /, *arguments: Any, **named: Any) -> Any:
+        cause = read_stack() if arguments else None
+        if cause is None:
+            return original(pool, *arguments, **named)
+        work = Work(arguments[0], cause)
+        result = original(pool, work, *arguments[1:], **named)
+        work.on_started()
+        return result
+
+    setattr(pool_class, name, submit)
+
+
+def _patch_tasks(read_stack: ReadStack, loop_class: Any) -> None:
+    original = loop_class.create_task
+
+    @functools.wraps(original)
+    def create_task(loop: Any, /, *arguments: Any, **named: Any) -> Any:
+        task = original(loop, *arguments, **named)
+        if not _starts_shared_worker() and (cause := read_stack()) is not None:
+            _tasks[task] = cause
+            task.add_done_callback(_tasks.pop)
+        return task
+
+    loop_class.create_task = create_task

@@ -1,0 +1,94 @@
+"""Records the calls that one run of a test makes into the code under test. It changes no request."""
+
+from collections import Counter
+from collections.abc import Hashable
+from types import CodeType, FrameType
+from typing import Any
+
+import attrs
+
+from trinamo.access.accesses import writes_items
+from trinamo.chaos.runs import Request, Sender, Site
+from trinamo.gateway.http.protocol import ApiRequest, Handle
+from trinamo.model.requests.errors import ApiError
+from trinamo.server.layers.chaos.journal import Journal
+from trinamo.server.layers.chaos.stage import Stage, parsed, request_of
+from trinamo.testing.locations import locations
+from trinamo.testing.senders import Call
+from trinamo.testing.stacks import Stack
+
+Name = tuple[Hashable, int]
+"""The same in each run: the lines of the test with the function, and how many of their earlier calls have sent requests."""
+
+
+@attrs.define(eq=False)
+class Visit:
+    """One call. `stack` is that of its first request."""
+
+    name: Name
+    function: CodeType
+    stack: Stack
+    stage: Stage | None
+    requests: list[Request]
+
+    @property
+    def sites(self) -> set[Site]:
+        return {each.site for each in self.requests if is_about_items(each)}
+
+    @property
+    def wrote(self) -> bool:
+        return any(each.wrote for each in self.requests)
+
+
+class Visits:
+    """With a `journal`, it also records what each request changes. `answer` runs in the cluster's thread."""
+
+    def __init__(self, journal: Journal | None = None) -> None:
+        self.by_entry: dict[FrameType, Visit] = {}
+        self.modules: dict[int, dict[str, Any]] = {}
+        """The globals of the modules that lead to requests."""
+        self._journal = journal
+        self._counts: Counter[Hashable] = Counter()
+
+    def next_name(self, stack: Stack) -> Name:
+        assert stack.entry is not None
+        place = tuple(line for line in stack.lines if line.in_test), stack.entry.f_code
+        return place, self._counts[place]
+
+    async def answer(self, call: Call | None, handle: Handle, sent: ApiRequest) -> bytes | ApiError:
+        if call is None or call.stack.entry is None:
+            journal = self._journal
+            return await (handle(sent) if journal is None else journal.record(sender_of(call), handle, sent))
+        visit = self.by_entry.get(call.stack.entry) or self._begin(call.stack.entry, call.stack)
+        if visit.stage is not None:
+            return await visit.stage.answer(handle, sent, sender_of(call))
+        self.modules |= {id(line.globals): line.globals for line in call.stack.lines if not line.in_test}
+        visit.requests.append(request := request_of(sent, sender_of(call)))
+        answer = await handle(sent)
+        request.answer = parsed(answer)
+        request.wrote = writes_items(request.accesses) and not request.error
+        return answer
+
+    def _begin(self, entry: FrameType, stack: Stack) -> Visit:
+        name, stage = self.next_name(stack), self._journal and Stage(self._journal)
+        self._counts[name[0]] += 1
+        self.by_entry[entry] = Visit(name, entry.f_code, stack, stage, stage.run.requests if stage else [])
+        return self.by_entry[entry]
+
+
+def is_about_items(request: Request) -> bool:
+    return request.is_read or writes_items(request.accesses)
+
+
+def sender_of(call: Call | None) -> Sender:
+    if call is None:
+        return Sender(is_test_code=True)
+    lines, caller = call.stack.lines, call.caller
+    return Sender(
+        locations(lines),
+        "A" if caller is None else caller.name,
+        frozenset(name for line in lines for name in line.accepted),
+        call.retries_off,
+        0.0 if caller is None else caller.waited_s,
+        is_test_code=not call.stack.under_test,
+    )
