@@ -14,6 +14,7 @@ import pytest
 from sim.group import SimulatedGroup
 from trinamo.sim.cluster import SimulatedCluster
 from trinamo.sim.faults.chaos import JOINS_AND_LEAVES
+from trinamo.sim.faults.cluster_chaos import RESTART_IN_MOVE
 from trinamo.sim.run import Build, RunSettings, run_seed
 from trinamo.sim.workloads.registry import WORKLOADS
 
@@ -73,6 +74,17 @@ def test_replicas_move_while_nodes_join_leave_and_crash() -> None:
     assert not report.failures, "\n".join([str(report), *report.failures])
     assert report.faults["node joins"]
     assert report.faults["node leaves"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(4))
+def test_the_server_starts_again_after_it_has_stopped_in_a_move(seed: int) -> None:
+    settings = RunSettings(
+        seed, nodes=4, workload="register", chaos_s=0.1, think_mean_s=0.5, faults=(RESTART_IN_MOVE,)
+    )
+    report = run_seed(settings, SimulatedCluster)
+    assert not report.failures, "\n".join([str(report), *report.failures])
+    assert report.faults[RESTART_IN_MOVE]
 
 
 @pytest.mark.soak

@@ -15,7 +15,6 @@ from trinamo.actor import ActorSystem, supervise
 from trinamo.base import OperatingError
 from trinamo.base.log import Logger
 from trinamo.cluster import (
-    SYSTEM_PARTITION,
     Catalog,
     CatalogFollower,
     CatalogView,
@@ -37,7 +36,7 @@ from trinamo.lsm import GroupCommit, Store
 from trinamo.node.lag_faults import NO_LAGS, LagFaults
 from trinamo.node.network_faults import NodeClock
 from trinamo.node.settings import NodeSettings
-from trinamo.partition import Host, Replica
+from trinamo.partition import Host
 from trinamo.partition.messages.replication import Replicate, Replicated
 from trinamo.partition.replica.bounds import Bounds
 from trinamo.s3.store import NoStore, ObjectStore
@@ -173,14 +172,12 @@ class Node:
             self.database.tables, self.view, self.router, self.system.outbox, clock, self.meter
         )
         self.host.keep_history(lag_faults.history_s)
-        self.host.subscribe(self._leadership_changed)
         self.alive = False
         self.was_ready = False
         """Whether it has ever been alive."""
         self.ended = trio.Event()
         self._requests = 0  # that it performs now
         self._scope = trio.CancelScope()
-        self._led: trio.Event = trio.Event()
 
     def _make_throttling(self) -> "tuple[RateLimiter, Throttling]":
         from trinamo.gateway.throttled import Throttling
@@ -253,12 +250,10 @@ class Node:
     async def wait_ready(self) -> None:
         """Return when this node has read the catalog and knows the leaders of the partitions that it has replicas of.
 
-        A partition without a quorum does not delay the others for more than `ELECTIONS_MAX_S`.
+        A partition without a quorum does not delay the others for more than `ELECTIONS_MAX_S`. Also returns if the node ends.
         """
         clock = self.world.clock
-        while SYSTEM_PARTITION in self.host.replicas and self.router.leader(SYSTEM_PARTITION) is None:
-            await self._led.wait()
-        while True:
+        while self.alive:
             try:
                 await self.catalog.refresh()
             except OperatingError:
@@ -266,7 +261,7 @@ class Node:
             else:
                 break
         limit = clock.monotonic() + ELECTIONS_MAX_S
-        while any(
+        while self.alive and any(
             self.router.leader(each) is None for each in self.view.partitions if each in self.host.replicas
         ):
             if clock.monotonic() >= limit:
@@ -308,8 +303,3 @@ class Node:
 
     async def _run_host(self, *, task_status: trio.TaskStatus[None]) -> None:
         await self.host.run(task_status=task_status)
-
-    def _leadership_changed(self, replica: Replica) -> None:
-        if replica.partition == SYSTEM_PARTITION:
-            led, self._led = self._led, trio.Event()
-            led.set()

@@ -226,6 +226,13 @@ class SimulatedCluster:
             # The control request would wait for the node's links, and no fault could come before them.
             await self._engine.start_node(self._engine.slot(node))
 
+    async def start_again(self) -> None:
+        """Start all nodes, which have crashed, as a server does with its data directory. Raises `OSError`, `StorageError`."""
+        for run in list(self._last_runs.values()):
+            await run.ended.wait()
+        self._engine.read_disks()
+        await self._engine.start_nodes()
+
     async def crash(self, node: NodeId, *, machine: bool) -> None:
         running = self._running.get(node)
         if running is not None:

@@ -11,7 +11,7 @@ from typing import Final
 import attrs
 
 from trinamo.sim.faults.chaos import FAULTS, JOINS_AND_LEAVES
-from trinamo.sim.faults.cluster_chaos import CLUSTER_FAULTS, STAY_DEAD, Lateness
+from trinamo.sim.faults.cluster_chaos import CLUSTER_FAULTS, RESTART_IN_MOVE, STAY_DEAD, Lateness
 from trinamo.sim.workloads.registry import WORKLOADS
 
 COMPANIONS: Final = ("funds", "stock")
@@ -54,7 +54,7 @@ class FaultMix:
         faults += ["heal"] * 3 if 0 < share < 1 else []
         kinds = [kind for kind in dict.fromkeys(CLUSTER_FAULTS) if rng.random() < 0.8]
         faults += [fault for fault in CLUSTER_FAULTS if fault in kinds] if share < 1 else kinds
-        faults += JOINS_AND_LEAVES[1:3] if rng.random() < NODES_CHANGE_RATE else []
+        faults += [*JOINS_AND_LEAVES[1:3], RESTART_IN_MOVE] if rng.random() < NODES_CHANGE_RATE else []
         if nodes > REPLICAS and rng.random() < DEATH_RATE:
             # At first there are so few partitions that two nodes can be lost.
             return FaultMix([*faults, STAY_DEAD], STAY_DEAD if rng.random() < 0.7 else None)

@@ -286,12 +286,15 @@ class Launcher:
                 child.send(GO)  # it was removed, or somebody has sent a signal to this process only
             elif message in (READY, DRAINED):
                 self._waiting[node] = child
-                if not self._serving and self._waiting.keys() >= {*self._topology.node_ids}:
-                    self._serving = True
-                    self._ready()
-                    self._continue()
                 self._arrived.set()
+            self._serve_if_ready()  # the last node that was not ready may also have been removed
         return failure
+
+    def _serve_if_ready(self) -> None:
+        if not self._serving and self._waiting.keys() >= {*self._topology.node_ids}:
+            self._serving = True
+            self._ready()
+            self._continue()
 
     def _continue(self) -> None:
         waiting, self._waiting = self._waiting, {}

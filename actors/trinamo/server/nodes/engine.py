@@ -18,7 +18,7 @@ from trinamo.cluster.topology import with_leaving_node
 from trinamo.faults import InvalidFault
 from trinamo.gateway.control_routes import RouteHandler
 from trinamo.gateway.http.protocol import Handle
-from trinamo.node.node import Node
+from trinamo.node.node import ELECTIONS_CHECK_S, Node
 from trinamo.server.control.live_cluster import live_node
 from trinamo.server.control.snapshots import Snapshots, reset_catalog
 from trinamo.server.nodes.all_nodes import AllNodes, NodesOnMachines
@@ -103,23 +103,40 @@ class Nodes:
         self._slots.clear()
         self._slots.update({node: NodeSlot(node, disk, Backoff(self._clock)) for node, disk in disks.items()})
         try:
-            self._deployment.topology = self._deployment.read_topology(disks)
+            self.read_disks()
             yield
         finally:
             for slot in self._slots.values():
                 slot.storage.close()
 
+    def read_disks(self) -> None:
+        """Check the stores of all nodes before any starts, and adopt their topology. Raises `StorageError`."""
+        disks = {slot.id: slot.storage for slot in self.slots}
+        self._deployment.topology = self._deployment.read_topology(disks)
+
     async def start(self, nursery: trio.Nursery) -> None:
         self._nursery = nursery
         await self._deployment.prepare(nursery)
+        await self.start_nodes()
+        self._deployment.on_ready(nursery)
+
+    async def start_nodes(self) -> None:
+        """Start all nodes of this process, and return when they can serve requests. Raises `OSError`."""
         for slot in self.slots:
             await self.start_node(slot)
         with self._clock.cancel_scope(self._clock.monotonic() + START_MAX_S) as limit:
-            for node in self._cluster.nodes[:1]:
-                await node.wait_ready()
+            await self._wait_ready()
         if limit.cancelled_caught:
             raise OSError(f"no majority of the nodes responded within {START_MAX_S:.0f} seconds")
-        self._deployment.on_ready(nursery)
+
+    async def _wait_ready(self) -> None:
+        """Wait for the first live node. It may fail meanwhile, and another takes its place."""
+        while True:
+            for node in self._cluster.nodes[:1]:
+                await node.wait_ready()
+                if node.alive:
+                    return
+            await self._clock.sleep_until(self._clock.monotonic() + ELECTIONS_CHECK_S)
 
     async def finish(self) -> list[str]:
         return []

@@ -20,7 +20,7 @@ from typing import Any, Final
 import attrs
 import trio
 
-from trinamo.base import NodeId, OperatingError, PartitionId
+from trinamo.base import NodeId, OperatingError, PartitionId, StorageError
 from trinamo.cluster import SYSTEM_PARTITION, CatalogView
 from trinamo.cluster.records import CatalogChanged, NodeState
 from trinamo.model.requests.errors import ApiError
@@ -31,7 +31,7 @@ from trinamo.partition.messages.requests import ApplyIndexChanges, CompareAndSwa
 from trinamo.raft.messages import Append
 from trinamo.sim.checks.quiescence import unfinished
 from trinamo.sim.cluster import SimulatedCluster
-from trinamo.sim.faults.chaos import ALONE_MEAN_S, MachineChaos
+from trinamo.sim.faults.chaos import ALONE_MEAN_S, MOVE_S, MachineChaos
 from trinamo.sim.world.delays import Delay, Rule, Sent
 from trinamo.supervisor.splits.split_points import find_split_key
 
@@ -41,6 +41,7 @@ CLUSTER_FAULTS: Final = (
     *("stalled index", "stalled index", "splits", "splits", "stale leader", "stale leader", "slow link", "bridge"),
 )  # fmt: skip
 STAY_DEAD: Final = "nodes stay dead"
+RESTART_IN_MOVE: Final = "server restarts in a move"
 LATE_MEAN_S: Final = 5.0  # how long messages are late
 KINDS_RATE: Final = 0.5  # of the types of requests are late together
 DELAYS_MAX_S: Final = (0.05, 0.2, 0.2, 1.5, 4.5)  # a commit, an election, the recovery of a transaction
@@ -89,6 +90,7 @@ class ClusterChaos(MachineChaos):
             "stale leader": self._lead_with_old_catalog,
             "slow link": self._slow_link,
             "bridge": self._partition_with_bridge,
+            RESTART_IN_MOVE: self._restart_in_move,
             STAY_DEAD: self._kill_for_good,
         }
 
@@ -376,6 +378,33 @@ class ClusterChaos(MachineChaos):
 
         cluster.delays.add(rule, STALE_S)
         await trio.sleep_until(until)
+
+    # The start of a server
+
+    async def _restart_in_move(self) -> None:
+        """All nodes stop while replicas move, often just when the system partition has moved. The server must start again."""
+        cluster, catalog = self.cluster, self.cluster.catalog
+        if cluster.dead:
+            return
+        await self.repair()
+        before = set(catalog.topology.system.replicas)
+        if len(cluster.nodes) > catalog.topology.replication_factor:
+            await cluster.remove_node(cluster.nodes[0])  # the node for which a start waits
+        else:
+            await cluster.add_node()
+        with trio.move_on_after(self.rng.uniform(0, 4 * MOVE_S)):
+            while before <= set(catalog.topology.system.replicas):
+                await catalog.wait_change()
+        while cluster.live:
+            for node in cluster.live:
+                await self._end(node)
+            await trio.sleep(POLL_S)  # a new node may be starting
+        try:
+            await cluster.start_again()
+        except (OSError, StorageError) as error:
+            self.failed(f"the server did not start again: {error}")
+        self.failpoints.disabled = False
+        self._keep_delaying()
 
     # Nodes that stay dead
 
