@@ -59,6 +59,7 @@ class LaunchedNode(Deployment):
         network = TcpNetwork(single.id, single.port, self._service + SERVICE)
         world = World(single.id, cluster.clock, network, MemoryStorage(), cluster.random)
         self.processes = Processes(world, cluster.functions)
+        self.processes.set_nodes(single.topology.node_ids)
 
     @property
     def node_ids(self) -> Sequence[NodeId]:

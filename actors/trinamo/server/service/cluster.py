@@ -33,6 +33,7 @@ from trinamo.server.nodes.single_node import SingleNode
 from trinamo.server.sandboxes.sandboxes import Sandboxes
 from trinamo.server.service.engine import ServiceEngine
 from trinamo.server.triggers.checkpoints import Checkpoints
+from trinamo.server.triggers.first_process import run_in_first_process
 from trinamo.server.triggers.shard_reader import RemoteStreams, TriggerContext
 from trinamo.server.triggers.triggers import Triggers, TriggerSpec
 from trinamo.world import Clock, Random, SystemClock, seeded_random, system_random
@@ -70,6 +71,7 @@ class Cluster:
         self._active_clock = _active_clock(self.machine_clock, config, single)
         self.clock: Clock = self._active_clock or self.machine_clock
         self.random = system_random() if config.seed is None else seeded_random(config.seed)
+        self._restarted = single is not None and single.restarted
         alone = single is not None and not config.processes
         self.node_config = config.node_config(
             alone=alone, bounds=bounds, consumed=lambda since: self.usage.consumed(since)
@@ -146,11 +148,18 @@ class Cluster:
             if self._active_clock is not None:
                 await nursery.start(self._active_clock.run)
             nursery.start_soon(keep_running, "fault injector", self.injector.run, self.clock)
-            nursery.start_soon(self.triggers.run, self._initial_triggers())
+            nursery.start_soon(self._run_triggers)
             await self.engine.start(nursery)
             nursery.start_soon(keep_running, "sandboxes", self.sandboxes.run, self.clock)
             task_status.started()
             await trio.sleep_forever()  # even if no node is alive, since one may be restarted
+
+    async def _run_triggers(self) -> None:
+        specs = self._initial_triggers()
+        if specs and self.config.processes and self.processes is not None:
+            await run_in_first_process(self.triggers, specs, self.processes, self.clock, self._restarted)
+        else:
+            await self.triggers.run(specs)
 
     def _initial_triggers(self) -> list[TriggerSpec]:
         """Leave out the trigger for a stack's account if that account has no separate table. It would repeat each record."""

@@ -99,10 +99,11 @@ class Trigger:
     def stop(self) -> None:
         """Stop calling the function. A call in progress is cancelled, and its records count as not processed."""
         self._scope.cancel()
+        self._positioned.set()
         self._progress.notify()
 
     async def wait_positioned(self) -> None:
-        """Return when the trigger is certain to read all later writes, or if there is no stream yet."""
+        """Return when the trigger is certain to read all later writes, if there is no stream yet, or if it is stopped."""
         await self._positioned.wait()
 
     async def caught_up(self) -> None:

@@ -116,6 +116,7 @@ class Triggers:
         if mapping.enabled:
             self._nursery.start_soon(trigger.run)
         else:
+            trigger.stop()  # so that nobody waits for it
             _log.warning("trigger is not enabled", trigger=name)
         return trigger
 
