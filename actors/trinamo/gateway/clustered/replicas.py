@@ -151,6 +151,8 @@ class Replicas:
         routes = self._view.routes.get(table_id) if self._records.settled else None
         if routes is not None and (member := routes.record.member) is not None:
             table = routes.record
+            if table.is_journal:
+                return  # it takes the writes itself, and no replica sends it any
             journal = journal_of(table, self._view.tables)
             for peer in [journal] if journal else senders_of(table, self._view.tables):
                 if peer.status is not TableStatus.CREATING:  # or it has taken no writes
