@@ -30,6 +30,7 @@ from trinamo.partition.state.state_update import Events
 INDEX_WAIT_MAX_S: Final = 2.0  # docs/design/routing.md, rule 10: how long a read waits for a global index
 BACKLOG_ENTRIES_MAX: Final = 20_000  # an index applies that many in a few seconds
 BACKLOG_BYTES_MAX: Final = 32 << 20
+CURSORS_READ_EVERY: Final = 128  # log entries
 URGENT_BYTES: Final = 32 << 10
 """An index worker stops collecting changes when their records have this size: about thirty changes of small items."""
 
@@ -66,6 +67,7 @@ class FeedProgress:
         self._waiting: list[_Waiting] = []
         self._listeners: list[Callable[[], None]] = []
         self._entries: deque[_Recorded] = deque()  # entries that some index may not have applied
+        self._cursors_read_at = self.last
         self._bytes = 0
         self._bytes_applied = 0
         self._collecting = trio.lowlevel.ParkingLot()  # the workers in `wait_until_urgent`
@@ -86,6 +88,10 @@ class FeedProgress:
             if indexed:
                 self._bytes += size
                 self._entries.append(_Recorded(entry, self._bytes, now))
+        if indexed and self.last >= self._cursors_read_at + CURSORS_READ_EVERY:
+            # A follower has no worker that reports progress, and a stream keeps the feed for a day.
+            self._cursors_read_at = self.last
+            self.trimmed(min(map(self._feed.position, self._state.settings.required)) + 1)
         if events.trimmed:
             self.trimmed(events.trimmed)
         if events.settings_changed:
