@@ -61,3 +61,12 @@ def test_names_that_look_like_numbers_of_symbols_are_kept():
     assert list(simpleion.loads(line)["Item"]) == ["$7", "$0"]
     expected = {"Item": {"$7": {"S": "$7"}, "$0": {"S": ""}}}
     assert read(line + b'{Item:{"$7":"$7","$0" :""}}') == [expected, expected]
+
+
+@pytest.mark.parametrize("form", ["text", "binary"])
+def test_the_uses_of_symbols_are_counted_for_each_record(form):
+    if form == "text":
+        content = b'$ion_symbol_table::{symbols:["%b"]}' % LONG.text.encode() + b" {Item:{v:$10}}" * 500
+    else:
+        content = binary(*[{"Item": {"v": LONG}}] * 500)
+    assert len(read(content)) == 500
