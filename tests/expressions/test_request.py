@@ -186,3 +186,9 @@ def test_expressions_are_given_by_kind() -> None:
     assert found.projection is None
     assert found.update.targets == (("a",),)
     assert found.condition.paths == (("a",),)
+
+
+@pytest.mark.parametrize("index", ["00", "007"])
+def test_a_list_index_has_no_leading_zero(index: str) -> None:
+    assert "Syntax error" in error_of(condition=f"attribute_exists(a[0][{index}])")
+    assert "Syntax error" in error_of(update=f"REMOVE a[10].b[{index}]")

@@ -88,6 +88,7 @@ def test_another_account_has_only_the_operations_that_aws_supports_for_it():
             allow("Query describestream ListStreams"),
             '"dynamodb:describestream", "dynamodb:ListStreams"',
         ),
+        (False, allow("Scan RestoreTableFromBackup"), 'invalid: "dynamodb:RestoreTableFromBackup"$'),
         (True, allow("GetRecords PutItem"), 'action names are invalid: "dynamodb:PutItem"$'),
         (False, deny() | {"Action": "kms:*"}, "inconsistent with specified vendor"),
         (False, allow("Scan", ARN + "docs/stream/*"), r'relative-id "table/docs/stream/\*" is invalid'),

@@ -147,7 +147,8 @@ class _Parser(TokenReader):
 
     def index(self) -> int:
         token = self.token
-        if token.kind != INTEGER:
+        has_leading_zero = token.text.startswith("0") and token.text != "0"
+        if token.kind != INTEGER or has_leading_zero:
             raise self.unexpected_token()
         self.at += 1
         self.expect_symbol("]")

@@ -218,7 +218,8 @@ def _check_keys(parameter: str, placeholders: Mapping[str, object], first: str) 
 
 def _check_sizes(texts: Mapping[str, str]) -> None:
     for parameter, text in texts.items():
-        if not text or text.isspace():
+        is_blank = text.isspace() and parameter != UPDATE  # observed: a blank update is a syntax error
+        if not text or is_blank:
             raise errors.empty().api_error(parameter)
     for parameter, text in texts.items():
         size = len(text) if text.isascii() else len(text.encode())

@@ -30,6 +30,8 @@ def tokenize(text: str) -> list[Token]:
 
 def window(tokens: list[Token], at: int, text: str) -> str:
     """Return the text from the token before `at` to the one after it, as syntax errors show it."""
+    if len(tokens) == 1:
+        return text  # only blanks
     first = tokens[max(at - 1, 0)]
     last = tokens[min(at + 1, len(tokens) - 1)]
     return text[first.start : last.end]

@@ -20,6 +20,8 @@ _SERVICE_PRINCIPALS: Final = (
     "redshift.amazonaws.com",
     "replication.dynamodb.amazonaws.com",
 )
+# Resource policies do not apply to some other actions either, but it is not known that these are rejected.
+_NEVER_VALID: Final = ("ListStreams", "RestoreTableFromBackup")
 
 Statements = Sequence[Mapping[str, Any]]
 
@@ -49,7 +51,7 @@ def _check_actions(statements: Statements, *, of_stream: bool) -> None:
         if colon and not is_like("dynamodb", pattern_of(service)):
             raise BadPolicy("Action field includes AWS services that are inconsistent with specified vendor")
     unsuited = {
-        f"dynamodb:{name.lower()}" for name in ("ListStreams", *(ON_ITEMS if of_stream else ON_STREAMS))
+        f"dynamodb:{name.lower()}" for name in (*_NEVER_VALID, *(ON_ITEMS if of_stream else ON_STREAMS))
     }
     if invalid := [f'"{each}"' for each in actions if each.lower() in unsuited]:
         raise BadPolicy(f"The following action names are invalid: {', '.join(invalid)}")

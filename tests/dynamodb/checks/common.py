@@ -112,7 +112,7 @@ def texts(parameter: str, meaning: str) -> list[Check]:
     """
     broken, token, near = SYNTAX[parameter]
     errors = [
-        ("empty", " " * 4097, "The expression can not be empty;"),
+        ("empty", "" if parameter == "UpdateExpression" else " " * 4097, "The expression can not be empty;"),
         (
             "size",
             broken.ljust(4097),

@@ -228,6 +228,7 @@ REFUSED = [
     row("expressions.62", CONDITION, "a  =\t  5  AND b", syntax("5", "=\t  5  AND")),
     row("expressions.62", PROJECTION, "a ,  , b", syntax(",", ",  , b")),
     *(row("expressions.63", kind, "", EMPTY) for kind in (CONDITION, FILTER, KEYS, PROJECTION, UPDATE)),
+    row("expressions.63", UPDATE, "   ", 'Syntax error; token: "<EOF>", near: "   "'),
     row("expressions.63", CONDITION, " \t\r\n", EMPTY),
     row("expressions.64", CONDITION, "é" * 2049, f"{SIZE}4098"),
     row("expressions.64", PROJECTION, "!" * 4097, f"{SIZE}4097"),

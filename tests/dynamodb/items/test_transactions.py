@@ -224,11 +224,6 @@ LARGE = "Item size has exceeded the maximum allowed size"
             INVALID_SET,
             marks=fact("transactions.14"),
         ),
-        pytest.param(
-            {"Update": {"TableName": "t", "Key": item(1), "UpdateExpression": "SET a = :x", "ExpressionAttributeValues": {":x": nested(33)}}},
-            "Nesting Levels have exceeded supported limits: Attributes in the item have nested levels beyond supported limit",
-            marks=fact("transactions.20"),
-        ),
     ],
 )  # fmt: skip
 @fact("transactions.17", "transactions.18")
@@ -242,6 +237,23 @@ def test_an_invalid_action_refuses_the_whole_request(
     actions = [named(each) for each in (before, action, *([] if text == EMPTY_KEY else [later]))]
     assert refused(client, *actions) == (VE, text)
     assert read(client, get(standing, item(99, "unwritten"))) == {"Responses": [{}]}
+
+
+@fact("transactions.20")
+@pytest.mark.parametrize("levels", [32, 60])
+def test_a_deep_value_cancels_an_update_and_is_allowed_in_a_check(
+    client: Any, table: str, levels: int
+) -> None:
+    clients.load(client, table, [item(1, x=nested(31), b={"B": b"\xff"})])
+    deep = {"ExpressionAttributeValues": {":x": nested(levels), ":b": {"B": b"\xff"}}}
+    text = "Nesting Levels have exceeded supported limits: Attributes in the item have nested levels beyond supported limit"
+    updating = update(table, item(1), "SET x = :x, b = :b", **deep)
+    assert reasons(client, put(table, item(2)), updating) == [None, invalid(text)]
+    assert write(client, check(table, item(1), "x <> :x AND b = :b", **deep)) == {}
+    [(code, _)] = reasons(client, check(table, item(1), "x = :x AND b = :b", **deep))
+    assert code == "ConditionalCheckFailed"
+    deep["ExpressionAttributeValues"][":b"] = {"SS": []}
+    assert refused(client, check(table, item(1), "x <> :x AND b = :b", **deep))[0] == VE
 
 
 @fact("transactions.11")

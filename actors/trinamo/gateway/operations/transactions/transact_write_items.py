@@ -29,10 +29,11 @@ from trinamo.gateway.operations.transactions.actions import (
     check_one_region,
     write_items,
 )
+from trinamo.gateway.operations.transactions.deep_values import cut_deep_values
 from trinamo.model.requests.errors import ApiError, several_operations_on_item, validation
 from trinamo.model.requests.limits import TRANSACTION_ITEMS_MAX
 from trinamo.model.requests.shapes import List, Member, Request, Structure
-from trinamo.model.values.items import Item
+from trinamo.model.values.items import TOO_DEEP, Item
 
 _CONDITION: Final = (
     members.EXPRESSION_NAMES,
@@ -105,6 +106,7 @@ class _Requested:
     kind: str
     request: Request
     expressions: Expressions
+    has_deep_value: bool
 
     @property
     def table(self) -> str:
@@ -137,6 +139,8 @@ class _Requested:
         if self.kind == "Put":
             return put_item.make_put(self.request, self.expressions, table)
         if self.kind == "Update":
+            if self.has_deep_value:
+                raise validation(TOO_DEEP)
             return update_item.make_update(self.request, self.expressions, table)
         delete = delete_item.make_delete(self.request, self.expressions, table)
         if self.kind == "Delete":
@@ -152,7 +156,11 @@ def check(request: Request) -> list[_Requested]:
         if len(element) != 1:
             raise validation("TransactItems can only contain one of Check, Put, Update or Delete")
         [(kind, action)] = element.items()
-        actions.append(_Requested(kind, action, _CHECKS[kind](action)))
+        values = action.get(members.EXPRESSION_VALUES.name)
+        has_deep_value = values is not None and values.error is not None and values.error.nested_too_deep
+        if has_deep_value and kind in ("Update", "ConditionCheck"):
+            action = {**action, members.EXPRESSION_VALUES.name: cut_deep_values(values)}
+        actions.append(_Requested(kind, action, _CHECKS[kind](action), has_deep_value))
     return actions
 
 
