@@ -1,7 +1,6 @@
-"""Findings are grouped by line, printed, written as SARIF, and recognized by a baseline."""
+"""Findings are grouped, printed, written as SARIF, and recognized by a baseline."""
 
 import json
-from pathlib import PurePosixPath
 
 import attrs
 import pytest
@@ -34,20 +33,14 @@ def test_a_finding_survives_json():
     assert Finding.of(json.loads(json.dumps(finding.tree()))) == finding
 
 
-def test_only_the_first_confirmed_finding_of_a_line_fails_a_test():
+def test_only_the_first_confirmed_finding_of_a_bug_fails_a_test():
     report = Report()
     advice = attrs.evolve(ADVICE, lines=(WRITE,))
-    other = attrs.evolve(RACE, kind="lost_answer", test="c")
+    other = attrs.evolve(RACE, kind="stale_reads", test="c")
     assert [report.add(each) for each in (ADVICE, advice, RACE, other)] == [False, False, True, False]
     confirmed, last = report.new()
     assert (confirmed.first, confirmed.tests, last.first) == (RACE, ["a", "c", "b"], ADVICE)
-    assert [each.kind for each in confirmed.other_kinds] == ["lost_answer", "unread-page"]
-
-
-def test_advice_on_the_other_line_of_a_confirmed_bug_is_listed_under_it():
-    same = attrs.evolve(ADVICE, related=(WRITE, PAY))
-    assert [group.findings for group in report_of(same, RACE).new()] == [(RACE, same)]
-    assert len(report_of(same, ADVICE, RACE).new()) == 2
+    assert [each.kind for each in confirmed.other_kinds] == ["stale_reads", "unread-page"]
 
 
 def test_test_code_has_no_findings():
@@ -68,7 +61,7 @@ def test_a_race_shows_its_callers_side_by_side():
 
 def test_sarif_has_a_result_for_each_line_with_all_its_callers():
     report = report_of(ADVICE, RACE, attrs.evolve(RACE, lines=(WRITE, REFUND, TEST)))
-    [run] = sarif_of(report, PurePosixPath("/src"))["runs"]
+    [run] = sarif_of(report, "tables.json")["runs"]
     error, warning = run["results"]
     assert (error["level"], warning["level"]) == ("error", "warning")
     places = [each["physicalLocation"] for each in error["locations"]]
@@ -97,7 +90,7 @@ def test_a_baseline_ignores_line_numbers_but_not_new_callers(change, is_known):
     baseline = Baseline.parse(report_of(RACE).as_baseline().dump())
     report = report_of(attrs.evolve(RACE, **change), baseline=baseline)
     assert (len(report.known()), len(report.new())) == (is_known, not is_known)
-    assert bool(sarif_of(report, PurePosixPath("/"))["runs"][0]["results"][0]["suppressions"]) == is_known
+    assert len(sarif_of(report, "tables.json")["runs"][0]["results"]) == (not is_known)
 
 
 @pytest.mark.parametrize(

@@ -93,10 +93,9 @@ def test_the_verb_of_a_fault_names_the_same_behavior(project):
         BANK + FEE.replace("update_item(", "update_item(  # chaos: accept fail_after")
     )
     _, output = run(project, "--dynamodb-advice", "--dynamodb-chaos-only=fail_after")
-    assert (
-        re.findall(r"^(\S+): (?:confirmed|advice): .*\[(.*)\]$", output, re.MULTILINE)
-        == [("bank.py:4", "lost_answer")] * 2
-    ), output
+    assert re.findall(r"^(\S+): (?:confirmed|advice): .*\[(.*)\]$", output, re.MULTILINE) == [
+        ("bank.py:4", "lost_answer")
+    ], output
 
 
 def test_a_run_that_examined_nothing_fails_and_keeps_the_baseline(project):

@@ -7,8 +7,8 @@ from typing import Any, Final
 import attrs
 
 from trinamo.findings import text
+from trinamo.findings.bugs import Group
 from trinamo.findings.model import Finding, Location
-from trinamo.findings.report import Group
 
 _SLASH_COMMENTS: Final = frozenset(
     {

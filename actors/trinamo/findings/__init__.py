@@ -3,8 +3,13 @@
     model      a finding, and its JSON
     names      the one name of each bug, and its aliases
     testcode   which files are test code
-    report     groups findings by line of code, and sets aside those of a baseline
+    blame      the line of a stack at which the fix belongs
+    bugs       groups findings into bugs, worst first
+    report     the bugs of a run, with those of a baseline set aside
+    paths      paths from the project and from the repository
     baseline   identifies a finding without its line number
+    details    the rows that describe a bug
+    html       the report as one page
     text       the report for a terminal
     sarif      the report for code scanning tools
 

@@ -5,9 +5,11 @@ known finding in a shared wrapper would hide the bugs of all its future callers.
 """
 
 import json
-from collections.abc import Iterable
-from typing import Final, NamedTuple, Self
+import re
+from collections.abc import Iterable, Iterator
+from typing import Any, Final, NamedTuple, Self
 
+from trinamo.findings.blame import READS, Stack, depth_of, family_of, fork_of, read_and_write
 from trinamo.findings.model import Finding
 
 VERSION: Final = 1
@@ -28,20 +30,34 @@ class Identity(NamedTuple):
     def of(cls, finding: Finding) -> Self:
         if not finding.lines:
             return cls(finding.table, "", "", 0, finding.id, "")
-        line, *callers = finding.lines
+        return cls.at(finding.lines[depth_of(finding) :], finding.id)
+
+    @classmethod
+    def at(cls, stack: Stack, kind: str) -> Self:
+        line, *callers = stack
         caller = f"{callers[0].path} {callers[0].function}" if callers and not callers[0].in_test else ""
         code = " ".join(line.code.split())
-        return cls(line.path, line.function, code, line.occurrence, finding.id, caller)
+        return cls(line.path, line.function, code, line.occurrence, kind, caller)
+
+    def covers(self, found: "Identity") -> bool:
+        """Whether this entry stands for an identity whose paths begin at the project."""
+        # A new test of a function with a known bug adds no new bug.
+        has_caller = not found.caller or _is_same_path(self.caller, found.caller)
+        is_same_line = self._replace(path=found.path, caller=found.caller) == found
+        return is_same_line and has_caller and _is_same_path(self.path, found.path)
 
 
 class Baseline:
     def __init__(self, entries: Iterable[Identity] = ()) -> None:
         self._entries = frozenset(entries)
-        # A new test of a function with a known bug adds no new bug.
-        self._known = self._entries | {each._replace(caller="") for each in self._entries}
+        self._by_code: dict[str, list[Identity]] = {}
+        for entry in self._entries:
+            self._by_code.setdefault(entry.code, []).append(entry)
 
     def __contains__(self, finding: Finding) -> bool:
-        return Identity.of(finding) in self._known
+        return any(
+            entry.covers(each) for each in _identities(finding) for entry in self._by_code.get(each.code, ())
+        )
 
     def dump(self) -> str:
         """Return the text of the file. It is sorted, so that it changes only when the findings do."""
@@ -57,7 +73,35 @@ class Baseline:
             raise ValueError(f"line {error.lineno} is not valid JSON") from None
         try:
             if tree["version"] == VERSION:
-                return cls(Identity(**each) for each in tree["findings"])
+                return cls(_entry(each) for each in tree["findings"])
         except (KeyError, TypeError):
             pass
         raise ValueError(f"the file is not a baseline of version {VERSION}")
+
+
+def _entry(fields: dict[str, Any]) -> Identity:
+    entry = Identity(**fields)
+    if list(map(type, entry)) != list(Identity.__annotations__.values()):
+        raise TypeError
+    return entry
+
+
+def _identities(finding: Finding) -> Iterator[Identity]:
+    """Yield each identity under which a baseline may have the bug of a finding."""
+    yield Identity.of(finding)
+    family = family_of(finding.id)
+    # Version 0.4 named the sender of the request, or under `trinamo run` sometimes its caller.
+    for depth in {0, 1, depth_of(finding)}:
+        if stack := finding.lines[depth:]:
+            yield from (Identity.at(stack, kind) for kind in family)
+    stacks = read_and_write(finding)
+    if family == READS and (fork := fork_of(*stacks)):  # another kind blames the other request
+        for stack, depth in zip(stacks, fork, strict=True):
+            yield from (
+                Identity.at(stack[each:], kind) for each in {depth, max(depth - 1, 0)} for kind in family
+            )
+
+
+def _is_same_path(recorded: str, found: str) -> bool:
+    """A recorded path begins at the repository. In version 0.4 it began at the project, or was absolute."""
+    return ("/" + recorded.replace("\\", "/")).endswith("/" + re.sub(r"^(\.\./)+", "", found))

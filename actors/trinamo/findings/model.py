@@ -1,6 +1,6 @@
 """A finding: one observation of a bug or a risk. It holds only plain data, so it can pass between processes as JSON."""
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from pathlib import PurePosixPath
 from typing import Any, Final, Self
 
@@ -53,7 +53,7 @@ class Finding:
     fix: str
     why: str = ""
     lines: tuple[Location, ...] = ()
-    """The line to fix, followed by its callers. It is empty if the sender of the request is unknown."""
+    """The line that sends the request, followed by its callers. It is empty if the sender of the request is unknown."""
     related: tuple[Location, ...] = ()
     """Other lines that are involved, such as the read before a write."""
     request: str = ""
@@ -80,10 +80,25 @@ class Finding:
 
     @property
     def place(self) -> str:
-        """Findings with the same place are reported as one."""
+        """The sender of the request, or what tells the finding from others if that is unknown."""
         return (
             str(self.lines[0]) if self.lines else f"{self.kind} {self.table} {self.evidence} {self.request}"
         )
+
+    def with_lines(self, change: Callable[[Location], Location]) -> Self:
+        """Return a copy in which every line is changed."""
+        return attrs.evolve(
+            self,
+            lines=tuple(map(change, self.lines)),
+            related=tuple(map(change, self.related)),
+            origin=tuple(map(change, self.origin)),
+            steps=tuple(
+                attrs.evolve(each, location=each.location and change(each.location)) for each in self.steps
+            ),
+        )
+
+    def with_paths(self, change: Callable[[str], str]) -> Self:
+        return self.with_lines(lambda line: attrs.evolve(line, path=change(line.path)))
 
     def tree(self) -> dict[str, Any]:
         return {

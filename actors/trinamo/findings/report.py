@@ -1,106 +1,46 @@
-"""Groups findings by their line of code, so that a bug is reported once however many tests reach it."""
-
-from collections.abc import Iterable
-
-import attrs
+"""The findings of a run, without those of test code, and with those of a baseline set aside."""
 
 from trinamo.findings.baseline import Baseline, Identity
-from trinamo.findings.model import Finding, Location
-
-
-@attrs.frozen
-class Group:
-    """The findings of one line. Confirmed ones come first, and the first one is shown in full."""
-
-    findings: tuple[Finding, ...]
-
-    @property
-    def first(self) -> Finding:
-        return self.findings[0]
-
-    @property
-    def other_kinds(self) -> list[Finding]:
-        """One finding for each further kind."""
-        by_kind: dict[str, Finding] = {}
-        for each in self.findings:
-            by_kind.setdefault(each.id, each)
-        return list(by_kind.values())[1:]
-
-    @property
-    def tests(self) -> list[str]:
-        return list(dict.fromkeys(each.test for each in self.findings if each.test))
-
-    @property
-    def times(self) -> int:
-        return sum(each.times for each in self.findings if each.id == self.first.id)
-
-    @property
-    def locations(self) -> list[Location]:
-        """Every line that is involved, beginning with the line to fix."""
-        found: dict[str, Location] = {}
-        for each in self.findings:
-            for location in (*each.lines, *each.related, *(step.location for step in each.steps)):
-                if location is not None:
-                    found.setdefault(str(location), location)
-        return list(found.values())
+from trinamo.findings.bugs import Group, bugs_of
+from trinamo.findings.model import Finding
+from trinamo.findings.paths import Roots
 
 
 class Report:
-    """The findings of a run."""
-
-    def __init__(self, baseline: Baseline | None = None) -> None:
+    def __init__(self, baseline: Baseline | None = None, roots: Roots = Roots()) -> None:
+        self.roots = roots
         self._baseline = baseline or Baseline()
-        self._new: dict[str, list[Finding]] = {}
-        self._known: dict[str, list[Finding]] = {}
+        self._new: list[Finding] = []
+        self._known: list[Finding] = []
 
     def add(self, finding: Finding) -> bool:
-        """Return whether this is the first confirmed finding of its line that the baseline does not have."""
+        """Return whether this is the first confirmed finding of a bug that the baseline does not have."""
         if finding.lines and finding.lines[0].in_test:
             return False
-        is_known = finding in self._baseline
-        others = (self._known if is_known else self._new).setdefault(finding.place, [])
-        is_first = finding.confirmed and not is_known and not any(each.confirmed for each in others)
-        others.append(finding)
-        return is_first
+        finding = finding.with_paths(self.roots.in_project)
+        if finding in self._baseline:
+            self._known.append(finding)
+            return False
+        self._new.append(finding)
+        if not finding.confirmed:
+            return False
+        bugs = bugs_of([each for each in self._new if each.confirmed])
+        return any(bug.findings == (finding,) for bug in bugs)
+
+    def bugs_with(self, findings: list[Finding]) -> list[Group]:
+        """Return the new bugs that these added findings belong to."""
+        wanted = [each.with_paths(self.roots.in_project) for each in findings]
+        return [bug for bug in self.new() if any(each in bug.findings for each in wanted)]
 
     def new(self) -> list[Group]:
-        """Return the lines with findings that the baseline does not have, confirmed ones first."""
-        groups: list[Group] = []
-        for group in _groups(self._new.values()):
-            cause = next((index for index, each in enumerate(groups) if _explains(each, group)), None)
-            if cause is None:
-                groups.append(group)
-            else:
-                groups[cause] = Group(groups[cause].findings + group.findings)
-        return groups
+        """Return the bugs with findings that the baseline does not have, worst first."""
+        return bugs_of(self._new)
 
     def known(self) -> list[Group]:
-        """Return the lines whose findings are all in the baseline."""
-        return _groups(each for place, each in self._known.items() if place not in self._new)
+        """Return the bugs that the baseline hides."""
+        shown = {(bug.place, bug.first.id) for bug in self.new()}
+        return [bug for bug in bugs_of(self._known) if (bug.place, bug.first.id) not in shown]
 
     def as_baseline(self) -> Baseline:
-        lines = *self._new.values(), *self._known.values()
-        return Baseline(Identity.of(finding) for line in lines for finding in line)
-
-
-def _explains(bug: Group, advice: Group) -> bool:
-    """Whether advice is about the same read and write as a confirmed finding, and only blames the other one of them."""
-    return (
-        bug.first.confirmed
-        and not advice.first.confirmed
-        and bool(bug.first.lines and advice.first.lines)
-        and all(bug.first.lines[0] in each.related for each in advice.findings)
-        and advice.first.lines[0] in bug.locations
-    )
-
-
-def _groups(lines: Iterable[list[Finding]]) -> list[Group]:
-    groups = [Group(tuple(sorted(line, key=lambda each: not each.confirmed))) for line in lines]
-    return sorted(groups, key=_order)
-
-
-def _order(group: Group) -> tuple[bool, bool, str, int]:
-    """Findings without a line keep the adviser's order, in which wrong results come before waste."""
-    first = group.first
-    path, line = (first.lines[0].path, first.lines[0].line) if first.lines else ("", 0)
-    return not first.confirmed, not first.lines, path, line
+        findings = *self._new, *self._known
+        return Baseline(Identity.of(each.with_paths(self.roots.in_repository)) for each in findings)

@@ -5,22 +5,33 @@ from pathlib import PurePath, PureWindowsPath
 from typing import Any, Final
 from urllib.parse import quote
 
+import attrs
+
 from trinamo.findings.baseline import Identity
+from trinamo.findings.bugs import Group
 from trinamo.findings.model import Finding, Location, Step
-from trinamo.findings.report import Group, Report
+from trinamo.findings.report import Report
 from trinamo.findings.text import lines_of
 
 Tree = dict[str, Any]
 
 _SCHEMA: Final = "https://docs.oasis-open.org/sarif/sarif/v2.1.0/errata01/os/schemas/sarif-schema-2.1.0.json"
 _ROOT: Final = "SRCROOT"
+_LOCATIONS_MAX: Final = 100  # GitHub shows no more, and rejects a file with a result that has 1,000
 
 
-def sarif_of(report: Report, root: PurePath, *, problem: str = "") -> Tree:
-    """`root` is the absolute path of the project. `problem` says why the run cannot be trusted, if it cannot."""
-    new, known = report.new(), report.known()
-    rules = {group.first.id: _rule(group.first) for group in (*new, *known)}
-    suppressed = {"suppressions": [{"kind": "external", "justification": "This finding is in the baseline."}]}
+def sarif_of(report: Report, file: str, *, problem: str = "") -> Tree:
+    """`problem` says why the run cannot be trusted, if it cannot.
+
+    GitHub rejects a result without a file, so a finding without a line is shown in `file`. It ignores suppressions, so
+    the findings of the baseline are left out.
+    """
+    root, rebased = report.roots.repository, report.roots.in_repository
+    bugs = [
+        attrs.evolve(bug, findings=tuple(each.with_paths(rebased) for each in bug.findings))
+        for bug in report.new()
+    ]
+    rules = {bug.first.id: _rule(bug.first) for bug in reversed(bugs)}
     invocation = {
         "executionSuccessful": not problem,
         "toolExecutionNotifications": [{"level": "error", "message": _message(problem)}] if problem else [],
@@ -29,10 +40,7 @@ def sarif_of(report: Report, root: PurePath, *, problem: str = "") -> Tree:
         "tool": {"driver": {"name": "Trinamo", "rules": list(rules.values())}},
         "originalUriBaseIds": {_ROOT: {"uri": root.as_uri().removesuffix("/") + "/"}},
         "invocations": [invocation],
-        "results": [
-            *(_result(group) | {"suppressions": []} for group in new),
-            *(_result(group) | suppressed for group in known),
-        ],
+        "results": [_result(bug, Location(rebased(file), 1)) for bug in bugs],
     }
     return {"$schema": _SCHEMA, "version": "2.1.0", "runs": [run]}
 
@@ -40,43 +48,49 @@ def sarif_of(report: Report, root: PurePath, *, problem: str = "") -> Tree:
 def _rule(finding: Finding) -> Tree:
     return {
         "id": finding.id,
+        "name": finding.kind,
         "shortDescription": _message(finding.title),
         "fullDescription": _message(finding.why or finding.title),
         "help": _message(finding.fix),
     }
 
 
-def _result(group: Group) -> Tree:
+def _result(group: Group, fallback: Location) -> Tree:
     first = group.first
-    lines = [each for each in group.locations if not each.in_test]
+    lines = [each for each in group.locations if not each.in_test][:_LOCATIONS_MAX]
     table = {"logicalLocations": [{"name": first.table, "kind": "resource"}]}
-    identity = Identity.of(first)._replace(caller="")  # the first caller depends on the order of tests
+    identity = Identity.at(first.lines[group.depth :], first.id) if first.lines else Identity.of(first)
+    identity = identity._replace(caller="")  # the first caller depends on the order of tests
+    _, *other_ids = dict.fromkeys(each.id for each in group.findings)
     result: Tree = {
         "ruleId": first.id,
         "level": "error" if first.confirmed else "warning",
         "message": _message("\n".join([f"{first.title}.", *list(lines_of(group))[1:]])),
-        "locations": list(map(_location, lines)) or [table],
+        "locations": list(map(_location, lines)) or [_location(fallback) | table],
         # GitHub shows only the first location, but all related ones.
         "relatedLocations": [
-            {"id": number, **_location(each)} for number, each in enumerate(group.locations[1:], 1)
+            {"id": number, **_location(each)}
+            for number, each in enumerate(group.locations[1:_LOCATIONS_MAX], 1)
         ],
         "partialFingerprints": {"trinamo/v1": hashlib.sha256(ascii(tuple(identity)).encode()).hexdigest()},
-        "properties": {"tests": group.tests, "otherKinds": [each.id for each in group.other_kinds]},
+        "properties": {"tests": group.tests, "otherKinds": other_ids},
+        "suppressions": [],
     }
     if first.steps:
         callers = sorted({step.caller for step in first.steps})
-        result["codeFlows"] = [{"threadFlows": [_thread(caller, first.steps) for caller in callers]}]
+        result["codeFlows"] = [
+            {"threadFlows": [_thread(caller, first.steps, group.line or fallback) for caller in callers]}
+        ]
     return result
 
 
-def _thread(caller: str, steps: tuple[Step, ...]) -> Tree:
+def _thread(caller: str, steps: tuple[Step, ...], fallback: Location) -> Tree:
     return {
         "id": f"caller {caller}",
         "locations": [
             {
                 "executionOrder": number,
-                "location": (_location(step.location) if step.location else {})
-                | {"message": _message(step.text)},
+                "location": _location(step.location or fallback) | {"message": _message(step.text)},
             }
             for number, step in enumerate(steps, 1)
             if step.caller == caller

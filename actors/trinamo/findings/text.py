@@ -1,51 +1,129 @@
-"""Findings as text for a terminal. Only the first line of a finding is not indented."""
+"""Findings as text for a terminal: an index with one line for each bug, and then as many details as fit."""
 
 import textwrap
 from collections.abc import Iterator, Sequence
-from typing import Final
+from itertools import takewhile
+from typing import Final, NamedTuple
 
 from trinamo.base.text import printable
-from trinamo.findings.model import Finding, Location, Step
-from trinamo.findings.report import Group
+from trinamo.findings.bugs import Group
+from trinamo.findings.details import Row, named, rows_of
+from trinamo.findings.model import Step
 
 WIDTH: Final = 100
 LISTED_MAX: Final = 10  # tests or lines under a finding
+LINES_MAX: Final = 210  # a longer report gets shorter details
 
+_SHORT_WIDTH: Final = 140
 _INDENT: Final = " " * 12
 _COLUMN: Final = 45  # the width of one caller's steps
 
 
-def headline(finding: Finding) -> str:
+class Printed(NamedTuple):
+    """A line of the report. A heading is bold, and red if it names a confirmed bug."""
+
+    text: str
+    is_heading: bool = False
+    is_red: bool = False
+
+
+def headline(bug: Group) -> str:
     """Return a line that begins with the place, in the form that editors and terminals turn into a link."""
-    place = finding.lines[0] if finding.lines else f"table {finding.table}"
-    level = "confirmed" if finding.confirmed else "advice"
-    return printable(f"{place}: {level}: {finding.title} [{finding.kind}]")
+    return printable(f"{bug.place}: {bug.level}: {bug.first.title} [{bug.first.kind}]")
 
 
-def lines_of(group: Group) -> Iterator[str]:
-    first = group.first
-    yield headline(first)
-    if first.lines:
-        line, *callers = first.lines
-        yield from _listed("code", [line.code] if line.code else [])
-        chain = [line.function, *(f"called from {_named(each)}" for each in callers)]
-        yield from _listed("in", list(filter(None, chain)))
-    yield from _row("request", first.request)
-    yield from _row("seen", first.evidence + (f" ({group.times:,} times)" if group.times > 1 else ""))
-    yield from _side_by_side(first.steps)
-    yield from _listed("expected", first.expected, wrap=True)
-    yield from _listed("actual", first.actual, wrap=True)
-    shown = {*first.lines, *(step.location for step in first.steps)}
-    involved = [each for each in group.locations if each not in shown and not each.in_test]
-    yield from _listed("involves", list(map(_named, involved)))
-    yield from _row("cost", first.cost)
-    yield from _row("why", first.why)
-    yield from _row("fix", first.fix)
-    for other in group.other_kinds:
-        yield from _row("also", f"{other.title} [{other.kind}]. {other.fix}")
-    yield from _listed("tests", group.tests)
-    yield from _listed("repeat", [first.repeat] if first.repeat else [])
-    yield from _listed("accept", [first.accept] if first.accept else [])
+def label_of(bug: Group) -> str:
+    return printable(f"{bug.first.kind} at {bug.place}")
+
+
+def lines_of(bug: Group) -> Iterator[str]:
+    """Yield one bug in full. Only the first line is not indented."""
+    yield headline(bug)
+    yield from _details(bug)
+
+
+def report_lines(bugs: Sequence[Group], html_flag: str) -> list[Printed]:
+    """`html_flag` is the flag that writes the full report."""
+    index = [Printed(headline(bug), True, bug.first.confirmed) for bug in bugs]
+    if len(lines := [*index, *_in_full(bugs)]) <= LINES_MAX:
+        return lines
+    if len(lines := [*index, *_by_kind(bugs, with_advice=True)]) > LINES_MAX:
+        lines = [*index, *_by_kind(bugs, with_advice=False)]
+    hint = f'{html_flag} writes all details. To accept a finding, add the comment "chaos: accept KIND".'
+    return [*lines, Printed(""), Printed(hint)]
+
+
+def _in_full(bugs: Sequence[Group]) -> Iterator[Printed]:
+    explained: dict[str, Group] = {}
+    for bug in bugs:
+        if len(bugs) > 1:
+            yield from (Printed(""), Printed(label_of(bug), True, bug.first.confirmed))
+        yield from map(Printed, _details(bug, explained.get(bug.first.fix)))
+        explained.setdefault(bug.first.fix, bug)
+
+
+def _details(bug: Group, explained_at: Group | None = None) -> Iterator[str]:
+    before, after = rows_of(bug)
+    if explained_at is not None:
+        reference = Row("fix", [f"as for {explained_at.place}"])
+        after = [reference if row.label == "fix" else row for row in after if row.label != "why"]
+    yield from (line for row in before for line in _listed(row))
+    yield from _side_by_side(bug.first.steps)
+    yield from (line for row in after for line in _listed(row))
+
+
+def _by_kind(bugs: Sequence[Group], *, with_advice: bool) -> Iterator[Printed]:
+    for kind in dict.fromkeys(bug.first.kind for bug in bugs):
+        of_kind = [bug for bug in bugs if bug.first.kind == kind]
+        first = of_kind[0].first
+        explanation = " ".join(filter(None, [f"{kind}:", first.why, first.fix]))
+        yield Printed("")
+        yield from (Printed(line, True) for line in textwrap.wrap(printable(explanation), _SHORT_WIDTH))
+        for bug in of_kind:
+            if bug.first.confirmed:
+                yield from map(Printed, _in_short(bug))
+            elif with_advice:
+                yield from map(Printed, _cut(f"  {printable(bug.place)}: ", bug.first.evidence, 2))
+
+
+def _in_short(bug: Group) -> Iterator[str]:
+    first = bug.first
+    others = ", ".join(each.kind for each in bug.other_kinds)
+    yield printable(
+        f"  {named(bug.line) if bug.line else bug.place}" + (f" (also {others})" if others else "")
+    )
+    if bug.line is None:
+        yield from _cut("    request:  ", first.request, 2)
+    yield from _cut("    seen:     ", first.evidence, 2)
+    expected, actual = _differences(first.expected, first.actual)
+    yield from _cut("    expected: ", expected, 1)
+    yield from _cut("    actual:   ", actual, 1)
+    if first.repeat or first.test:
+        yield printable(f"    repeat:   {first.repeat}" if first.repeat else f"    test:     {first.test}")
+
+
+def _differences(expected: Sequence[str], actual: Sequence[str]) -> tuple[str, str]:
+    """Return each side as one text, which begins shortly before the first difference."""
+    one = "; ".join([each for each in expected if each not in actual] or expected)
+    other = "; ".join([each for each in actual if each not in expected] or actual)
+    equal = len(list(takewhile(lambda pair: pair[0] == pair[1], zip(one, other, strict=False))))
+    if equal < _SHORT_WIDTH * 2 // 3:
+        return one, other
+    start = equal - _SHORT_WIDTH // 3
+    return f"...{one[start:]}", f"...{other[start:]}"
+
+
+def _cut(label: str, text: str, lines: int) -> list[str]:
+    if not text:
+        return []
+    return textwrap.wrap(
+        label + printable(text),
+        _SHORT_WIDTH,
+        subsequent_indent=f"  {_INDENT}",
+        break_on_hyphens=False,
+        max_lines=lines,
+        placeholder=" ...",
+    )
 
 
 def totals(groups: Sequence[Group]) -> str:
@@ -57,10 +135,6 @@ def totals(groups: Sequence[Group]) -> str:
 
 def counted(count: int, noun: str) -> str:
     return f"{count:,} {noun}{'s' * (count != 1)}"
-
-
-def _named(location: Location) -> str:
-    return f"{location} in {location.function}" if location.function else str(location)
 
 
 def _label(label: str) -> str:
@@ -78,10 +152,11 @@ def _row(label: str, text: str) -> list[str]:
     )
 
 
-def _listed(label: str, entries: Sequence[str], *, wrap: bool = False) -> Iterator[str]:
+def _listed(row: Row) -> Iterator[str]:
     """Yield a line for each entry. Code and commands are not wrapped, so that they can be copied."""
+    label, entries, is_code = row
     for entry in entries[:LISTED_MAX]:
-        yield from _row(label, entry) if wrap else [_label(label) + printable(entry)]
+        yield from [_label(label) + printable(entry)] if is_code else _row(label, entry)
         label = ""
     if len(entries) > LISTED_MAX:
         yield f"{_INDENT}and {len(entries) - LISTED_MAX:,} more"

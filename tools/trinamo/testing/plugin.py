@@ -100,6 +100,11 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         help="Also write the findings of chaos and advice to FILE as SARIF.",
     )
     group.addoption(
+        "--dynamodb-html",
+        metavar="FILE",
+        help="Also write the full report of chaos and advice to FILE as HTML.",
+    )
+    group.addoption(
         "--dynamodb-baseline", metavar="FILE", help="Report only the findings that FILE does not list."
     )
     group.addoption(
@@ -162,7 +167,7 @@ def _configure_finders(config: pytest.Config) -> None:
             )
         config.pluginmanager.register(advice, "trinamo-advice")
         finders.append(advice)
-    for name in ("sarif", "baseline", "update-baseline"):
+    for name in ("sarif", "html", "baseline", "update-baseline"):
         given = getattr(config.option, f"dynamodb_{name.replace('-', '_')}", None)
         if not finders and (given is True or isinstance(given, str)):
             raise pytest.UsageError(f"--dynamodb-{name} needs --dynamodb-chaos or --dynamodb-advice")

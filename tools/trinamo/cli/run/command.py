@@ -22,7 +22,15 @@ _REJECTED: Final = {
 }
 _OWN_SECTIONS: Final = {
     "Common options": ("--init", "--chaos", "--advice", "--usage", "--policy"),
-    "Reports": ("--sarif", "--baseline", "--update-baseline", "--test-code", "--policy-file", "--prices"),
+    "Reports": (
+        "--html",
+        "--sarif",
+        "--baseline",
+        "--update-baseline",
+        "--test-code",
+        "--policy-file",
+        "--prices",
+    ),
     "Chaos": ("--chaos-only", "--chaos-test", "--chaos-runs", "--chaos-timeout", "--seed"),
     "Server": DEV_SECTIONS["Common options"],
 }
@@ -54,6 +62,9 @@ _HELP: Final = {
     type=_FILE,
     help="Write the findings to this file as SARIF. Without --chaos, this implies --advice.",
 )
+@click.option(
+    "--html", type=_FILE, help="Write the full report to this file. Without --chaos, this implies --advice."
+)
 @click.option("--baseline", type=_FILE, help="Report only findings that are not in this file.")
 @click.option("--update-baseline", is_flag=True, help="Write all findings to the --baseline file.")
 @click.option(
@@ -84,9 +95,9 @@ def run(command: tuple[str, ...], **values: Any) -> int:
     from trinamo.cli.run.session import Session
     from trinamo.cli.run.wishes import Wishes
 
-    values["advice"] |= values["sarif"] is not None and not values["chaos"]
+    values["advice"] |= any(values[name] for name in ("sarif", "html")) and not values["chaos"]
     own = {name: values.pop(name) for name in attrs.fields_dict(Wishes) if name in values}
-    wishes = Wishes(command=command, **own)
+    wishes = Wishes(command=command, templates=values["init"], **own)
     return Session(read_dev_server(**values, chaos=False, advice=wishes.advice), wishes).run()
 
 

@@ -14,9 +14,10 @@ from trinamo.base.text import printable
 from trinamo.cli.run.execution import Execution
 from trinamo.cli.run.totals import ActionTotals, UsageTotals
 from trinamo.cli.run.wishes import Wishes
-from trinamo.findings.model import Finding
+from trinamo.findings.model import Finding, Location
 from trinamo.findings.report import Report
-from trinamo.findings.text import counted, lines_of, totals
+from trinamo.findings.text import counted, report_lines, totals
+from trinamo.server.layers.report_files import html_text, roots_of, sarif_text
 
 if TYPE_CHECKING:
     from trinamo.server.service.cluster import Cluster
@@ -32,17 +33,23 @@ class Summary:
         """Reasons why the run cannot be trusted. Each makes it fail."""
         self._cluster = cluster
         self._wishes = wishes
-        self._report = Report(wishes.known)
+        self._report = Report(wishes.known, roots_of(Path.cwd()))
         self._actions = ActionTotals(cluster)
         self._meter = UsageTotals(cluster) if wishes.usage else None
         self._usage: dict[str, Any] | None = None
 
     def add(self, finding: Finding) -> bool:
-        """Return whether this is the first confirmed finding of its line that the baseline does not have."""
-        # The adapters for Java and Go do not know `--test-code`.
-        if self._wishes.test_code and finding.lines and finding.lines[0].path in self._wishes.test_files:
-            return False
-        return self._report.add(finding)
+        """Return whether this is the first confirmed finding of a bug that the baseline does not have."""
+        test_files = self._wishes.test_files
+        # A header that does not call its sender test code is believed, unless `--test-code` is given.
+        sender = finding.lines[0].path if finding.lines and not self._wishes.test_code else None
+
+        def marked(line: Location) -> Location:
+            return (
+                attrs.evolve(line, in_test=True) if line.path in test_files and line.path != sender else line
+            )
+
+        return self._report.add(finding.with_lines(marked))
 
     async def close(self, execution: Execution) -> None:
         """Take the usage, the actions and the advice of the undisturbed execution. Later requests do not count."""
@@ -64,7 +71,7 @@ class Summary:
         sources = Sources(Path.cwd(), self._wishes.test_files)
         for finding in findings_of(without_capped(advice, sources.code_at)):
             if finding.rule not in accepted_rules(sources.accepted((*finding.lines, *finding.related))):
-                self.add(attrs.evolve(finding, lines=tuple(map(sources.located, finding.lines))))
+                self.add(finding.with_lines(sources.located))
         tests = {report["test"] for report in execution.reports if report["requests"] and report["test"]}
         of_tests = f" of {counted(len(tests), 'test')}" if tests else ""
         self.notices.append(f"the adviser examined {counted(advice['requests'], 'request')}{of_tests}")
@@ -86,13 +93,12 @@ class Summary:
             self._give_policy(status)
         self._write_findings(status)
         groups = self._report.new()
-        for group in groups:
-            title, *rest = lines_of(group)
-            click.secho(f"\n{title}", err=True, bold=True, fg="red" if group.first.confirmed else None)
-            click.echo("\n".join(rest), err=True)
         if groups:
             click.echo(err=True)
-        for line in self._last_lines():
+            for text, is_heading, is_red in report_lines(groups, "--html FILE"):
+                click.secho(text, err=True, bold=is_heading, fg="red" if is_red else None)
+            click.echo(err=True)
+        for line in (*self._last_lines(), *(f"error: {each}" for each in self.problems)):
             click.echo(f"trinamo: {printable(line)}", err=True)
         has_bug = any(each.first.confirmed for each in groups) and not wishes.update_baseline
         return status or int(has_bug or bool(self.problems))
@@ -103,7 +109,6 @@ class Summary:
             hidden = f"; the baseline hides {counted(len(known), 'finding')}" if known else ""
             yield totals(self._report.new()) + hidden
         yield from self.notices
-        yield from (f"error: {each}" for each in self.problems)
 
     def _give_policy(self, status: int) -> None:
         from trinamo.permissions.least import least_policy
@@ -121,12 +126,12 @@ class Summary:
 
     def _write_findings(self, status: int) -> None:
         wishes = self._wishes
+        problems = [f"the command exited with status {status}"] * bool(status) + self.problems
+        if wishes.html is not None:
+            self._write(wishes.html, html_text(self._report, self._last_lines(), problems), "the HTML report")
         if wishes.sarif is not None:
-            from trinamo.findings.sarif import sarif_of
-
-            failure = [f"the command exited with status {status}"] if status else []
-            sarif = sarif_of(self._report, Path.cwd(), problem="; ".join(failure + self.problems))
-            self._write(wishes.sarif, json.dumps(sarif, indent=2) + "\n", "the SARIF report")
+            files = *wishes.templates, *wishes.command[1:]
+            self._write(wishes.sarif, sarif_text(self._report, problems, files), "the SARIF report")
         if wishes.baseline is not None and wishes.update_baseline:
             self._replace(wishes.baseline, self._report.as_baseline().dump(), "the baseline", status)
 

@@ -27,6 +27,9 @@ class Wishes:
     policy: bool = False
     policy_file: Path | None = None
     sarif: Path | None = None
+    html: Path | None = None
+    templates: Sequence[Path] = ()
+    """The files of `--init`."""
     baseline: Path | None = None
     update_baseline: bool = False
     test_code: Sequence[str] = ()

@@ -4,7 +4,6 @@ A test with findings arrives as passed. Only the main process decides which test
 pytest-xdist do not know each other's findings.
 """
 
-import json
 import os
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from pathlib import Path
@@ -14,10 +13,11 @@ import pytest
 
 from trinamo.base.text import decode_text
 from trinamo.findings.baseline import Baseline
+from trinamo.findings.bugs import Group
 from trinamo.findings.model import Finding
-from trinamo.findings.report import Group, Report
-from trinamo.findings.sarif import sarif_of
-from trinamo.findings.text import counted, headline, lines_of, totals
+from trinamo.findings.report import Report
+from trinamo.findings.text import counted, label_of, lines_of, report_lines, totals
+from trinamo.server.layers.report_files import html_text, roots_of, sarif_text
 
 
 class Finder(Protocol):
@@ -44,19 +44,19 @@ class _Crash(NamedTuple):
 class _Failure:
     """The `longrepr` of a test that fails for its findings. JUnit files get the full text; the terminal has it in the report."""
 
-    def __init__(self, findings: Sequence[Finding], traceback: str) -> None:
-        self._findings = findings
+    def __init__(self, bugs: Sequence[Group], traceback: str) -> None:
+        self._bugs = bugs
         self._traceback = traceback
-        self.reprcrash = _Crash("; ".join(f"{each.kind} at {each.place}" for each in findings))
+        self.reprcrash = _Crash("; ".join(map(label_of, bugs)))
 
     def __str__(self) -> str:
-        return "\n\n".join(filter(None, [self._traceback, *map(_text, self._findings)]))
+        return "\n\n".join(filter(None, [self._traceback, *("\n".join(lines_of(bug)) for bug in self._bugs)]))
 
     def toterminal(self, writer: Any) -> None:
         if self._traceback:
             writer.line(f"{self._traceback}\n")
-        for finding in self._findings:
-            writer.line(headline(finding), red=True)
+        for bug in self._bugs:
+            writer.line(f"{label_of(bug)}: {bug.first.title}", red=True)
         writer.line('This test passes without chaos. The details are under "DynamoDB chaos" below.')
 
 
@@ -68,13 +68,14 @@ class FindingsHooks:
     ) -> None:
         self._finders = finders
         self._advice = advice
-        self._root = config.rootpath
+        self._html = _path(config, "--dynamodb-html")
         self._sarif = _path(config, "--dynamodb-sarif")
         self._baseline = _path(config, "--dynamodb-baseline")
         self._updates = config.getoption("--dynamodb-update-baseline")
         if self._updates and self._baseline is None:
             raise pytest.UsageError("--dynamodb-update-baseline needs --dynamodb-baseline=FILE")
-        self._report = Report(None if self._baseline is None else _read(self._baseline, self._updates))
+        known = None if self._baseline is None else _read(self._baseline, self._updates)
+        self._report = Report(known, roots_of(config.rootpath))
         self._problems: list[str] = []
         self._notices: list[str] = []
         self._is_concluded = False
@@ -85,7 +86,7 @@ class FindingsHooks:
         found = [Finding.of(each) for each in note.get("findings", ())]
         new = [each for each in found if self._report.add(each)]
         if new and not self._updates and not report.failed:
-            failure: Any = _Failure(new, note.get("failure", ""))
+            failure: Any = _Failure(self._report.bugs_with(new), note.get("failure", ""))
             report.outcome, report.longrepr = "failed", failure
 
     def pytest_sessionfinish(self, session: pytest.Session) -> None:
@@ -100,9 +101,15 @@ class FindingsHooks:
             if not each.tests
         )
         is_complete = session.exitstatus == pytest.ExitCode.OK and not self._problems
+        if self._html is not None:
+            page = html_text(self._report, self._summary(self._report.new()), self._problems)
+            self._write(self._html, page, "the HTML report")
         if self._sarif is not None:
-            sarif = sarif_of(self._report, self._root, problem="; ".join(self._problems))
-            self._write(self._sarif, json.dumps(sarif, indent=2) + "\n", "the SARIF report")
+            tests = [
+                test.partition("::")[0] for bug in self._report.new() if not bug.line for test in bug.tests
+            ]
+            files = [*session.config.getini("dynamodb_tables"), *tests]
+            self._write(self._sarif, sarif_text(self._report, self._problems, files), "the SARIF report")
         if self._baseline is not None and self._updates:
             if is_complete:
                 self._write(self._baseline, self._report.as_baseline().dump(), "the baseline")
@@ -126,10 +133,10 @@ class FindingsHooks:
         groups = self._report.new()
         is_red = bool(self._problems) or any(each.first.confirmed for each in groups)
         terminalreporter.section(f"DynamoDB {self._finders[0].name}", red=is_red)
-        for group in groups:
-            title, *rest = lines_of(group)
-            terminalreporter.line(title, bold=True, red=group.first.confirmed)
-            terminalreporter.line("\n".join([*rest, ""]))
+        for text, is_heading, is_red in report_lines(groups, "--dynamodb-html=FILE"):
+            terminalreporter.line(text, bold=is_heading, red=is_red)
+        if groups:
+            terminalreporter.line("")
         for line in self._summary(groups):
             terminalreporter.line(line)
         for problem in self._problems:
@@ -141,10 +148,6 @@ class FindingsHooks:
         for finder in self._finders:
             yield from finder.summary()
         yield from self._notices
-
-
-def _text(finding: Finding) -> str:
-    return "\n".join(lines_of(Group((finding,))))
 
 
 def _path(config: pytest.Config, option: str) -> Path | None:

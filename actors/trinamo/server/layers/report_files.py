@@ -1,0 +1,37 @@
+"""The files of findings that pytest and `trinamo run` write, with what they need from the disk."""
+
+import json
+import os
+from collections.abc import Iterable, Sequence
+from pathlib import Path
+from typing import Final
+
+from trinamo.findings.paths import Roots
+from trinamo.findings.report import Report
+
+_MANIFESTS: Final = ("package.json", "pyproject.toml", "pom.xml", "build.gradle", "go.mod", "README.md")
+
+
+def roots_of(project: Path) -> Roots:
+    """Outside a repository, the project is its own root."""
+    project = project.resolve()
+    repositories = (each for each in (project, *project.parents) if os.path.exists(each / ".git"))
+    return Roots(project, next(repositories, project))
+
+
+def sarif_text(report: Report, problems: Sequence[str], files: Iterable[str | Path]) -> str:
+    """A finding without a line is shown in the first of `files` that the repository has, or in a manifest."""
+    from trinamo.findings.sarif import sarif_of
+
+    project = Path(report.roots.project)
+    candidates = [project / each for each in (*files, *_MANIFESTS)] + sorted(project.glob("[!.]*"))
+    paths = (str(each) for each in candidates if os.path.isfile(each))
+    inside = (each for each in paths if not report.roots.in_repository(each).startswith("../"))
+    return json.dumps(sarif_of(report, next(inside, "."), problem="; ".join(problems)), indent=2) + "\n"
+
+
+def html_text(report: Report, notices: Iterable[str], problems: Sequence[str]) -> str:
+    from trinamo.console.pages import ASSETS
+    from trinamo.findings.html import html_of
+
+    return html_of(report.new(), list(notices), problems, (ASSETS / "style.css").read_text(encoding="utf-8"))

@@ -1,0 +1,167 @@
+"""One finding for each bug, at the line of its fix, in every form of the report."""
+
+import json
+from html.parser import HTMLParser
+from itertools import permutations
+from pathlib import PurePosixPath, PureWindowsPath
+
+import attrs
+import pytest
+
+from trinamo.findings.baseline import Baseline
+from trinamo.findings.model import Finding, Location, Step
+from trinamo.findings.paths import Roots
+from trinamo.findings.report import Report
+from trinamo.findings.text import report_lines
+from trinamo.server.layers.report_files import html_text, roots_of, sarif_text
+
+CODE = {"raw": "return table.query(**request)", "rows": 'return table.query(**request)["Items"]'}
+
+
+def stack(text, path="inn.py"):
+    """`text` has a word function:line for each frame, the innermost first."""
+    frames = [each.split(":") for each in text.split()]
+    return tuple(Location(path, int(line), name, CODE.get(name, f"code {line}")) for name, line in frames)
+
+
+def found(kind, lines, origin="", *, path="inn.py", confirmed=True, **fields):
+    stacks = {"lines": stack(lines, path), "origin": stack(origin, path)}
+    return Finding(kind, confirmed, "Title", "evidence", f"Fix {kind}.", **stacks, **fields)
+
+
+def report_of(findings, baseline=None, roots=Roots()):
+    report = Report(baseline, roots)
+    for each in findings:
+        report.add(each)
+    return report
+
+
+def update(expression):
+    return f'UpdateItem {{"UpdateExpression": "{expression}"}}'
+
+
+BOOK = found("race", "send:1 save:5 book:12 route:90", "send:1 load:3 book:10 route:90")
+CANCEL = found("race", "send:1 save:5 cancel:22 route:91", "send:1 load:3 cancel:20 route:91")
+STALE = [attrs.evolve(each, kind="stale_reads", lines=each.origin) for each in (BOOK, CANCEL)]
+CASES = {
+    "two races through helpers": ([BOOK, CANCEL, *STALE], "race:12 race:22"),
+    "two stale reads through helpers": (STALE, "stale_reads:10 stale_reads:20"),
+    "a stale read in its own helper": (
+        [found("stale_reads", "load:3 a:9", related=stack("a:8"))],
+        "stale_reads:3",
+    ),
+    "a race on a GSI": ([BOOK, attrs.evolve(STALE[0], kind="index_lag")], "index_lag:10"),
+    "advice about the GSI": ([BOOK, attrs.evolve(STALE[0], kind="index_lag", confirmed=False)], "race:12"),
+    "one race with two callers": (
+        [found("race", f"a:2 {each}", f"a:1 {each}") for each in ("b:7", "c:9")],
+        "race:2",
+    ),
+    "a read and a write on one line": ([found("race", "save:5 a:7 b:9", "load:3 a:7 b:9")], "race:7"),
+    "a dispatcher": ([found("race", "run:2 a:8", "run:1 a:7")], "race:8"),
+    "callers that change with an await": ([found("race", "a:2 b:7", "a:1 :8 b:8", path="inn.ts")], "race:2"),
+    "a helper drops the cursor": (
+        [found("short_pages", "rows:1 a:7"), found("short_pages", "rows:1 b:9")],
+        "short_pages:1",
+    ),
+    "its callers drop the cursor": (
+        [found("short_pages", "raw:1 a:7"), found("short_pages", "raw:1 b:9")],
+        "short_pages:7 short_pages:9",
+    ),
+    "callers write the expressions": (
+        [found("lost_answer", f"edit:1 a:{line}", request=update(f"ADD n{line} :n")) for line in (7, 9)],
+        "lost_answer:7 lost_answer:9",
+    ),
+    "two bugs in one request": (
+        [found("short_pages", "a:1"), found("index_lag", "a:1")],
+        "index_lag:1 short_pages:1",
+    ),
+    "advice across two races": (
+        [
+            found("race", "a:2", "a:1"),
+            found("race", "a:4", "a:3"),
+            found("race", "a:4", "a:1", confirmed=False),
+        ],
+        "race:2 race:4",
+    ),
+}
+
+
+@pytest.mark.parametrize("case", CASES)
+def test_bugs_and_their_lines_do_not_depend_on_the_order_of_tests(case):
+    findings, expected = CASES[case]
+    for order in permutations(findings):
+        report = report_of(order)
+        assert " ".join(f"{bug.first.kind}:{bug.line.line}" for bug in report.new()) == expected
+        assert report_of(findings, Baseline.parse(report.as_baseline().dump())).new() == []
+
+
+def test_read_that_feeds_two_writes_fails_one_test():
+    report = Report()
+    assert [report.add(found("race", f"book:{line}", "load:3 book:10")) for line in (12, 14)] == [True, False]
+    [bug] = report.new()
+    assert [each.line for each in bug.locations] == [12, 3, 10, 14]
+
+
+def test_baseline_does_not_hide_another_race_through_the_same_helpers():
+    [bug] = report_of([BOOK, CANCEL], report_of([BOOK]).as_baseline()).new()
+    assert bug.first == CANCEL
+
+
+@pytest.mark.parametrize(
+    ("function", "line", "caller", "kind"),
+    [("send", 1, "save", "race"), ("save", 5, "book", "race"), ("load", 3, "book", "stale_reads")],
+)
+@pytest.mark.parametrize(("then", "now"), [("inn.py", "inn.py"), ("/laptop/lib/inn.py", "/ci/lib/inn.py")])
+def test_baseline_of_version_0_4_still_matches(function, line, caller, kind, then, now):
+    entry = {"path": then, "function": function, "code": f"code {line}", "occurrence": 0, "kind": kind}
+    baseline = Baseline.parse(
+        json.dumps({"version": 1, "findings": [entry | {"caller": f"{then} {caller}"}]})
+    )
+    findings = [BOOK.with_paths(lambda _: now), BOOK.with_paths(lambda _: "copy/inn.py")]
+    report = report_of(findings, baseline, Roots(PurePosixPath("/ci/api"), PurePosixPath("/ci")))
+    assert [bug.place for bug in report.new()] == ["copy/inn.py:12"]
+
+
+def test_files_for_ci_have_paths_from_the_repository(tmp_path):
+    (tmp_path / "api").mkdir()
+    for name in ".git", "api/stack.yaml":
+        (tmp_path / name).touch()
+    shared = found("lost_answer", "a:1", path=str(tmp_path.resolve() / "lib/db.py"))
+    report = report_of([BOOK, shared, found("hot-key", "", table="rooms")], roots=roots_of(tmp_path / "api"))
+    results = json.loads(sarif_text(report, [], ["x" * 5000, __file__, "stack.yaml"]))["runs"][0]["results"]
+    files = [each["locations"][0]["physicalLocation"]["artifactLocation"]["uri"] for each in results]
+    assert files == ["api/inn.py", "lib/db.py", "api/stack.yaml"]
+    entries = json.loads(report.as_baseline().dump())["findings"]
+    assert [each["path"] for each in entries] == ["api/inn.py", "lib/db.py", "rooms"]
+
+
+def test_paths_of_windows_get_slashes():
+    roots = Roots(PureWindowsPath("C:/ci/api"), PureWindowsPath("C:/ci"))
+    assert [roots.in_repository(each) for each in ("a\\b.py", "D:\\b.py")] == ["api/a/b.py", "D:\\b.py"]
+
+
+@pytest.mark.parametrize("count", [3, 45])
+def test_terminal_has_an_index_and_explains_each_kind_once(count):
+    same = "equal, " * 40
+    fields = {"expected": (f"{same}2 beds",), "actual": (f"{same}1 bed",), "repeat": "pytest"}
+    findings = [found("race", f"a:{line}", confirmed=line % 2 == 0, **fields) for line in range(1, count + 1)]
+    lines = [each.text for each in report_lines(report_of(findings).new(), "--html")]
+    assert [line for line in lines if line.endswith("[race]")] == lines[:count]
+    assert lines[0] == "inn.py:2: confirmed: Title [race]"
+    text = "\n".join(lines)
+    assert (text.count("Fix race."), text.count("beds")) == (1, 3 if count == 3 else 22)
+    assert len(lines) < 210
+
+
+def test_text_of_users_stays_text_in_html():
+    markup = '"></style><img src=x>\ud800'
+    line = Location(markup, 1, markup, markup)
+    steps = (Step("A", markup, line),)
+    finding = Finding(
+        markup, True, markup, markup, markup, lines=(line,), steps=steps, actual=(markup,), test=markup
+    )
+    parser, tags, texts = HTMLParser(), [], []
+    parser.handle_starttag, parser.handle_data = lambda tag, _: tags.append(tag), texts.append
+    parser.feed(html_text(report_of([finding]), [markup], [markup]).encode().decode())
+    assert ("figure" in tags, "img" in tags) == (True, False)
+    assert '"></style><img src=x>\\ud800' in texts
