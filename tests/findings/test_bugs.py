@@ -51,6 +51,10 @@ CASES = {
         "stale_reads:3",
     ),
     "a race on a GSI": ([BOOK, attrs.evolve(STALE[0], kind="index_lag")], "index_lag:10"),
+    "a GSI before two writes": (
+        [found("index_lag", "load:3 a:7 b:30", "load:3 a:7 b:30", related=stack("save:5 a:8 c:20 b:31"))],
+        "index_lag:7",
+    ),
     "advice about the GSI": ([BOOK, attrs.evolve(STALE[0], kind="index_lag", confirmed=False)], "race:12"),
     "one race with two callers": (
         [found("race", f"a:2 {each}", f"a:1 {each}") for each in ("b:7", "c:9")],

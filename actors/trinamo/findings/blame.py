@@ -39,8 +39,20 @@ def family_of(kind: str) -> tuple[str, ...]:
 def read_and_write(finding: Finding) -> tuple[Stack, Stack]:
     """Return the two stacks of a finding of `READS`. One may be unknown, and so empty."""
     if _blames_read(finding):
-        return own(finding.lines), own(finding.related)
-    return own(finding.origin or finding.related), own(finding.lines)
+        return own(finding.lines), _related_stack(finding)
+    return own(finding.origin) or _related_stack(finding), own(finding.lines)
+
+
+def _related_stack(finding: Finding) -> Stack:
+    """The adviser relates one whole stack. Chaos lists the lines of several requests, without their shared callers."""
+    lines, related = own(finding.lines), own(finding.related)
+    if finding.rule:
+        return related
+    for depth, line in enumerate(lines):
+        for index, other in enumerate(related):
+            if (line.path, line.function) == (other.path, other.function) and line.line != other.line:
+                return (*related[: index + 1], *lines[depth + 1 :])
+    return ()
 
 
 def own(stack: Stack) -> Stack:
