@@ -83,15 +83,12 @@ def _by_kind(bugs: Sequence[Group], *, with_advice: bool) -> Iterator[Printed]:
             if bug.first.confirmed:
                 yield from map(Printed, _in_short(bug))
             elif with_advice:
-                yield from map(Printed, _cut(f"  {printable(bug.place)}: ", bug.first.evidence, 2))
+                yield from map(Printed, _cut(printable(f"  {bug.place}{_also(bug)}: "), bug.first.evidence, 2))
 
 
 def _in_short(bug: Group) -> Iterator[str]:
     first = bug.first
-    others = ", ".join(each.kind for each in bug.other_kinds)
-    yield printable(
-        f"  {named(bug.line) if bug.line else bug.place}" + (f" (also {others})" if others else "")
-    )
+    yield printable(f"  {named(bug.line) if bug.line else bug.place}{_also(bug)}")
     if bug.line is None:
         yield from _cut("    request:  ", first.request, 2)
     yield from _cut("    seen:     ", first.evidence, 2)
@@ -100,6 +97,10 @@ def _in_short(bug: Group) -> Iterator[str]:
     yield from _cut("    actual:   ", actual, 1)
     if first.repeat or first.test:
         yield printable(f"    repeat:   {first.repeat}" if first.repeat else f"    test:     {first.test}")
+
+
+def _also(bug: Group) -> str:
+    return f" (also {', '.join(each.kind for each in bug.other_kinds)})" if bug.other_kinds else ""
 
 
 def _differences(expected: Sequence[str], actual: Sequence[str]) -> tuple[str, str]:
