@@ -73,8 +73,8 @@ def test_pytest_ends_with_the_line_of_each_mistake_of_the_code_under_test(tmp_pa
     write(tmp_path, {"shop.py": SHOP, "test_shop.py": TESTS})
     output = pytest_run(tmp_path, "--dynamodb-advice", *more)
     assert "3 passed" in output
-    assert re.search(r"^shop.py:10: advice: .* \[race\]$", output, re.MULTILINE), output
-    assert "called from shop.py:13 in sell\n" in output
+    assert re.search(r"^shop.py:13: advice: .* \[race\]$", output, re.MULTILINE), output
+    assert "through:  shop.py:10 in store\n" in output
     assert "GetItem at shop.py:7 found the item with sku=" in output
     assert all(f" test_shop.py::test_a_sale[{sku}]\n" in output for sku in ("tea", "ink"))
     assert "\n1 finding: 0 confirmed, 1 advice\n" in output

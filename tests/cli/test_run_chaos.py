@@ -115,7 +115,7 @@ def test_every_bug_is_confirmed_once_at_its_line_and_correct_code_is_not(project
     assert reported(result) == marked("bug"), result.stderr
     assert marked("advice") <= reported(result, "advice")
     assert result.returncode == 1
-    assert "caller A" in result.stderr
+    assert "caller A" in (project.folder / "found.sarif").read_text()
     assert "failed" not in result.stdout, "the output of extra executions is hidden"
     assert int(re.search(r"in (\d+) extra executions", result.stderr)[1]) <= 25
     [run] = json.loads((project.folder / "found.sarif").read_text())["runs"]

@@ -91,7 +91,7 @@ def register(email):
 
 
 def open_a_tab(guest):
-    if "Item" in table.get_item(Key=key(guest, "tab")):  # stale_reads
+    if "Item" in table.get_item(Key=key(guest, "tab")):
         return False
     table.put_item(Item=key(guest, "tab") | {"cents": 0})  # race
     return True
