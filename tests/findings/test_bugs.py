@@ -61,6 +61,7 @@ CASES = {
         "race:2",
     ),
     "a read and a write on one line": ([found("race", "save:5 a:7 b:9", "load:3 a:7 b:9")], "race:7"),
+    "a wrapper of all requests": ([BOOK, found("lost_answer", "send:1 tip:40")], "race:12 lost_answer:40"),
     "a dispatcher": ([found("race", "run:2 a:8", "run:1 a:7")], "race:8"),
     "callers that change with an await": ([found("race", "a:2 b:7", "a:1 :8 b:8", path="inn.ts")], "race:2"),
     "a helper drops the cursor": (

@@ -69,8 +69,8 @@ def first_page_of_a_statement():
 
 
 def add_without_a_lock(amount):
-    item = rows.get_item(Key=key(9)).get("Item", {"v": 0})  # stale_reads
-    rows.put_item(Item={**key(9), "v": item["v"] + amount})
+    item = rows.get_item(Key=key(9)).get("Item", {"v": 0})
+    rows.put_item(Item={**key(9), "v": item["v"] + amount})  # stale_reads
 
 
 def revoke(n):

@@ -99,6 +99,8 @@ class Blame:
         if finding.kind in READS:
             read, write = read_and_write(finding)
             if fork := fork_of(read, write):
+                for inner in {*_inner_parts(read[: fork.read])} & {*_inner_parts(write)}:
+                    self._operations[inner].update(("a read", "a write"))
                 read = read[: fork.read + 1]
                 self._forks.add(places(read))
             for inner in _inner_parts(read):
@@ -113,7 +115,7 @@ class Blame:
         depth = self.reader(finding)
         is_shared = any(len(self._readers[each]) > 1 for each in _inner_parts(finding.lines[:depth]))
         # ConsistentRead belongs on the request, unless other callers use that too.
-        return 0 if finding.kind == "stale_reads" and not is_shared else depth
+        return self._above_wrappers(finding) if finding.kind == "stale_reads" and not is_shared else depth
 
     def reader(self, finding: Finding) -> int:
         """Return the depth, in the stack of a finding's read, of the function that acts on the read."""
