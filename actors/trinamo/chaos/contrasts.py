@@ -41,14 +41,15 @@ class _Omitted:
 def contrasted(expected: Run, actual: Run, noise: Noise) -> tuple[tuple[str, ...], tuple[str, ...]]:
     """Return the lines for both outcomes. A part in which they agree is left out."""
     difference = noise.difference([expected], [actual])
+    random = noise.values - difference.told
     left: list[str] = []
     right: list[str] = []
     if difference.results:
-        left += _results(expected, actual)
-        right += _results(actual, expected)
+        left += _results(expected, actual, random)
+        right += _results(actual, expected, random)
     if difference.messages:
-        left.append(_messages(expected, actual))
-        right.append(_messages(actual, expected))
+        left.append(_messages(expected, actual, random))
+        right.append(_messages(actual, expected, random))
     if difference.tables:
         old, new = _items(expected), _items(actual)
         partners = _partners(old, new, noise)
@@ -68,23 +69,37 @@ def contrasted(expected: Run, actual: Run, noise: Noise) -> tuple[tuple[str, ...
     return tuple(left), tuple(right)
 
 
-def _results(run: Run, other: Run) -> Iterator[str]:
+def _results(run: Run, other: Run, random: Collection[Path]) -> Iterator[str]:
     for caller, result in sorted(run.results.items()):
         text = result.text
         if not result.error and result.passed is None and caller in other.results:
-            text = f"returns {_differing_part(result.value, other.results[caller].value)!r}"
+            own, theirs = (
+                _steady(each.value, ("results", "returned"), random)
+                for each in (result, other.results[caller])
+            )
+            text = f"returns {_differing_part(own, theirs)!r}"
         yield _cut(f"{caller if len(run.results) > 1 else 'the call'} {text}", LINE_MAX)
 
 
-def _messages(run: Run, other: Run) -> str:
+def _messages(run: Run, other: Run, random: Collection[Path]) -> str:
     own, others = (
-        [each for result in one.results.values() for each in result.messages] for one in (run, other)
+        [_steady(each, ("messages",), random) for result in one.results.values() for each in result.messages]
+        for one in (run, other)
     )
-    if len(own) == len(others):
-        return _cut(f"other AWS requests: {_differing_part(own, others)}", LINE_MAX)
-    return _cut(
-        f"other AWS requests: {', '.join(str(each.get('operation')) for each in own) or 'none'}", LINE_MAX
-    )
+    operations, other_operations = ([str(each.get("operation")) for each in side] for side in (own, others))
+    pairs = [pair for pair in zip(own, others, strict=False) if pair[0] != pair[1]]
+    if operations == other_operations and pairs:
+        return _cut(f"other AWS request: {_differing_part(*pairs[0], kept=['operation'])}", LINE_MAX)
+    return _cut(f"other AWS requests: {', '.join(operations) or 'none'}", LINE_MAX)
+
+
+def _steady(value: Any, path: Path, random: Collection[Path]) -> Any:
+    """Return a value without the random values in it."""
+    if isinstance(value, dict):
+        return {name: _steady(each, (*path, name), random) for name, each in value.items()}
+    if isinstance(value, list):
+        return [_steady(each, path, random) for each in value]
+    return _Omitted() if path in random else value
 
 
 def _cut(text: str, length: int) -> str:

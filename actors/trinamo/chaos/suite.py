@@ -7,6 +7,8 @@ from collections import Counter
 from collections.abc import Collection, Hashable, Iterator, Sequence
 from typing import Final
 
+import attrs
+
 from trinamo.access.accesses import Access, Action
 from trinamo.access.pages import start_of
 from trinamo.chaos.coverage import Coverage
@@ -27,6 +29,8 @@ class Suite:
         """The reads that have returned an item in some test."""
         self.resumed: set[Site] = set()
         """The reads that have continued at a cursor in some test."""
+        self.attentive: set[Site] = set()
+        """The requests whose call has acted on a cursor or on unprocessed items."""
         self._paths: Counter[Hashable] = Counter()
         self._writes: dict[Site, list[Access]] = {}
         self._findings: dict[tuple[str, Site], Finding] = {}
@@ -74,7 +78,18 @@ class Suite:
 
     def findings(self, sites: Collection[Site] | None = None) -> list[Finding]:
         """Return all findings, or those at the sites that one test reaches."""
-        return [each for (_, site), each in self._findings.items() if sites is None or site in sites]
+        found = ((site, each) for (_, site), each in self._findings.items() if sites is None or site in sites)
+        return [attrs.evolve(each, helpers=self._helpers(site)) for site, each in found]
+
+    def _helpers(self, site: Site) -> int:
+        """Count the innermost lines that a site shares with an attentive one. They pass the cursor or the items on."""
+        shared = (
+            depth
+            for other in self.attentive - {site}
+            for depth in range(len(site.lines))
+            if site.lines[:depth] == other.lines[:depth] and site not in self.attentive
+        )
+        return max(shared, default=0)
 
 
 def _writes(request: Request) -> bool:

@@ -109,7 +109,8 @@ class Blame:
     def depth(self, finding: Finding) -> int:
         """Return the depth of the line to fix in `finding.lines`."""
         if finding.kind not in READS:
-            return max(depth_of(finding), self._above_wrappers(finding))
+            helpers = finding.helpers if finding.kind in _OF_RESPONSES else 0
+            return max(depth_of(finding), helpers, self._above_wrappers(finding))
         if not _blames_read(finding):
             return depth_of(finding)
         depth = self.reader(finding)

@@ -71,6 +71,8 @@ class Finding:
     times: int = 1
     origin: tuple[Location, ...] = ()
     """The read with which the bug begins, followed by its callers. It is empty if the bug is in one request."""
+    helpers: int = 0
+    """How many of the first `lines` are known to pass a cursor or unprocessed items on to their caller."""
     rule: str = ""
     """The id of the adviser's rule, which SARIF and baselines have in place of `kind`."""
 

@@ -83,7 +83,9 @@ def _by_kind(bugs: Sequence[Group], *, with_advice: bool) -> Iterator[Printed]:
             if bug.first.confirmed:
                 yield from map(Printed, _in_short(bug))
             elif with_advice:
-                yield from map(Printed, _cut(printable(f"  {bug.place}{_also(bug)}: "), bug.first.evidence, 2))
+                yield from map(
+                    Printed, _cut(printable(f"  {bug.place}{_also(bug)}: "), bug.first.evidence, 2)
+                )
 
 
 def _in_short(bug: Group) -> Iterator[str]:

@@ -37,7 +37,7 @@ CASES = {
         Case("count_and_insert", "race", TWO_ENTRIES, returns=REFUSED),
         Case("redeem_in_a_handler", "race", [{"spent": False}], returns=RANDOM, command=ADVICE),
         Case("fill_a_cache", "race?", [], [40], returns={"price": 40, "cached": False}, command=UNKNOWN),
-        Case("record_the_time", CORRECT, PROFILE),
+        Case("record_the_time", "race?", PROFILE),  # it can bring a deleted item back
         Case("add_through_a_helper", "race", ACCOUNT, [10]),
         Case("append_through_a_helper", "race", [{"notes": []}], ["hello"]),
         Case("Wallet.spend_with_a_receipt", "race", [{"balance": 90}], [10], returns=1),
@@ -63,7 +63,7 @@ CASES = {
         Case("delete_one_page", "short_pages", before=GROWS),
         Case("scan_a_fixed_table", "short_pages?", ENTRY, table="catalog", returns=40),
         Case("filter_a_fixed_table", "empty_pages?", ENTRY, table="catalog", returns=40, also="short_pages"),
-        Case("query_a_fixed_range", "short_pages?", ENTRY, returns=40),
+        Case("query_a_fixed_range", "short_pages?", [{"price": 40, "title": "Dr"}], returns=40),
         Case("delete_an_empty_range", "short_pages?"),
         Case("limit_with_a_filter", "empty_pages", ENTRY, returns=True, command=ADVICE),
         Case("stop_at_an_empty_page", "empty_pages", before=GROWS, returns=40, command=UNKNOWN),

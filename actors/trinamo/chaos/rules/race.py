@@ -157,7 +157,11 @@ def _judge(call: Call, pair: _Pair, pause: Address, late: list[Request]) -> Expe
         differences.append((yield from call.compare(pair.plan(pause), plan)))
     unguarded = [each for each in late if each.site not in written(serial[0].of("A"))]
     if all(each.tables for each in differences):
-        text, is_certain = "the tables end in a state that neither order of the two calls produces", True
+        text = "the tables end in a state that neither order of the two calls produces"
+        # If a condition keeps the item that was read correct, only a value derived from it is out of date.
+        is_guarded = not unguarded and any(compares_values(each) and each.items & read.items for each in late)
+        of_item = yield from call.compare(pair.plan(pause), pair.plan("before"), only=read.address)
+        is_certain = not is_guarded or bool(of_item.tables) or len(raced.changes) != len(serial[0].changes)
     elif all(raced.sent > each.sent for each in serial):
         text, is_certain = "both callers send a message that only one of them sends in either order", True
     elif not unguarded or _clears_a_range(read, late):
@@ -228,7 +232,6 @@ def _is_rejected(call: Call, after_b: Run, raced: Run) -> bool:
             for row in (before, after)
         )
         stored |= new - old
-    stored -= {value for _, value in call.noise.facts_in((), call.subject.arguments)}
     is_served = any(value in stored and not isinstance(value, bool | None) for _, value in told & usual)
     only_counts = all(type(value) is int for _, value in told ^ usual)
     return not is_served and not only_counts

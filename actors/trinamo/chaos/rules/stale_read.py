@@ -70,7 +70,7 @@ def _examine(call: Call, plan: Plan, kind: Behaviour) -> Experiment:
     harm: tuple[str, bool] | None
     if isinstance(read.missed, Request):
         writer = read.missed.sender
-        harm = ("the call missed its own write", True) if (yield from call.compare(plan)) else None
+        harm = ("that was the call's own write", True) if (yield from call.compare(plan)) else None
     else:
         writer = read.missed
         acts = bool(later) or run.sent > call.usual.sent

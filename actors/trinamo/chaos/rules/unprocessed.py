@@ -38,16 +38,25 @@ class _Hold:
     """The attempt whose response does not mention the items."""
     in_name_only: bool = False
     """Whether the items are processed although the response says otherwise."""
+    keeps_last: bool = False
+    """Whether the last item is processed at once, in place of the first."""
+
+    def held(self, request: Request, batch: Request) -> set[tuple[str, int]]:
+        parts = batch.accesses[:-1] if self.keeps_last else batch.accesses[1:]
+        held = [(each.table, each.attributes) for each in parts or batch.accesses]
+        return {
+            (part.name, part.position) for part in request.accesses if (part.table, part.attributes) in held
+        }
 
     def attempts(self, run: Run) -> list[Request]:
         later = run.since(self.address)
-        return [each for each in later if each.operation == later[0].operation and _held(each, later[0])]
+        return [each for each in later if each.operation == later[0].operation and self.held(each, later[0])]
 
     def respond(self, request: Request, run: Run) -> Steps:
         attempts = self.attempts(run)
         if request not in attempts[:HOLDS]:
             return (yield Perform())
-        held = _held(request, attempts[0])
+        held = self.held(request, attempts[0])
         sent, left = split_batch(request.parameters, lambda *part: part in held)
         sent = request.parameters if self.in_name_only else sent
         answer = (yield Perform(sent)) if has_tables(sent) else {}
@@ -55,11 +64,6 @@ class _Hold:
             return answer
         add_unprocessed(request.operation, answer, left)
         return answer | {_member(request): {}} if len(attempts) == self.silent_at else answer
-
-
-def _held(request: Request, batch: Request) -> set[tuple[str, int]]:
-    held = [(each.table, each.attributes) for each in batch.accesses[1:] or batch.accesses]
-    return {(part.name, part.position) for part in request.accesses if (part.table, part.attributes) in held}
 
 
 def _member(batch: Request) -> str:
@@ -82,9 +86,10 @@ def _examine(call: Call, batch: Request) -> Experiment:
         is_certain = call.knows_results
     elif call.crashes(run):
         harm = shortened(run.result.text)
-    elif attempts > HOLDS and (yield from _loses(call, batch, Plan(hold))):
+    elif attempts > HOLDS and (yield from _loses(call, batch, hold)):
         harm = "lost some when it sent them again"
     else:
+        call.suite.attentive.add(batch.site)
         return None
     count = len(batch.accesses)
     text = f"{count - 1 or 1} of {count} items came back as {_member(batch)}, and the call {harm}"
@@ -99,7 +104,7 @@ def _drops(call: Call, hold: _Hold, run: Run) -> Trial[bool]:
         )
     batch, *later = run.since(hold.address)
     if any(
-        _held(each, batch)
+        hold.held(each, batch)
         for each in later
         if each.is_read == batch.is_read and each.operation != batch.operation
     ):
@@ -110,18 +115,21 @@ def _drops(call: Call, hold: _Hold, run: Run) -> Trial[bool]:
     )
 
 
-def _loses(call: Call, batch: Request, plan: Plan) -> Trial[bool]:
-    """Values are not compared, since a result may count the attempts."""
-    run = yield from call.run(plan)
-    if run.result.failed:
+def _loses(call: Call, batch: Request, hold: _Hold) -> Trial[bool]:
+    """Values are only compared between runs with equally many attempts, since a result may count them."""
+    run = yield from call.run(Plan(hold))
+    if run.result.failed or not (difference := (yield from call.compare(Plan(hold)))):
         return False
-    if batch.is_read:
-        return (
-            run.result.passed is False or call.noise.facts(run).total() < call.noise.facts(call.usual).total()
-        )
-    if len(items_written(run.requests)) >= len(items_written(call.usual.requests)):
+    if not batch.is_read:
+        has_fewer = len(items_written(run.requests)) < len(items_written(call.usual.requests))
+        return has_fewer and not (call.knows_results and difference.told)
+    if run.result.passed is False or call.noise.facts(run).total() < call.noise.facts(call.usual).total():
+        return True
+    other = Plan(attrs.evolve(hold, keeps_last=True))
+    if not (yield from call.compare(Plan(hold), other)):
         return False
-    return not call.knows_results or not (yield from call.compare(plan)).told
+    # The items have also come in another order, which may show in a text.
+    return sorted(repr(run.result.value)) != sorted(repr((yield from call.run(other)).result.value))
 
 
 RULE: Final = Rule(

@@ -38,9 +38,10 @@ def checks(call: Call) -> Iterator[Check]:
 
 def _unread(call: Call, read: Request) -> Experiment:
     pages = Pages(read.address, ((REAL if read.found else 1,), ()))
-    if not (yield from ignores_cursor(call, pages)) or drains(
-        (yield from call.run(Plan(pages))), read.address
-    ):
+    if not (yield from ignores_cursor(call, pages)):
+        call.suite.attentive.add(read.site)
+        return None
+    if drains((yield from call.run(Plan(pages))), read.address):
         return None
     if call.knows_results:
         if not (yield from uses_later_items(call, read)):
