@@ -71,14 +71,14 @@ def assert_finds_the_unread_page(project, command, test, path=None, code=None, f
     """If a `path` is given, the finding must also name the line of that file that has the `code`."""
     status, output, results = run(project, ["--chaos", *flags], command)
     found = [(each["ruleId"], each["level"], each["properties"]["tests"]) for each in results]
-    assert (status, found) == (1, [("short_pages", "error", [test])]), output
+    assert (status, found) == (0, [("short_pages", "warning", [test])]), output
     assert "request:  Query {" in output
     assert "chaos examined 2 tests" in output
     assert "skipped 1 test that reported the outcome skipped" in output
     if path is not None:
         lines = (project / path).read_text().splitlines()
         [number] = [number for number, line in enumerate(lines, 1) if code in line]
-        assert f"\n{path}:{number}: confirmed: " in output
+        assert f"\n{path}:{number}: advice: " in output
 
 
 @pytest.mark.slow

@@ -1,4 +1,7 @@
-"""A shop with one bug in each function. A comment `bug:` marks the line to blame, and names the behavior."""
+"""A shop with one bug in each function. A comment `bug:` marks the line to blame, and names the behavior.
+
+`result:` marks a bug that only the result of the call can confirm.
+"""
 
 import os
 from contextlib import suppress
@@ -11,7 +14,7 @@ class Refused(Exception):
 
 
 def orders_of(user):
-    page = send("Query", KeyConditionExpression="pk = :u", **values(u=user))  # bug: short_pages
+    page = send("Query", KeyConditionExpression="pk = :u", **values(u=user))  # result: short_pages
     return [each["sk"]["S"] for each in page["Items"]]
 
 
@@ -37,12 +40,12 @@ def count_orders(user):
 
 def import_products(names):
     puts = [{"PutRequest": {"Item": item(pk=name, sk="product")}} for name in names]
-    send("BatchWriteItem", RequestItems={"shop": puts})  # bug: unprocessed_items
+    send("BatchWriteItem", RequestItems={"shop": puts})  # result: unprocessed_items
 
 
 def products(names):
     keys = [item(pk=name, sk="product") for name in names]
-    response = send("BatchGetItem", RequestItems={"shop": {"Keys": keys}})  # bug: unprocessed_keys
+    response = send("BatchGetItem", RequestItems={"shop": {"Keys": keys}})  # result: unprocessed_keys
     return response["Responses"]["shop"]
 
 
@@ -63,7 +66,7 @@ def redeem(coupon):
     key = item(pk=coupon, sk="coupon")
     if "used" in send("GetItem", Key=key, ConsistentRead=True)["Item"]:
         raise Refused
-    send("UpdateItem", Key=key, UpdateExpression="SET used = :u", **values(u="yes"))  # bug: race
+    send("UpdateItem", Key=key, UpdateExpression="SET used = :u", **values(u="yes"))  # result: race
 
 
 def withdraw(user, amount):
@@ -105,7 +108,7 @@ def describe(product, text):
 
 def close_team(team):
     query = {"IndexName": "by-email", "KeyConditionExpression": "email = :e", **values(e=team)}
-    if send("Query", **query, Limit=1)["Items"]:  # bug: index_lag
+    if send("Query", **query, Limit=1)["Items"]:  # result: index_lag
         raise Refused
     delete_team(team)
 
@@ -118,7 +121,7 @@ def reserve_name(name):
     key = item(pk=name, sk="name")
     if "Item" in send("GetItem", Key=key, ConsistentRead=True):
         raise Refused
-    send("PutItem", Item=key)  # bug: race
+    send("PutItem", Item=key)  # result: race
 
 
 def add_phone(user):

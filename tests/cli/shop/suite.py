@@ -207,7 +207,7 @@ def unlucky():
 
 
 def hanging():
-    if len(shop.orders_of(two_orders())) < 2:
+    if len(shop.orders_of(two_orders())) != 2:
         time.sleep(600)
 
 

@@ -1,9 +1,4 @@
-"""Reads the code around the lines of a request, in any language.
-
-The server cannot see what a call returns. So it cannot tell from requests whether code has dropped a cursor or has passed it
-on. The text of the functions on the stack can: a function passes on only what it names, or what it hands over whole. Functions
-are found by their indentation. When in doubt, the answers here lead to no finding.
-"""
+"""Reads the code at the lines of a request, in any language. Functions are found by their indentation."""
 
 import re
 from collections.abc import Iterator, Sequence
@@ -14,7 +9,7 @@ import attrs
 
 from trinamo.findings.model import Location
 from trinamo.findings.testcode import TestCode
-from trinamo.server.layers.accepts import accepted_by_line, statement, without_comments
+from trinamo.server.layers.accepts import accepted_by_line, without_comments
 
 FILE_SIZE_MAX: Final = 2 << 20  # a larger file is a bundle
 
@@ -24,13 +19,6 @@ _FUNCTION: Final = re.compile(
     r"|[\w\s.]*\w(\s*:[^=]+)?\s*[=:]\s*(async\b|function\b|(<.*>)?\(.*=>|\($)"  # an assigned function
     r"|[\w\s<>\[\],?*#]*\w\s*(<.*>)?\(.*$(?<![;)]))"  # a method
 )
-_ASSIGNED: Final = re.compile(r"\s*(?:[\w<>\[\]]+\s+)*?(\w+)(?:, \w+)?\s*(?::[^=]+)?:?=(?![=>])")
-_ARROW: Final = re.compile(r"\s*(async\s*)?(\w+|(<[^(]*>)?\(.*\)(\s*:[^=]+)?)\s*=>", re.DOTALL)
-_PICKED: Final = re.compile(
-    r"\)\s*[?!]?(\.(items|count|responses|map|length)\b|\[.(Items|Count|Responses))", re.IGNORECASE
-)
-_LEAVES: Final = re.compile(r"\b(return|continue|break)\b(?!.*\berr\b)")  # but not with Go's error
-_FAILS: Final = re.compile(r"\s*(raise\b|throw\b|return\b.*(\b4\d\d\b|\bErr[A-Z]|errors\.New))")
 
 
 @attrs.frozen
@@ -45,21 +33,6 @@ class _File:
         """Return the lines of the innermost named function around a line, or else the whole file."""
         first = next((each for each in self._enclosing(index) if self._begins_function(each)), None)
         return range(len(self.code)) if first is None else self._block(first)
-
-    def statement(self, index: int) -> range:
-        return statement(self.code, index)
-
-    def following(self, index: int) -> Iterator[str]:
-        """Yield the first lines of the later statements in the block of a line, up to one that may leave it."""
-        statement = self.statement(index)
-        indent = _indent(self.code[statement.start])
-        previous = self.text(statement)
-        for text in filter(_opens, self.code[statement.stop :]):
-            if _indent(text) < indent or _LEAVES.search(previous):
-                return
-            if _indent(text) == indent:
-                yield text
-            previous = text
 
     def text(self, lines: range) -> str:
         return "\n".join(self.code[lines.start : lines.stop])
@@ -90,6 +63,7 @@ class Sources:
 
     def located(self, line: Location) -> Location:
         """Return a line with its code, by which a baseline knows it."""
+        line = attrs.evolve(line, in_test=line.in_test or line.path in self._test_code)
         if (file := self._file(line)) is None:
             return line
         code = file.lines[line.line - 1].strip()[:300]
@@ -101,33 +75,12 @@ class Sources:
         files = ((self._file(each), each.line) for each in lines)
         return {name for file, number in files if file for name in file.accepted.get(number, ())}
 
-    def mentions(self, lines: Sequence[Location], pattern: re.Pattern[str]) -> bool | None:
-        """Whether a function on the stack has the pattern. None if none can be read."""
-        texts = self._functions(lines)
-        return any(map(pattern.search, texts)) if texts else None
-
     def code_at(self, lines: Sequence[Location]) -> str:
         """Return the functions on a stack that are not test code, without their comments."""
         own = [each for each in lines if not each.in_test and each.path not in self._test_code]
-        return "\n".join(self._functions(own))
-
-    def fails_after(self, lines: Sequence[Location]) -> bool:
-        """Whether a function on the stack goes on to raise an error, or to return one, whatever the response is."""
-        files = ((self._file(line), line.line - 1) for line in lines)
-        return any(_FAILS.match(text) for file, index in files if file for text in file.following(index))
-
-    def dropped_at(self, lines: Sequence[Location], member: re.Pattern[str]) -> Location | bool:
-        """Return the line at which a member of the response is dropped, False if it is passed on, and True if that is unknown."""
-        for line in lines:
-            if (file := self._file(line)) is None:
-                return True
-            function, statement = file.function(line.line - 1), file.statement(line.line - 1)
-            if not member.search(file.text(function)) and not _hands_over(file, function, statement):
-                return line
-        return not lines
-
-    def _functions(self, lines: Sequence[Location]) -> list[str]:
-        return [file.text(file.function(line.line - 1)) for line in lines if (file := self._file(line))]
+        return "\n".join(
+            file.text(file.function(line.line - 1)) for line in own if (file := self._file(line))
+        )
 
     def _file(self, line: Location) -> _File | None:
         if line.path not in self._files:
@@ -148,22 +101,6 @@ class Sources:
         except (OSError, ValueError):
             return None
         return _File(text.split("\n"), without_comments(name, text), accepted_by_line(name, text))
-
-
-def _hands_over(file: _File, function: range, statement: range) -> bool:
-    """Whether the value of a statement is returned or used as a whole, and not only through its members."""
-    text = file.text(statement)
-    if "Promise.all" in text:  # its result is a list of the values
-        return True
-    if (assigned := _ASSIGNED.match(text)) is not None and not _PICKED.search(text):
-        if _ARROW.match(text, assigned.end()):  # the name is that of a function, which returns the value
-            return True
-        whole = rf"(?<![\w\"'])(?<![^.]\.){assigned[1]}\b(?!\s*[?!]?[.\[]|\s*=[^=]|\s*:)"
-        return bool(re.search(whole, file.text(range(statement.stop, function.stop))))
-    if unpacked := re.match(r"\s*(const|let|var)\s*\{[^}]*\}", text):
-        return "..." in unpacked[0]
-    is_discarded = re.match(r"\s*(await )?[\w.]+\((?!.*\bawait\b)", text, re.DOTALL)
-    return not is_discarded and not _PICKED.search(text)
 
 
 def _indent(line: str) -> int:

@@ -50,7 +50,7 @@ def read_chaos_options(values: dict[str, Any]) -> dict[str, Any]:
     """Return the values of all flags, with the kinds of findings as `chaos_only`. Raises `click.UsageError`."""
     if not (values["chaos"] or values["chaos_only"] or values["chaos_test"]):
         return values
-    from trinamo.cli.run.chaos.schedule import KINDS
+    from trinamo.chaos.rules import KINDS
     from trinamo.findings.names import event_names
 
     for name in _UNRESTORABLE:
@@ -60,7 +60,7 @@ def read_chaos_options(values: dict[str, Any]) -> dict[str, Any]:
             )
     names = [name.strip() for each in values["chaos_only"] for name in each.split(",")]
     for name in names:
-        if KINDS.isdisjoint(event_names(name)):
+        if KINDS.keys().isdisjoint(event_names(name)):
             raise click.UsageError(
                 f"--chaos-only: unknown behavior {name!r}; the behaviors are {', '.join(sorted(KINDS))}"
             )

@@ -1,10 +1,13 @@
-"""Executes the command twice undisturbed, and then under the plans of the schedule."""
+"""Executes the command twice undisturbed, and then under the plans of the engine.
+
+Tests in sandboxes do not affect each other, so each meets a plan in every execution. Any other test is disturbed alone.
+"""
 
 import json
 import shlex
 import sys
 import tempfile
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Mapping
 from contextlib import suppress
 from pathlib import Path
 from typing import Final
@@ -13,11 +16,10 @@ import attrs
 import click
 import trio
 
+from trinamo.chaos.rules import KINDS
+from trinamo.chaos.suite import Suite
 from trinamo.cli.run.chaos import summary as texts
-from trinamo.cli.run.chaos.cases import Suite
-from trinamo.cli.run.chaos.recorder import Plan, Recorder
-from trinamo.cli.run.chaos.schedule import KINDS, Job, Schedule
-from trinamo.cli.run.chaos.traces import TestId, Trace
+from trinamo.cli.run.chaos.recorder import Recorder, TestId
 from trinamo.cli.run.execution import SIGNALED, Command, Execution
 from trinamo.cli.run.summary import Summary
 from trinamo.cli.run.wishes import Wishes
@@ -26,14 +28,27 @@ from trinamo.findings.text import counted
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.server.init.loader import InitialLoader
 from trinamo.server.layers.chain import Place
+from trinamo.server.layers.chaos import reruns
+from trinamo.server.layers.chaos.traces import Target, Trace
 from trinamo.server.layers.sources import Sources
 
 TIMEOUT_FACTOR: Final = 3  # times the first execution
 TIMEOUT_EXTRA_S: Final = 30.0  # for backoff, and for the timeouts of tests
 TIMEOUTS_MAX: Final = 4
-MISSES_MAX: Final = 2  # executions in which a test does not send the request of its plan
+MISSES_MAX: Final = 2  # executions in which a test does not make the call of its plan
 
 _OUTPUT_SHOWN_MAX: Final = 2_000
+
+
+@attrs.define(eq=False)
+class _Job:
+    """A test that waits for a run under `target`."""
+
+    usual: Trace
+    steps: reruns.Reruns[None]
+    target: Target | None
+    is_alone: bool = False
+    misses: int = 0
 
 
 class Search:
@@ -47,141 +62,170 @@ class Search:
         self._snapshot = ""
         self._timeout_s = 0.0
         self._executions = self._timeouts = 0
-        self._skipped: dict[str, list[str]] = {}
+        self._suite = Suite()
+        self._sources = Sources(Path.cwd(), wishes.test_files)
+        self._kinds = frozenset(wishes.chaos_only or KINDS)
+        self._jobs: dict[TestId, _Job] = {}
 
     async def run(self) -> int:
         """Add the findings to the summary, and return the status of the first execution. Raises `CannotExecute`."""
         self._snapshot = await self._cluster.snapshots.take()
-        first, traces = await self._record(None)
+        first, recorder = await self._record(None)
         await self._summary.close(first)
         self._timeout_s = self._wishes.chaos_timeout or first.seconds * TIMEOUT_FACTOR + TIMEOUT_EXTRA_S
         if self._command.signal is None:
             try:
-                await self._examine(first, traces)
+                await self._examine(first, recorder)
             except BadControlRequest as error:
                 self._summary.problems.append(f"chaos could not restore the tables: {error}")
         return (
             first.status if self._command.signal is None else first.status or SIGNALED + self._command.signal
         )
 
-    async def _examine(self, first: Execution, traces: Mapping[TestId, Trace]) -> None:
-        for trace in traces.values():
-            trace.passed = first.status == 0 if trace.passed is None else trace.passed
-        names = self._wishes.chaos_test
-        wanted = [each for each in traces.values() if not names or each.name in names]
-        wanted = [each for each in wanted if each.flaw or not all(sent.is_test_code for sent in each.sent)]
-        usable = [each for each in wanted if self._keeps(each, each.flaw or "failed" * each.failed)]
-        pairs = await self._repeat(usable) if usable else []
-        suite = Suite(list(traces.values()), Sources(Path.cwd()))
-        schedule = Schedule(suite, pairs, frozenset(self._wishes.chaos_only) or KINDS)
-        while schedule.jobs and not self._why_stopped():
-            await self._take_turn(schedule)
-        for test in schedule.flaky:
-            self._keeps(traces[test], "flaky")
-        for finding in texts.findings_of(schedule):
+    async def _examine(self, first: Execution, recorder: Recorder) -> None:
+        suite, names = self._suite, self._wishes.chaos_test
+        tests = {}
+        for test, trace in recorder.traces.items():
+            trace.passed = _has_passed(trace, first)
+            if trace.sites and (not names or trace.name in names):
+                tests[test] = trace
+            for call in trace.calls.values():
+                suite.observe(call.requests, arranges=test not in tests)
+        await self._rerun(tests)
+        for finding in suite.findings():
+            if not finding.lines and not recorder.marks_test_code:
+                finding = attrs.evolve(finding, evidence=f"{finding.evidence}. {texts.MAY_BE_THE_TEST}")
             self._summary.add(attrs.evolve(finding, repeat=self._repeat_command(finding)))
-        examined = len(pairs) - len(schedule.flaky)
-        self._summary.notices += texts.lines_of(
-            schedule, examined, self._executions, self._skipped, self._why_stopped()
-        )
+        self._summary.notices += texts.lines_of(suite.coverage, tests, self._executions)
         if first.status == 0 and self._command.signal is None:
-            known = {each.name for each in wanted}
-            problems = [
-                f"--chaos-test {name!r} matches no test that sends requests"
-                for name in names
-                if name not in known
-            ]
-            self._summary.problems += problems or ([] if examined else ["chaos examined no test"])
+            self._check_coverage({each.name for each in tests.values()})
 
-    def _keeps(self, trace: Trace, reason: str) -> bool:
-        """Return whether there is no reason to skip a test."""
-        if reason:
-            self._skipped.setdefault(reason, []).append(trace.name)
-        return not reason
+    def _check_coverage(self, tests: Collection[str]) -> None:
+        coverage, problems = self._suite.coverage, self._summary.problems
+        if unknown := [name for name in self._wishes.chaos_test if name not in tests]:
+            problems += [f"--chaos-test {name!r} matches no test that sends requests" for name in unknown]
+        elif not coverage.examined:
+            problems.append("chaos examined no test")
+        elif not coverage.kinds and (coverage.unfinished or coverage.errors or not self._wishes.chaos_only):
+            problems.append("chaos disturbed no request, or finished none of its checks")
+        elif not coverage.kinds:
+            self._summary.notices.append("  the behaviors of --chaos-only fit no request")
+
+    async def _rerun(self, tests: Mapping[TestId, Trace]) -> None:
+        """Examine the sites that no adapter has examined by repeating calls."""
+        coverage = self._suite.coverage
+        for test, trace in tests.items():
+            if not (sites := {each for each in trace.sites if not coverage.has_examined(each)}):
+                continue
+            if trace.flaw or not trace.passed:
+                trace.flaw = trace.flaw or "failed"
+                coverage.skip(sites, trace.flaw)
+            else:
+                steps = reruns.examine(self._suite, trace, self._kinds, sites, "command")
+                self._jobs[test] = _Job(trace, steps, next(steps))
+        while self._jobs:
+            if reason := self._why_stopped():
+                self._abandon(next(iter(self._jobs)), reason)
+            else:
+                await self._take_turn()
 
     def _why_stopped(self) -> str:
-        """Empty if another execution may begin."""
+        """Return a key of `coverage.REASONS`, or "" if another execution may begin."""
         if self._command.signal is not None:
-            return "the run was interrupted"
+            return "interrupted"
         if self._timeouts >= TIMEOUTS_MAX:
-            return f"{TIMEOUTS_MAX} executions timed out; raise --chaos-timeout"
-        return "no executions were left; raise --chaos-runs" * (self._executions >= self._wishes.chaos_runs)
+            return "timeout"
+        return "executions" if self._executions >= self._wishes.chaos_runs else ""
 
-    async def _repeat(self, usual: Sequence[Trace]) -> list[tuple[Trace, Trace]]:
-        """Run the tests undisturbed again. That shows which of them are flaky, and which values are random."""
-        execution, traces = await self._execute(
-            dict.fromkeys(each.test for each in usual),
-            usual,
-            "repeating the tests undisturbed, to find flaky ones",
-        )
-        pairs = []
-        for trace in usual:
-            again = traces.get(trace.test)
-            if again is None:
-                self._keeps(trace, "timeout" if execution.timed_out else "different")
-            elif self._keeps(trace, again.flaw or "flaky" * (not _has_passed(again, execution))):
-                pairs.append((trace, again))
-        if not pairs and execution.status and self._command.signal is None:
+    async def _take_turn(self) -> None:
+        jobs = self._jobs
+        together = [test for test, job in jobs.items() if not job.is_alone]
+        major = [test for test, job in jobs.items() if job.target and not job.target.is_minor]
+        targets = {test: jobs[test].target for test in together or [*major, *jobs][:1]}
+        execution, traces = await self._execute(targets)
+        for test in targets if self._command.signal is None else ():
+            self._deliver(test, traces.get(test), execution, is_alone=len(targets) == 1)
+        is_control = not any(targets.values())
+        if (
+            is_control
+            and execution.status
+            and not self._suite.coverage.examined
+            and self._command.signal is None
+        ):
             click.echo(
                 f"trinamo: the second execution failed:\n{execution.output[-_OUTPUT_SHOWN_MAX:]}", err=True
             )
-        return pairs
 
-    async def _take_turn(self, schedule: Schedule) -> None:
-        jobs = schedule.next_jobs()
-        total = len(schedule.jobs) + len(schedule.finished)
-        progress = f"running {counted(len(jobs), 'test')}; {len(schedule.finished):,} of {counted(total, 'check')} done"
-        plans = {job.test: job.plan for job in jobs}
-        execution, traces = await self._execute(plans, [job.case.usual for job in jobs], progress)
-        for job in jobs if self._command.signal is None else ():
-            _deliver(schedule, job, traces.get(job.test), execution, is_alone=len(jobs) == 1)
+    def _deliver(self, test: TestId, trace: Trace | None, execution: Execution, *, is_alone: bool) -> None:
+        """Give a test its trace, or let it wait for another execution."""
+        job, has_outcome = self._jobs[test], trace is not None and trace.passed is not None
+        is_to_blame = is_alone or job.target is None
+        if execution.timed_out and not has_outcome:
+            job.is_alone |= (
+                trace is not None
+            )  # a test that has not begun was only waiting for the one that hangs
+            if is_to_blame:
+                self._abandon(test, "timeout")
+        elif (
+            trace is None
+            or trace.name != job.usual.name
+            or (job.target and job.target.call not in trace.calls)
+        ):
+            job.misses += 1
+            if job.misses >= MISSES_MAX:
+                self._abandon(test, "unreached")
+        elif has_outcome or is_to_blame or execution.status == 0:
+            trace.passed = _has_passed(trace, execution)
+            self._advance(test, trace)
+        else:
+            job.is_alone = True  # the exit status does not say which test has failed
+
+    def _advance(self, test: TestId, trace: Trace) -> None:
+        job = self._jobs[test]
+        job.is_alone, job.misses = not test.has_sandbox, 0
+        try:
+            job.target = job.steps.send(trace)
+        except StopIteration:
+            del self._jobs[test]
+
+    def _abandon(self, test: TestId, reason: str) -> None:
+        self._advance(test, Trace.of_flaw(reason))
 
     async def _execute(
-        self, plans: Mapping[TestId, Plan | None], tests: Collection[Trace], progress: str
+        self, targets: Mapping[TestId, Target | None]
     ) -> tuple[Execution, dict[TestId, Trace]]:
         self._executions += 1
+        progress = "repeating the tests undisturbed, to find flaky ones"
+        if any(targets.values()):
+            progress = f"running {counted(len(targets), 'test')}; {counted(self._suite.tried.total(), 'check')} begun"
         click.echo(f"trinamo: chaos execution {self._executions}: {progress}", err=True)
         await self._restore()
         with tempfile.TemporaryDirectory() as folder:
             environment = {}
-            if all(
-                each.is_isolated and each.test.name for each in tests
-            ):  # others may need the earlier tests
+            if all(each.has_sandbox and each.name for each in targets):  # others may need the earlier tests
                 path = trio.Path(folder, "tests.json")
-                await path.write_text(json.dumps(sorted({each.name for each in tests})))
+                await path.write_text(json.dumps(sorted({each.name for each in targets})))
                 environment["TRINAMO_TESTS"] = str(path)
-            execution, traces = await self._record(plans, environment)
+            execution, recorder = await self._record(targets, environment)
         self._timeouts += execution.timed_out
-        return execution, traces
+        return execution, recorder.traces
 
     async def _record(
-        self, plans: Mapping[TestId, Plan | None] | None, environment: Mapping[str, str] | None = None
-    ) -> tuple[Execution, dict[TestId, Trace]]:
-        cluster = self._cluster
-        recorder = Recorder(
-            cluster.layers.engine,
-            cluster.clock.monotonic,
-            self._has_faults,
-            cluster.sandboxes,
-            plans,
-            self._wishes.test_files,
-        )
+        self, targets: Mapping[TestId, Target | None] | None, environment: Mapping[str, str] | None = None
+    ) -> tuple[Execution, Recorder]:
+        cluster, recorder = self._cluster, Recorder(self._cluster, self._sources, targets)
         cluster.layers.set(Place.CHAOS, recorder)
         cluster.sandboxes.on_report.append(recorder.close)
         try:
-            if plans is None:
-                return await self._command.execute(), recorder.traces
+            if targets is None:
+                return await self._command.execute(), recorder
             execution = await self._command.execute(
                 environment=environment, capture=True, timeout_s=self._timeout_s
             )
-            return execution, recorder.traces
+            return execution, recorder
         finally:
             cluster.sandboxes.on_report.remove(recorder.close)
             cluster.layers.set(Place.CHAOS, None)
-
-    def _has_faults(self, account: str) -> bool:
-        owners = (each.fields.get("account") for each in self._cluster.faults.active)
-        return any(each == account or (each or "") not in self._cluster.sandboxes for each in owners)
 
     async def _restore(self) -> None:
         """Put the cluster back to its state before the first execution. Raises `BadControlRequest`."""
@@ -224,23 +268,3 @@ _NOT_REPEATED: Final = (
 
 def _has_passed(trace: Trace, execution: Execution) -> bool:
     return execution.status == 0 if trace.passed is None else trace.passed
-
-
-def _deliver(
-    schedule: Schedule, job: Job, trace: Trace | None, execution: Execution, *, is_alone: bool
-) -> None:
-    """Give a job its trace, or let it wait for another execution."""
-    has_outcome = trace is not None and trace.passed is not None
-    if execution.timed_out and not has_outcome:
-        if is_alone:
-            schedule.abandon(job, "timeout")
-        job.is_alone |= trace is not None  # a test that has not begun was only waiting for the one that hangs
-    elif trace is None or trace.flaw or (job.plan is not None and trace.hit is None):
-        job.misses += 1
-        if job.misses >= MISSES_MAX:
-            schedule.abandon(job, (trace and trace.flaw) or "different")
-    elif has_outcome or is_alone or execution.status == 0:
-        trace.passed = _has_passed(trace, execution)
-        schedule.advance(job, trace)
-    else:
-        job.is_alone = True  # the exit status does not say which test has failed

@@ -1,0 +1,177 @@
+"""One run of a whole test, split into its calls. At most one call meets a plan.
+
+A request that names no call, such as one from a thread or a future, belongs to the latest call. A read after a finished write
+begins a new call, since to take two calls for one would blame a caller for missing its own write.
+"""
+
+from collections import Counter
+from collections.abc import Hashable, Sequence
+from contextlib import suppress
+from typing import Final, NamedTuple
+
+import attrs
+import trio
+
+from trinamo.access.operations import Trait, row_of
+from trinamo.access.pages import CURSORS, start_of
+from trinamo.chaos.plans import USUAL, Plan
+from trinamo.chaos.results import Result
+from trinamo.chaos.runs import Address, Request, Run, Sender, Site, Tree
+from trinamo.gateway.http.protocol import ApiRequest, Handle
+from trinamo.model.requests.errors import ApiError
+from trinamo.server.layers.chaos.journal import Entry, Journal
+from trinamo.server.layers.chaos.recent_writes import WRITES_MAX
+from trinamo.server.layers.chaos.replay import Replay
+from trinamo.server.layers.chaos.sessions import EXTRA_REQUESTS_MAX
+from trinamo.server.layers.chaos.stage import Stage, request_of
+
+REQUESTS_MAX: Final = 2_000  # of one test
+
+_UNFINISHED: Final = (*CURSORS, "UnprocessedKeys", "UnprocessedItems")
+
+
+class Target(NamedTuple):
+    """A plan for one call. Caller B replays that call as `model` has recorded it."""
+
+    call: Address
+    plan: Plan
+    model: "Trace"
+    is_minor: bool = False
+    """Whether the run can only lead to advice."""
+
+
+@attrs.define(eq=False)
+class TracedCall:
+    """`history` has the latest writes before the call. It `is_guessed` if some of its requests did not name it."""
+
+    stage: Stage
+    history: Sequence[Entry]
+    began_at: float
+    requests_max: int = REQUESTS_MAX
+    is_guessed: bool = False
+
+    @property
+    def requests(self) -> list[Request]:
+        return self.stage.run.of("A")
+
+    def is_continued_by(self, request: Request) -> bool:
+        requests = self.requests
+        has_ended = any(each.wrote and not each.error for each in requests[-1:])
+        if not has_ended or not request.is_read or start_of(request.parameters):
+            return True
+        return any(
+            each.site == request.site and any(map(each.response.get, _UNFINISHED)) for each in requests
+        )
+
+
+class Trace:
+    """`labels` stand for the names of the tables that tests create, which may be random."""
+
+    def __init__(
+        self, journal: Journal, target: Target | None = None, labels: dict[str, str] | None = None
+    ) -> None:
+        self.journal = journal
+        self.name = ""
+        self.passed: bool | None = None
+        self.flaw = ""
+        """A key of `coverage.REASONS`, if the trace can give no verdict."""
+        self.calls: dict[Address, TracedCall] = {}
+        """By the site of the first request, and the number of earlier calls that began there."""
+        self.sites: set[Site] = set()
+        """Those of the code under test, also if a flaw has ended the recording."""
+        self.labels = {} if labels is None else labels
+        self._target = target
+        self._sent: dict[Address, Tree] = {}
+        self._counts: Counter[Hashable] = Counter()
+        self._named: dict[Hashable, TracedCall] = {}
+        self._latest: TracedCall | None = None
+        self._turn = trio.Lock()
+
+    @classmethod
+    def of_flaw(cls, flaw: str) -> "Trace":
+        """Return the trace of a run that was not made."""
+        trace = cls(Journal(float))
+        trace.flaw = flaw
+        return trace
+
+    def run_of(self, call: Address) -> Run:
+        """Return the run of a call, with the outcome of the test as its result."""
+        if self.flaw or call not in self.calls:
+            return Run(abandoned=self.flaw or "unreached")
+        return attrs.evolve(self.calls[call].stage.run, results={"A": Result(passed=bool(self.passed))})
+
+    async def answer(
+        self, handle: Handle, sent: ApiRequest, sender: Sender, name: Hashable
+    ) -> bytes | ApiError:
+        """Respond to any request of the test. `name` is the same for the requests of one call, or empty if that is unknown."""
+        if Trait.ITEMS not in row_of(sent.operation).traits:
+            if (
+                sent.operation == "CreateTable"
+                and (table := str(sent.parameters.get("TableName"))) not in self.labels
+            ):
+                self.labels[table] = f"table {self._next('tables') + 1}"
+            return await self.journal.record(sender, handle, sent)
+        if len(self._sent) >= REQUESTS_MAX:
+            self.flaw = "size"
+        request = request_of(sent, sender, self.labels)
+        if any(part.problem for part in request.accesses):
+            return await handle(sent)
+        if not sender.is_test_code and len(self.sites) < REQUESTS_MAX:
+            self.sites.add(request.site)
+        if self.flaw:
+            return await handle(sent)
+        async with self._turn:
+            call = self._latest = (
+                None if sender.is_test_code else await self._call_of(handle, sent, request, name)
+            )
+            self._sent[Address(request.site, self._next(request.site))] = request.parameters
+            if call is None or call.stage.run.abandoned:
+                return await self.journal.record(sender, handle, sent)
+            if len(call.stage.run.requests) >= call.requests_max:
+                call.stage.run.abandoned = "blocked"
+            return await call.stage.answer(
+                handle, sent, sender._replace(waited_s=self.journal.now() - call.began_at)
+            )
+
+    def _next(self, counter: Hashable) -> int:
+        self._counts[counter] += 1
+        return self._counts[counter] - 1
+
+    async def _call_of(
+        self, handle: Handle, sent: ApiRequest, request: Request, name: Hashable
+    ) -> TracedCall:
+        if name:
+            if name not in self._named:
+                self._named[name] = await self._begin(handle, sent, request)
+            return self._named[name]
+        call = self._latest
+        if call is None or not call.is_continued_by(request):
+            call = await self._begin(handle, sent, request)
+        call.is_guessed = True
+        return call
+
+    async def _begin(self, handle: Handle, sent: ApiRequest, first: Request) -> TracedCall:
+        journal, address = self.journal, Address(first.site, self._next(("calls", first.site)))
+        target = self._target if self._target and self._target.call == address else None
+        plan, history, now = target.plan if target else USUAL, journal.entries[-WRITES_MAX:], journal.now()
+        if plan.position is not None:
+            with suppress(ApiError):  # the table is gone
+                await journal.rewind(len(journal.entries) - len(history) + plan.position)
+        replay = Replay(handle, sent)
+        stage: Stage = Stage(journal, plan, began_at=now, on_pause=lambda: replay.play(stage))
+        stage.run.labels = self.labels
+        call = self.calls[address] = TracedCall(stage, history, now)
+        if target is not None:
+            replay.requests = target.model.calls[address].requests
+            call.requests_max = 4 * len(replay.requests) + EXTRA_REQUESTS_MAX
+            self._teach(replay, target.model, first)
+        if plan.second and plan.second.when == "before":
+            await replay.play(stage)
+        return call
+
+    def _teach(self, replay: Replay, model: "Trace", first: Request) -> None:
+        """Tell caller B the present values of what the test has generated before the call."""
+        replay.learn(*({label: name for name, label in each.labels.items()} for each in (model, self)))
+        replay.learn(model._sent, self._sent)
+        if first.is_read:
+            replay.learn(replay.requests[0].parameters, first.parameters)
