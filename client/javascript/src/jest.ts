@@ -5,6 +5,7 @@
  * jest-circus, the runner of Jest 27 and later.
  */
 
+import { extendJestTimeout } from "./chaos/runners.js";
 import { readSelection, type Suite, type Test } from "./plan.js";
 import { TIMEOUT_MS } from "./server/control.js";
 import { TestFile } from "./test-file.js";
@@ -25,11 +26,14 @@ interface Entry {
   mode?: string;
   concurrent?: boolean;
   errors: unknown[];
+  fn: (...args: unknown[]) => unknown;
+  timeout?: number;
 }
 
 interface Circus {
   rootDescribeBlock: Block;
   currentlyRunningTest: Entry;
+  testTimeout: number;
   parentProcess: NodeJS.Process;
 }
 
@@ -95,6 +99,7 @@ function plan(block: Block, suite: Suite): void {
     const test = suite.test(child.name);
     tests.set(child, test);
     if (child.mode !== "todo" && !isSelected(test)) child.mode = "skip";
+    if (file.repeater) extendJestTimeout(file.repeater, child, circus.testTimeout);
     child.concurrent = false; // the tests of a file take turns with its sandbox
   }
 }

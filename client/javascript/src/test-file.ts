@@ -2,7 +2,8 @@
 
 import { Calls } from "./callers/calls.js";
 import { projectPath, Stacks } from "./callers/frames.js";
-import { CALLER_HEADER, callerHeader } from "./callers/header.js";
+import { CALLER_HEADER, callerHeader, withRetries } from "./callers/header.js";
+import type { Repeater } from "./chaos/repeater.js";
 import { Isolation } from "./isolation.js";
 import { Suite, type Test } from "./plan.js";
 import { patchNetwork } from "./routing/network.js";
@@ -22,8 +23,10 @@ export class TestFile {
   readonly suite: Suite;
   /** The test that is running, from its first `beforeEach` to its last `afterEach`. */
   running: { test: Test; calls: Calls; isInBody: () => boolean } | undefined;
+  readonly stacks: Stacks | undefined;
+  /** Only the hidden execution of `trinamo run --chaos` has one. */
+  readonly repeater: Repeater | undefined;
   readonly #region: string;
-  readonly #stacks: Stacks | undefined;
 
   /** Directs all DynamoDB requests to this file's sandbox. `runner` is the process with which a new server is to end. */
   constructor(path: string, runner: number) {
@@ -41,13 +44,14 @@ export class TestFile {
       AWS_PROFILE: null,
       AWS_EC2_METADATA_DISABLED: "true",
     });
-    this.#stacks = process.env.TRINAMO_CALLERS === "1" ? new Stacks(path) : undefined;
+    this.stacks = process.env.TRINAMO_CALLERS === "1" ? new Stacks(path) : undefined;
     this.suite = new Suite(projectPath(path));
     this.sandbox = new Sandbox(this.server, { name: this.suite.name, region: this.#region });
     this.isolation = new Isolation(this.sandbox);
     shared.file = this;
     patchNetwork();
     patchSdk(path);
+    if (process.env.TRINAMO_REPEAT_CALLS === "1") this.repeater = new (require("./chaos/repeater.js").Repeater)(this);
   }
 
   /** `isInBody` says whether the test's own function is running, and not one of its hooks. */
@@ -56,15 +60,18 @@ export class TestFile {
     this.running = { test, calls: new Calls(), isInBody };
   }
 
-  end(test: Test, outcome: Outcome): Promise<void> {
+  async end(test: Test, outcome: Outcome): Promise<void> {
     this.running = undefined;
+    await this.repeater?.finish();
     return this.isolation.end(test, outcome);
   }
 
   /** Returns the value of the caller header for a request that is being sent now. */
   caller(): string {
     const { test, calls, isInBody } = this.running ?? {};
-    return callerHeader((test ?? this.suite).name, isInBody?.() ? calls : undefined, this.#stacks?.read());
+    const { name } = test ?? this.suite;
+    const frames = this.stacks?.read();
+    return this.repeater?.header(name, frames ?? []) ?? callerHeader(name, isInBody?.() ? calls : undefined, frames);
   }
 
   passesThrough(host: string, port: unknown): boolean {
@@ -82,7 +89,7 @@ export class TestFile {
       ...others,
       host: this.server.host,
       authorization: `AWS4-HMAC-SHA256 Credential=${scope}, SignedHeaders=host, Signature=${"0".repeat(64)}`,
-      [CALLER_HEADER]: caller,
+      [CALLER_HEADER]: withRetries(caller, original),
     };
   }
 }

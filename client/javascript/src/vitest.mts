@@ -3,6 +3,7 @@
 import { isMainThread } from "node:worker_threads";
 import type { GetHooks, Hook, Task } from "vitest";
 import * as vitest from "vitest";
+import { prepareVitest } from "./chaos/runners.js";
 import { readSelection, type Suite, type Test } from "./plan.js";
 import type { Outcome } from "./sandbox.js";
 import { TIMEOUT_MS } from "./server/control.js";
@@ -13,6 +14,7 @@ const getHooks: GetHooks = vitest.TestRunner?.getSuiteHooks ?? (await import(/* 
 
 // Tests run in a child process of the runner, or in one of its threads.
 const file = new TestFile(vitest.expect.getState().testPath, isMainThread ? process.ppid : process.pid);
+prepareVitest(file);
 const tests = new Map<Task, Test>();
 const isSelected = readSelection();
 let root: Task | undefined;

@@ -20,6 +20,9 @@ export interface Frame {
   branch: number | null;
 }
 
+/** The variable that chaos makes of an unnamed default export. With `let` and `=`, it is as long as `export default`. */
+export const DEFAULT_EXPORT = "$default";
+
 const DEPTH = 100; // the middleware of the SDK alone has 20 frames
 const OWN = dirname(__dirname) + sep;
 
@@ -45,6 +48,10 @@ export class Stacks {
 
   constructor(private readonly testFile: string) {}
 
+  isTestCode(file: string): boolean {
+    return file === this.testFile || isTestPath(projectPath(file));
+  }
+
   /** Returns the project's frames, the innermost first. They include those that await the running function. */
   read(): Frame[] {
     const { prepareStackTrace: format, stackTraceLimit } = Error;
@@ -66,7 +73,7 @@ export class Stacks {
       if (!isProject(fileOf(site))) continue;
       const { file, line, column } = this.#position(site, format ?? MainError.prepareStackTrace);
       const path = projectPath(file);
-      const isTestCode = file === this.testFile || isTestPath(path);
+      const isTestCode = this.isTestCode(file);
       frames.push({ path, line, column, name, isTestCode, isWaiting: site.isAsync(), iterates, branch });
       iterates = false;
       branch = null;
@@ -107,7 +114,7 @@ function* withoutHelpers(sites: NodeJS.CallSite[]): Generator<[NodeJS.CallSite, 
       index = promise < 0 ? sites.length : promise + 2;
       named = sites[index];
     }
-    yield [site, named?.getFunctionName() ?? ""];
+    yield [site, named?.getFunctionName()?.replace(DEFAULT_EXPORT, "default") ?? ""];
   }
 }
 
@@ -115,10 +122,10 @@ function fileOf(site: NodeJS.CallSite): string {
   return pathOf(site.getFileName() ?? "");
 }
 
-function pathOf(file: string): string {
+export function pathOf(file: string): string {
   return file.startsWith("file:") ? fileURLToPath(file) : file;
 }
 
-function isProject(file: string): boolean {
+export function isProject(file: string): boolean {
   return isAbsolute(file) && !/[\\/](node_modules|\.yarn)[\\/]/.test(file) && !file.startsWith(OWN);
 }

@@ -1,5 +1,6 @@
 /** Writes the header that tells the server who sends a request (docs/sandboxes.md). */
 
+import type { Attempt } from "../chaos/attempt.js";
 import type { Calls } from "./calls.js";
 import type { Frame } from "./frames.js";
 
@@ -11,7 +12,31 @@ export function callerHeader(test: string, calls: Calls | undefined, frames: Fra
   const fields = new URLSearchParams({ test });
   if (!calls || frames?.[0]?.isTestCode) fields.append("test-code", "1");
   else if (frames) fields.append("call", calls.identify(frames));
-  for (const { path, line, name } of frames?.slice(0, LINES_MAX) ?? []) {
+  if (frames) fields.append("repeats-calls", "1");
+  return withLines(fields, frames ?? []);
+}
+
+/** The header of a request that a wrapped call sends. A repeat has no test on its stack, so it gets the call's. */
+export function attemptHeader(test: string, attempt: Attempt, frames: Frame[]): string {
+  const { call, role, waitedMs } = attempt;
+  const fields = new URLSearchParams({ test, call: call.id });
+  if (role) {
+    fields.append("run", String(role.run));
+    fields.append("caller", role.caller);
+    fields.append("waited-ms", String(Math.round(waitedMs)));
+  }
+  if (frames[0]?.isTestCode) fields.append("test-code", "1");
+  const code = frames.filter((frame) => !frame.isTestCode && !call.origin.some((each) => each.path === frame.path));
+  return withLines(fields, [...code, ...call.origin]);
+}
+
+/** The SDK names its number of attempts in a header of its own. */
+export function withRetries(caller: string, headers: Record<string, string>): string {
+  return /\bmax=1$/.test(headers["amz-sdk-request"] ?? "") ? `${caller}&retries-off=1` : caller;
+}
+
+function withLines(fields: URLSearchParams, frames: Frame[]): string {
+  for (const { path, line, name } of frames.slice(0, LINES_MAX)) {
     fields.append("at", name ? `${path}:${line}:${name}` : `${path}:${line}`);
   }
   return fields.toString();

@@ -65,7 +65,8 @@ function routed(send: Client["send"]): Client["send"] {
     try {
       // With options, a client does not use the middleware that it has cached for an earlier command.
       const [options, callback] = typeof rest[0] === "function" ? [{}, rest[0]] : [rest[0] ?? {}, rest[1]];
-      const response = send.call(this, command, options, callback);
+      const perform = () => send.call(this, command, options, callback);
+      const response = file.repeater && !callback ? file.repeater.send(this.config, perform) : perform();
       return response && !file.running ? file.sandbox.trackSetup(response) : response;
     } finally {
       stack.remove(MIDDLEWARE);

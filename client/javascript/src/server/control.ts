@@ -1,17 +1,18 @@
 /** Sends requests to the control API. It uses no timers and no `fetch`, because tests replace them. */
 
+import type { Agent } from "node:http";
 import { shared } from "../routing/shared.js";
 
 export const TIMEOUT_MS = 60_000;
 
-export function control<T>(server: URL, method: string, path: string, body?: object): Promise<T> {
+export function control<T>(server: URL, method: string, path: string, body?: object, agent?: Agent): Promise<T> {
   const token = process.env.TRINAMO_CONTROL_TOKEN;
   const headers = { "Content-Type": "application/json", ...(token && { Authorization: `Bearer ${token}` }) };
   return new Promise((resolve, reject) => {
     const unreachable = (error: Error) =>
       reject(new Error(`trinamo: the server at ${server.origin} does not answer: ${error.message}`));
     // A kept connection might have been closed while a test blocked the event loop.
-    const options = { method, headers, agent: false, timeout: TIMEOUT_MS };
+    const options = { method, headers, agent: agent ?? false, timeout: TIMEOUT_MS };
     const request = shared.request(`${server.origin}/_trinamo/${path}`, options, (response) => {
       let text = "";
       response.setEncoding("utf8").on("error", unreachable);

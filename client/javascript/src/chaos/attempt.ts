@@ -1,0 +1,151 @@
+/** One execution of a call: the test's own, or a repeat. The async context tells each request its attempt. */
+
+import { AsyncLocalStorage, AsyncResource } from "node:async_hooks";
+import timers from "node:timers";
+import type { Frame } from "../callers/frames.js";
+import { type Callable, originalOf } from "./intercept.js";
+import type { Exchange } from "./services.js";
+import type { Snapshot } from "./snapshot.js";
+
+/** Fake timers replace these later. */
+export const realTimers = {
+  ...timers,
+  setTimeout: originalOf(timers.setTimeout),
+  clearTimeout: originalOf(timers.clearTimeout),
+  setImmediate: originalOf(timers.setImmediate),
+};
+
+export interface Invocation {
+  /** Such as `src/stock.ts:Stock.restock`. */
+  entry: string;
+  target: Callable;
+  self: unknown;
+  args: unknown[];
+}
+
+/** One entry from a test into the code under test. */
+export interface Call extends Invocation {
+  id: string;
+  /** The lines of the test that have made it. */
+  origin: Frame[];
+  before: Snapshot;
+  /** The requests of the test's own attempt to other AWS services. */
+  exchanges: Exchange[];
+}
+
+/** Only a repeat has one. */
+export interface Role {
+  run: number;
+  caller: string;
+  requests_max: number;
+}
+
+const REJECTIONS_MAX = 10;
+const SKIPS_MAX = 1_000; // a timer may set itself again without an end
+
+/** It holds "setup" in a function that a hook has called, and "request" while the SDK sends a request of an attempt. */
+export const context = new AsyncLocalStorage<Attempt | "setup" | "request">();
+
+export function currentAttempt(): Attempt | undefined {
+  const attempt = context.getStore();
+  // A repeat keeps what it has left running, so that this never reaches the tables.
+  return attempt instanceof Attempt && (attempt.role || !attempt.hasEnded) ? attempt : undefined;
+}
+
+export class Attempt {
+  readonly messages: unknown[] = [];
+  readonly replayed = new Set<Exchange>();
+  /** Why this attempt proves nothing. */
+  obstacle = "";
+  requests = 0;
+  /** The time that it would have slept. */
+  waitedMs = 0;
+  hasEnded = false;
+  #inFlight = 0;
+  #skips = 0;
+  #rejections = 0;
+  #onIdle: (() => void) | undefined;
+  #timers: { timer: NodeJS.Timeout; dueMs: number; fire: () => void }[] = [];
+
+  constructor(
+    readonly call: Call,
+    readonly role?: Role,
+  ) {}
+
+  get isIdle(): boolean {
+    return this.#inFlight === 0;
+  }
+
+  /** Whether it may send no further request. */
+  isOver(): boolean {
+    if (this.requests > (this.role?.requests_max ?? Number.POSITIVE_INFINITY)) this.obstacle ||= "blocked";
+    return this.hasEnded || this.obstacle === "blocked";
+  }
+
+  /** An error lets the code release its locks. A loop that retries every error ends up waiting forever. */
+  reject(): Promise<never> {
+    if (this.#rejections++ >= REJECTIONS_MAX) return new Promise(() => {});
+    return Promise.reject(new Error("trinamo: this repeat of the call has ended"));
+  }
+
+  /** Counts a request until its response. The timers of the SDK's connections stay outside the attempt. */
+  track<T>(send: () => T): T {
+    const response = context.run("request", send);
+    this.#inFlight++;
+    return Promise.resolve(response).finally(() => {
+      this.#inFlight--;
+      this.#checkIdle();
+    }) as T;
+  }
+
+  /** The timer fires early, when no request is in flight. So a sleep takes no time, and a timeout does not expire. */
+  setTimeout(callback: () => void, ms: number): NodeJS.Timeout {
+    const timer = realTimers.setTimeout(() => {}, 2 ** 31 - 1).unref();
+    this.#timers.push({ timer, dueMs: this.waitedMs + ms, fire: AsyncResource.bind(callback) });
+    this.#checkIdle();
+    return timer;
+  }
+
+  /** Waits for requests that the call has not awaited, such as the rest of a failed `Promise.all`. */
+  drain(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#onIdle = resolve;
+      this.#checkIdle();
+    });
+  }
+
+  end(): void {
+    this.hasEnded = true;
+    for (const { timer } of this.#timers) realTimers.clearTimeout(timer);
+  }
+
+  #checkIdle(): void {
+    realTimers.setImmediate(() => {
+      if (this.#inFlight || this.hasEnded) return;
+      if (this.#onIdle) this.#onIdle();
+      else this.#fireNextTimer();
+    });
+  }
+
+  #fireNextTimer(): void {
+    this.#timers = this.#timers.filter(({ timer }) => !Reflect.get(timer, "_destroyed"));
+    const [next] = this.#timers.sort((one, other) => one.dueMs - other.dueMs);
+    if (!next || this.#skips++ >= SKIPS_MAX) return;
+    realTimers.clearTimeout(next.timer);
+    this.waitedMs = next.dueMs;
+    this.#checkIdle();
+    next.fire();
+  }
+}
+
+/** Returns undefined if the promise is still pending after some real time. */
+export function within<T>(
+  ms: number,
+  promise: Promise<T>,
+  setTimer: (callback: () => void, ms: number) => NodeJS.Timeout = realTimers.setTimeout,
+): Promise<T | undefined> {
+  return new Promise((resolve, reject) => {
+    const timer = setTimer(() => resolve(undefined), ms);
+    void promise.then(resolve, reject).finally(() => realTimers.clearTimeout(timer));
+  });
+}

@@ -1,0 +1,66 @@
+/** Takes each module of the project when it has loaded: it wraps the exports, and notes the top-level variables. */
+
+import { DEFAULT_EXPORT, isProject, projectPath } from "../callers/frames.js";
+import { shared } from "../routing/shared.js";
+import type { Format } from "./instrument.js";
+import { findClients } from "./services.js";
+import { libraries, Variable } from "./snapshot.js";
+import { isClass, isMock, projectPrototypes, sourceOf, tryRead } from "./values.js";
+import { wrap, wrapClass, wrapExports } from "./wrappers.js";
+
+interface Loaded {
+  path: string;
+  source: string;
+  format: Format;
+}
+
+// A match in a string or an inner scope is harmless, because that name cannot be evaluated.
+const DECLARATION = /(?:^|[;{}]) ?(?:export (?:default )?)?(?:const|let|var|class|(?:async )?function) +([\w$]+)/gm;
+const LIBRARY_IMPORT = /\b(?:const|let|var) ([\w$]+) = [^;\n{]*\brequire\(["'][^.]/g;
+const TEST_RUNNER =
+  /\b(?:from |require\(|__vite_ssr_import__\()["'](?:[^"']*node_modules\/)?(?:vitest|@jest\/globals)["'/]/;
+
+/** The top-level variables of each module, by its path in the project. */
+export const variables = new Map<string, Variable[]>();
+/** The modules that import the test runner, such as a suite that several packages share. */
+export const sharedSuites = new Set<string>();
+
+/** `evaluate` runs code in the module's scope. */
+export function register({ path, source, format }: Loaded, evaluate: (code: string) => unknown): void {
+  const name = projectPath(path);
+  const read = (code: string) => tryRead(() => evaluate(code));
+  const declared = new Set([...source.matchAll(DECLARATION)].map((match) => match[1] as string));
+  if (format === "module") declared.add(DEFAULT_EXPORT);
+  const own = [...declared].flatMap((each) => {
+    const access = read(`${each}, [() => ${each}, ($value) => { ${each} = $value }]`);
+    return access ? [new Variable(each, ...(access as [() => unknown, () => void]))] : [];
+  });
+  variables.set(name, own.filter(mayHoldState));
+  for (const [, each = ""] of source.matchAll(LIBRARY_IMPORT)) libraries.add(Object(read(each)));
+  findClients(path, source);
+  if (TEST_RUNNER.test(source)) sharedSuites.add(name);
+  const isTestCode = sharedSuites.has(name) || shared.file?.stacks?.isTestCode(path);
+  const module = read("module") as { exports: object } | undefined;
+  const viteExports = read("__vite_ssr_exports__") as object | undefined;
+  const exported = tryRead(() => Object.values(viteExports ?? module?.exports ?? {})) ?? [];
+  for (const value of [...own.map((each) => each.get()), module?.exports, ...exported]) {
+    if (!isClass(value) || !source.includes(sourceOf(value))) continue;
+    projectPrototypes.add(value.prototype);
+    if (!isTestCode) wrapClass(value, `${name}:${value.name}`);
+  }
+  if (isTestCode) return;
+  if (viteExports) wrapExports(viteExports, name);
+  else if (format !== "module" && module) module.exports = wrapExports(module.exports, name);
+  else for (const each of own) tryRead(() => each.set(wrap(each.get(), `${name}:${each.name}`)));
+}
+
+function mayHoldState(variable: Variable): boolean {
+  const value = variable.get();
+  return typeof value !== "function" || isClass(value) || isMock(value);
+}
+
+/** Takes a module that an earlier setup file has loaded. Its variables are out of reach. */
+export function registerExports(path: string, exported: object, source: string): void {
+  if (!isProject(path) || variables.has(projectPath(path))) return;
+  register({ path, source, format: "wrapped" }, (code) => (code === "__vite_ssr_exports__" ? exported : undefined));
+}

@@ -1,0 +1,167 @@
+/**
+ * Offers the calls of a test file to the server. It exists only in the hidden execution of `trinamo run --chaos`.
+ *
+ * A call first runs as the test has made it. The test gets the result after the server has examined the call.
+ */
+
+import { syncBuiltinESMExports } from "node:module";
+import { types } from "node:util";
+import type { Frame } from "../callers/frames.js";
+import { attemptHeader } from "../callers/header.js";
+import type { TestFile } from "../test-file.js";
+import { Attempt, type Call, context, currentAttempt, type Invocation, realTimers, within } from "./attempt.js";
+import { Examination } from "./examination.js";
+import { instrumentLoaders, REGISTER } from "./instrument.js";
+import { register, registerExports, sharedSuites, variables } from "./modules.js";
+import { plain, withFreshBody } from "./results.js";
+import { watchServices } from "./services.js";
+import { skipBackoff, skipSleeps } from "./sleeps.js";
+import { Snapshot } from "./snapshot.js";
+import { wrap } from "./wrappers.js";
+
+const PARTNERS_MAX = 200; // as on the server
+const TURN_MS = 2_000; // an overlapping call may be what the running one waits for
+const TICK_MS = 50;
+
+export class Repeater {
+  readonly registerExports = registerExports;
+  readonly #calls = new Map<string, Call>();
+  readonly #returnsPromise = new WeakMap<object, boolean>();
+  /** The calls that are running or waiting for their turn. */
+  readonly #pending = new Set<Promise<unknown>>();
+  #examining: Promise<void> | undefined;
+  #count = 0;
+
+  constructor(private readonly file: TestFile) {
+    Reflect.set(globalThis, Symbol.for(REGISTER), register);
+    instrumentLoaders();
+    skipSleeps();
+    syncBuiltinESMExports();
+  }
+
+  /** Makes a call of a wrapped function. */
+  enter(invocation: Invocation): unknown {
+    const { target, self, args, entry } = invocation;
+    if (currentAttempt() || typeof context.getStore() === "string") return Reflect.apply(target, self, args);
+    const origin = this.#returnsPromise.get(target) === false ? undefined : this.#origin();
+    if (!origin) return wrapResult(context.run("setup", Reflect.apply, target, self, args), entry);
+    const previous = [...this.#pending].at(-1);
+    const canWait = types.isAsyncFunction(target) || this.#returnsPromise.get(target);
+    const begin = () => this.#begin(invocation, origin);
+    // Calls that the test makes at once take turns, so that each has a state of its own to return to.
+    const result = previous && canWait ? this.awaitAtMost(TURN_MS, previous).then(begin, begin) : begin();
+    if (!isBarePromise(result)) return wrapResult(result, entry);
+    this.#pending.add(result);
+    return wrapResult(
+      result.finally(() => this.#pending.delete(result)),
+      entry,
+    );
+  }
+
+  /** Counts a request of a wrapped call, and returns its caller header. */
+  header(test: string, frames: Frame[]): string | undefined {
+    const attempt = currentAttempt();
+    if (attempt) attempt.requests++;
+    return attempt && attemptHeader(test, attempt, frames);
+  }
+
+  /** Sends a request to DynamoDB. */
+  send<T>(config: object, send: () => T): T {
+    const attempt = currentAttempt();
+    if (!attempt) return send();
+    if (attempt.isOver()) return attempt.reject() as T;
+    skipBackoff(config);
+    return attempt.track(send);
+  }
+
+  /** A test may end without awaiting its call. */
+  async finish(): Promise<void> {
+    this.#pending.clear();
+    await this.#examining;
+  }
+
+  /** Like `setTimeout`, but the time stands still during repeats. It serves the timeouts of tests. */
+  readonly setTimeout = (callback: () => void, ms = 0): NodeJS.Timeout => {
+    let leftMs = ms;
+    const timer = realTimers.setInterval(
+      () => {
+        if (!this.#examining) leftMs -= TICK_MS;
+        if (leftMs > 0) return;
+        realTimers.clearInterval(timer);
+        callback();
+      },
+      Math.min(ms, TICK_MS),
+    );
+    return timer;
+  };
+
+  /** The time of repeats does not count. */
+  awaitAtMost(ms: number, promise: Promise<unknown>): Promise<unknown> {
+    return within(ms, promise, this.setTimeout);
+  }
+
+  /** Returns the test's lines if a test is making the call. The result of an inner function says too little. */
+  #origin(): Frame[] | undefined {
+    const frames = (this.file.running?.isInBody() && this.file.stacks?.read()) || [];
+    return frames[0] && (frames[0].isTestCode || sharedSuites.has(frames[0].path)) ? frames : undefined;
+  }
+
+  #begin(invocation: Invocation, origin: Frame[]): unknown {
+    const { target, self, args, entry } = invocation;
+    const nearest = [entry.split(":")[0], origin[0]?.path].flatMap((path) => variables.get(path ?? "") ?? []);
+    const before = new Snapshot([...args, self], nearest, [...variables.values()].reverse().flat());
+    const id = `${origin[0]?.path}:${origin[0]?.line}#call${++this.#count}`;
+    const attempt = new Attempt({ ...invocation, args: args.map(withFreshBody), id, origin, before, exchanges: [] });
+    const given = plain(args, true);
+    const undo = watchServices(before.clients);
+    const close = () => {
+      attempt.end();
+      for (const each of undo) each();
+    };
+    let result: unknown;
+    try {
+      result = context.run(attempt, Reflect.apply, target, self, args);
+      if (!this.#returnsPromise.get(target)) this.#returnsPromise.set(target, isBarePromise(result));
+    } finally {
+      if (!isBarePromise(result)) close();
+    }
+    return isBarePromise(result) ? this.#offer(attempt, result, given).finally(close) : result;
+  }
+
+  async #offer(attempt: Attempt, returned: Promise<unknown>, given: unknown): Promise<unknown> {
+    const { running } = this.file;
+    await returned.catch(() => {});
+    if (!attempt.requests) return returned;
+    await within(TURN_MS, attempt.drain());
+    attempt.end();
+    if (this.#examining || this.file.running !== running) return returned;
+    const { call } = attempt;
+    call.before.narrow();
+    this.#calls.set(call.id, call);
+    if (this.#calls.size > PARTNERS_MAX) this.#calls.delete(this.#calls.keys().next().value as string);
+    const offer = {
+      sandbox: this.file.sandbox.keys?.id,
+      call: call.id,
+      entry: call.entry,
+      arguments: given,
+      abandoned: attempt.obstacle,
+    };
+    this.#examining = new Examination(this.file.server, this.#calls).run(offer);
+    try {
+      await this.#examining;
+    } finally {
+      this.#examining = undefined;
+    }
+    return returned;
+  }
+}
+
+/** A promise with methods of its own, such as `cancel`, cannot be replaced by another. */
+function isBarePromise(value: unknown): value is Promise<unknown> {
+  return types.isPromise(value) && value.constructor.name === "Promise" && !Object.keys(value).length;
+}
+
+/** A factory returns further entries. */
+function wrapResult(result: unknown, entry: string): unknown {
+  return isBarePromise(result) ? result.then((value) => wrap(value, entry)) : wrap(result, entry);
+}
