@@ -94,6 +94,9 @@ ROUTES = {
     "POST sandboxes/{id}/checkpoint": Entry(WHOLE, "sandboxes/1/checkpoint", status=404),
     "POST sandboxes/{id}/reset": Entry(WHOLE, "sandboxes/1/reset", status=404),
     "DELETE sandboxes/{id}": Entry(WHOLE, "sandboxes/1", status=404),
+    "POST chaos/subjects": Entry(WHOLE, "chaos/subjects", status=400),
+    "POST chaos/subjects/{id}/next": Entry(WHOLE, "chaos/subjects/1/next", status=400),
+    "POST chaos/subjects/{id}/results": Entry(WHOLE, "chaos/subjects/1/results", status=400),
     "POST reset": Entry(OWN, "reset"),
 }
 """In an order in which each request finds what it needs."""

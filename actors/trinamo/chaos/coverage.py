@@ -32,6 +32,8 @@ REASONS: Final = {
     "repeats itself": "Hypothesis or the flaky marker repeats the test; add a plain test",
     "fixture": "only fixtures make the call; make it in a test",
     "stopped": "the run stopped at a failure or a timeout; run it again without that limit",
+    "services": "the call uses another AWS service in a way that cannot be replayed; add a test for that path",
+    "silent": "the test's process ended or hung during a repeat; check for an exit or an unhandled error",
     "error": "chaos itself failed; please report the error below",
 }
 """Why a site was not examined, and what the user can do about it."""

@@ -22,6 +22,7 @@ ACCEPTED_MAX: Final = 32
 
 # The shortest path wins, since the name of a function may contain anything. A Windows drive has no digits after its colon.
 _LINE: Final = re.compile(r"(.+?):([0-9]{1,9})(?::(.*))?", re.DOTALL)
+_NUMBER: Final = re.compile(r"[0-9]{1,15}")
 _CONTROL: Final = re.compile(r"[\x00-\x1f\x7f-\x9f]")
 
 _log = Logger("trinamo.callers")
@@ -41,6 +42,16 @@ class Caller:
     """Whether the test itself or its setup sends the request."""
     accepted: frozenset[str] = frozenset()
     """The behaviors of chaos and the rules of the adviser that the sender accepts here."""
+    retries_off: bool = False
+    """Whether the client makes only one attempt."""
+    repeats_calls: bool = False
+    """Whether the adapter can repeat single calls for chaos."""
+    run: int = 0
+    """The run of the order for which a call is being repeated. It is 0 for the test's own call."""
+    role: str = "A"
+    """The caller of that order."""
+    waited_s: float = 0.0
+    """The sleeps that the repeat has skipped so far."""
 
     def header(self) -> str:
         """Return the value of the header that declares this caller."""
@@ -49,6 +60,7 @@ class Caller:
             ("test", self.test[:TEXT_SIZE_MAX]),
             ("call", self.call),
             ("test-code", "1" if self.test_code else ""),
+            ("retries-off", "1" if self.retries_off else ""),
             *(("accept", name) for name in sorted(self.accepted)),
             *(("at", line) for line in lines),
         ]
@@ -77,16 +89,34 @@ def _read(header: bytes, sandbox_name: str) -> Caller:
         fields.setdefault(name, []).append(_CONTROL.sub(" ", value[:TEXT_SIZE_MAX]))
     if not fields and b"=" not in header and header.strip():
         _warn_once("it does not have the form name=value&name=value")
-    [test_code, *_] = fields.get("test-code", ["0"])
-    if test_code not in ("0", "1"):
-        _warn_once(f"test-code must be 1 or 0, not {test_code!r:.64}")
     return Caller(
         test=fields.get("test", [sandbox_name])[0],
         call=fields.get("call", [""])[0],
         lines=tuple(filter(None, map(_location, fields.get("at", [])[:LINES_MAX]))),
-        test_code=test_code == "1",
+        test_code=_choice(fields, "test-code", "1", "0") == "1",
         accepted=frozenset(fields.get("accept", [])[:ACCEPTED_MAX]),
+        retries_off=_choice(fields, "retries-off", "1", "0") == "1",
+        repeats_calls=_choice(fields, "repeats-calls", "1", "0") == "1",
+        run=_number(fields, "run"),
+        role=_choice(fields, "caller", "B", "A"),
+        waited_s=_number(fields, "waited-ms") / 1000,
     )
+
+
+def _choice(fields: dict[str, list[str]], name: str, other: str, default: str) -> str:
+    [text, *_] = fields.get(name, [default])
+    if text in (other, default):
+        return text
+    _warn_once(f"{name} must be {other} or {default}, not {text!r:.64}")
+    return default
+
+
+def _number(fields: dict[str, list[str]], name: str) -> int:
+    [text, *_] = fields.get(name, ["0"])
+    if _NUMBER.fullmatch(text):
+        return int(text)
+    _warn_once(f"{name} must be an integer of at least 0, not {text!r:.64}")
+    return 0
 
 
 def _location(text: str) -> Location | None:

@@ -38,6 +38,9 @@ class Layers:
     def __repr__(self) -> str:
         return f"<Layers {' '.join(place.name for place in sorted(self._layers)) or 'none'}>"
 
+    def get(self, place: Place) -> Layer | None:
+        return self._layers.get(place)
+
     def set(self, place: Place, layer: Layer | None) -> None:
         """Put a layer in a place, or empty it. Requests that have begun keep their layers."""
         if layer is None:

@@ -18,6 +18,7 @@ from trinamo.server.control.transactions_in_doubt import transaction_routes
 from trinamo.server.control.usage_routes import usage_routes
 from trinamo.server.control.wall_clock import clock_routes
 from trinamo.server.layers.authorization.routes import authorize, permission_routes
+from trinamo.server.layers.chaos.routes import chaos_routes
 from trinamo.server.rpc import CONTROL, Processes
 from trinamo.server.sandboxes.routes import sandbox_routes
 from trinamo.server.service.cluster import Cluster
@@ -45,6 +46,7 @@ def routes_of(cluster: Cluster) -> RouteTable:
         *trigger_routes(cluster.account, partial(everywhere, cluster, "show")),
         *usage_routes(cluster.usage, cluster.node_config.namespace, shared=cluster.config.shared),
         *cluster.advising.routes(),
+        *chaos_routes(cluster.layers),
         *permission_routes(cluster.permissions),
     ]
     routes = RouteTable(features, needs_nodes if cluster.own_nodes is None else None)

@@ -3,8 +3,8 @@
 All coroutines run in the cluster's thread. The journal's own requests bypass the layers, and are not counted as usage.
 """
 
-from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
-from contextlib import suppress
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping, Sequence
+from contextlib import asynccontextmanager, suppress
 from typing import Any, Final, NamedTuple
 
 from trinamo.access.accesses import Access, table_of
@@ -55,7 +55,7 @@ class Journal:
         if isinstance(answer, ApiError):
             return answer
         if changes_tables(request.operation) or (len(self.entries) >= ENTRIES_MAX and not self.is_pinned):
-            self.entries, self._schemas, self._expiries, self.epoch = [], {}, {}, self.epoch + 1
+            self.begin_epoch()
         elif parts:
             if any(part.statement for part in parts):
                 after = await self._rows(parts)
@@ -63,6 +63,19 @@ class Journal:
                 before = {id_: row for id_, row in before.items() if after.get(id_) != row}
             self.entries.append(Entry(before, sender, self.now()))
         return answer
+
+    def begin_epoch(self) -> None:
+        """Forget everything, because the tables have changed in a way that cannot be undone."""
+        self.entries, self._schemas, self._expiries, self.epoch = [], {}, {}, self.epoch + 1
+
+    @asynccontextmanager
+    async def undone(self, position: int) -> AsyncIterator[None]:
+        """Put the tables and the log back to a position, and return to the present unless the block raises."""
+        later, changes = self.entries[position:], await self.undo(position)
+        yield
+        for id_, (before, after) in changes.items():
+            await self._write({id_: after}, {id_: before})
+        self.entries += later
 
     async def rewind(self, position: int) -> None:
         """Put the tables back to a position, by a further entry that can be undone."""

@@ -1,0 +1,59 @@
+"""Passes the orders of a session to an adapter in another process, and its results back."""
+
+from collections.abc import Sequence
+from typing import Final
+
+import trio
+
+from trinamo.chaos.results import Result
+from trinamo.chaos.runs import Abandoned, Tree
+from trinamo.server.layers.chaos.sessions import Order
+from trinamo.world.clock import Clock
+
+RESULT_WAIT_S: Final = 30.0  # less than an adapter waits for the next order
+
+
+class Orders:
+    """`call` is the adapter's id of the examined call. `partners` has those of the others, by `Partner.id`."""
+
+    def __init__(self, clock: Clock, call: str, partners: Sequence[str]) -> None:
+        self._clock = clock
+        self._call = call
+        self._partners = partners
+        self._is_silent = False
+        self._send, self._receive = trio.open_memory_channel[Tree](2)  # one for each caller
+        self._waiting: dict[tuple[int, str], trio.MemorySendChannel[Result | str]] = {}
+
+    async def make_call(self, order: Order) -> Result:
+        """Raises `Abandoned`. An adapter that misses one result, as when its process has died, gets no further order."""
+        if self._is_silent:
+            raise Abandoned("silent")
+        key = order.run, order.caller
+        self._waiting[key], results = trio.open_memory_channel[Result | str](1)
+        tree = order._asdict()
+        partner = tree.pop("partner")
+        result: Result | str = "silent"
+        with self._clock.cancel_scope(self._clock.monotonic() + RESULT_WAIT_S) as limit:
+            await self._send.send(tree | {"call": self._call if partner is None else self._partners[partner]})
+            result = await results.receive()
+        self._waiting.pop(key, None)
+        self._is_silent |= limit.cancelled_caught
+        if isinstance(result, str):
+            raise Abandoned(result)
+        return result
+
+    def is_running(self, run: int, caller: str) -> bool:
+        return (run, caller) in self._waiting
+
+    async def next(self) -> Tree | None:
+        """Wait for the next order. Return None after `close`."""
+        return await anext(self._receive, None)
+
+    def report(self, run: int, caller: str, result: Result | str) -> bool:
+        """Take a result, or the reason why there is none. Return whether it was expected."""
+        if waiting := self._waiting.pop((run, caller), None):
+            waiting.send_nowait(result)
+        return waiting is not None
+
+    def close(self) -> None:
+        self._send.close()

@@ -1,0 +1,224 @@
+"""The layer that examines the calls of adapters in other processes, such as those for Vitest and Jest.
+
+1. A call first runs as its test has made it. The layer records its requests, and the sandbox's journal logs its writes.
+2. The adapter then offers the call. If its path is new, the layer undoes it, examines it, and applies its writes again.
+3. Meanwhile, all other requests of that sandbox wait. Sandboxes do not wait for each other.
+"""
+
+import functools
+from collections.abc import Callable, Collection, Container
+from itertools import count
+from typing import Any, Final, NamedTuple
+
+import attrs
+import trio
+
+from trinamo.chaos.experiments import Partner, Subject
+from trinamo.chaos.runs import Request, Sender, Tree, path_of
+from trinamo.chaos.suite import Suite
+from trinamo.findings.model import Location
+from trinamo.gateway.http.protocol import ApiRequest, Handle
+from trinamo.model.requests.errors import ApiError, validation
+from trinamo.server.layers.callers import Caller, declared_caller
+from trinamo.server.layers.chaos.journal import Journal
+from trinamo.server.layers.chaos.orders import Orders
+from trinamo.server.layers.chaos.recent_writes import LAG_S
+from trinamo.server.layers.chaos.sessions import FIRST_REQUESTS_MAX, Session
+from trinamo.server.layers.chaos.stage import Stage
+from trinamo.server.layers.sources import Sources
+from trinamo.world.clock import Clock
+
+PARTNERS_MAX: Final = 200  # an adapter keeps at least so many of its latest calls
+OPEN_CALLS_MAX: Final = 32  # of one sandbox; a call that the adapter cannot repeat is never offered
+SEEDS_MAX: Final = 32
+
+
+@functools.lru_cache(1_000)  # each repeat sends the same lines
+def _located(lines: tuple[Location, ...], sources: Sources) -> tuple[Location, ...]:
+    return tuple(map(sources.located, lines))
+
+
+def sender_of(caller: Caller, sources: Sources) -> Sender:
+    lines = _located(caller.lines, sources)
+    accepted = caller.accepted | sources.accepted(caller.lines)
+    return Sender(lines, caller.role, accepted, caller.retries_off, caller.waited_s, caller.test_code)
+
+
+@attrs.define(eq=False)
+class _Call:
+    """`epoch` and `position` are those of the journal before its first request."""
+
+    id: str
+    test: str
+    stage: Stage
+    epoch: int
+    position: int
+    is_alone: bool = True
+    entry: str = ""
+
+    @property
+    def requests(self) -> list[Request]:
+        return self.stage.run.requests
+
+
+class _Repeating(NamedTuple):
+    session: Session
+    orders: Orders
+
+
+class _Sandbox:
+    """The journal's time counts only the pauses of a test, so that a slow machine changes no verdict."""
+
+    def __init__(self, engine: Handle) -> None:
+        self.paused_s = 0.0
+        self.idle_since: float | None = None
+        self.journal = Journal(lambda: self.paused_s)
+        self.journal.engine = engine
+        self.seeds = 0
+        """How many entries of the journal come from setup code that all tests share."""
+        self.open: dict[str, _Call] = {}
+        self.offered: list[_Call] = []
+        self.in_flight = 0
+        self.repeating: _Repeating | None = None
+        self.examination: trio.CancelScope | None = None
+        self.is_free = trio.Event()
+
+
+@attrs.define(eq=False)
+class Subjects:
+    """A `Layer`. Only the calls of `tests` are examined. `has_faults` tells whether a fault affects an account."""
+
+    suite: Suite
+    tests: Collection[str]
+    kinds: Collection[str]
+    _sources: Sources
+    _engine: Handle
+    _clock: Clock
+    _nursery: trio.Nursery
+    _has_faults: Callable[[str], bool]
+    orders: dict[str, Orders] = attrs.field(factory=dict, init=False)
+    """Those of the examinations in progress, by the id of their subject."""
+    _sandboxes: dict[str, _Sandbox] = attrs.field(factory=dict, init=False)
+    _numbers: "count[int]" = attrs.field(factory=lambda: count(1), init=False)
+
+    async def __call__(self, handle: Handle, request: ApiRequest) -> bytes | ApiError:
+        if request.background:
+            return await handle(request)
+        if request.account not in self._sandboxes:
+            self._sandboxes[request.account] = _Sandbox(self._engine)
+        box, caller = self._sandboxes[request.account], declared_caller(request)
+        sender = sender_of(caller, self._sources)
+        if caller.run:
+            if box.repeating is None or not box.repeating.orders.is_running(caller.run, caller.role):
+                return validation("The repeat of this call has ended")
+            return await box.repeating.session.answer(handle, request, sender)
+        while box.examination is not None:
+            await box.is_free.wait()
+        if self._has_faults(request.account):  # the journal's reads would use them up
+            box.open.clear()
+            box.journal.begin_epoch()
+            return await handle(request)
+        return await self._record(box, caller, sender, handle, request)
+
+    def offer(self, sandbox: str, call_id: str, entry: str, arguments: Any, obstacle: str) -> str | None:
+        """Begin to examine a call that has just ended, and return the id of its subject. Return None if it is left out."""
+        box = self._sandboxes.get(sandbox)
+        if box is None or (call := box.open.pop(call_id, None)) is None:
+            return None
+        call.entry = entry
+        if obstacle := obstacle or _obstacle_of(box, call):
+            self.suite.coverage.skip((each.site for each in call.requests if each.schema), obstacle)
+            return None
+        writers = [each for each in reversed(box.offered) if any(request.wrote for request in each.requests)]
+        box.offered = [*box.offered, call][-PARTNERS_MAX:]
+        previous = next((each.entry for each in writers if each.test == call.test), None)
+        if call.test not in self.tests or not self.suite.is_new_path(call.requests, previous):
+            return None
+        latest = {path_of(each.requests): each for each in reversed(writers)}.values()
+        writers = [each for each in writers if each in latest]
+        partners = [
+            Partner(number, each.entry, each.requests, each.position if each.epoch == call.epoch else None)
+            for number, each in enumerate(writers)
+        ]
+        subject = Subject(call.test, entry, self.kinds, "call", call.requests, arguments, partners)
+        id_ = str(next(self._numbers))
+        self.orders[id_] = Orders(self._clock, call.id, [each.id for each in writers])
+        box.examination, box.is_free = trio.CancelScope(), trio.Event()
+        self._nursery.start_soon(self._examine, id_, box, subject, call.position)
+        return id_
+
+    def on_report(self, report: Tree) -> None:
+        """Take the report of a sandbox that is reset or ends. The items of shared setup stay recent writes."""
+        if (box := self._sandboxes.get(report["id"])) is None:
+            return
+        if box.examination is not None:
+            box.examination.cancel()
+        entries = box.journal.entries[: box.seeds if report["outcome"] else None]
+        # To miss the creation of an item is right even if a reset has undone it.
+        seeds = [each for each in entries if all(row.item is None for row in each.before.values())][
+            -SEEDS_MAX:
+        ]
+        box.journal.begin_epoch()
+        box.journal.entries += [each._replace(at=box.paused_s) for each in seeds]
+        box.seeds, box.idle_since = len(seeds), None
+        box.open.clear()
+
+    def forget_ended(self, live: Container[str]) -> None:
+        self._sandboxes = {id_: box for id_, box in self._sandboxes.items() if id_ in live}
+
+    async def _record(
+        self, box: _Sandbox, caller: Caller, sender: Sender, handle: Handle, request: ApiRequest
+    ) -> bytes | ApiError:
+        if box.idle_since is not None and (idle_s := self._clock.monotonic() - box.idle_since) >= LAG_S:
+            box.paused_s += idle_s
+        box.idle_since = None
+        call = _call_of(box, caller)
+        box.in_flight += 1
+        try:
+            if call is None or len(call.requests) > FIRST_REQUESTS_MAX:
+                return await box.journal.record(sender, handle, request)
+            return await call.stage.answer(handle, request, sender)
+        finally:
+            box.in_flight -= 1
+            box.idle_since = self._clock.monotonic()
+            for other in box.open.values():
+                other.is_alone &= other is call
+
+    async def _examine(self, id_: str, box: _Sandbox, subject: Subject, position: int) -> None:
+        assert box.examination is not None
+        orders = self.orders[id_]
+        try:
+            with box.examination:
+                async with box.journal.undone(position):
+                    box.repeating = _Repeating(
+                        Session(self.suite, subject, box.journal, orders.make_call), orders
+                    )
+                    await box.repeating.session.examine()
+        except Exception as error:  # noqa: BLE001  # the other calls can still be examined
+            self.suite.coverage.errors.add(f"{subject.entry}: {error!r}")
+        finally:
+            box.examination, box.repeating, box.idle_since = None, None, self._clock.monotonic()
+            box.is_free.set()
+            self.orders.pop(id_).close()
+
+
+def _call_of(box: _Sandbox, caller: Caller) -> _Call | None:
+    if caller.test_code or not caller.call:
+        return None
+    if caller.call not in box.open:
+        if len(box.open) >= OPEN_CALLS_MAX:
+            del box.open[next(iter(box.open))]
+        journal = box.journal
+        box.open[caller.call] = _Call(
+            caller.call, caller.test, Stage(journal), journal.epoch, len(journal.entries)
+        )
+    return box.open[caller.call]
+
+
+def _obstacle_of(box: _Sandbox, call: _Call) -> str:
+    """Return why a call cannot be undone and repeated, or "" if it can."""
+    if box.in_flight or box.examination or not call.is_alone:
+        return "concurrent"
+    if len(call.requests) > FIRST_REQUESTS_MAX:
+        return "blocked"
+    return "" if call.epoch == box.journal.epoch else "tables"
