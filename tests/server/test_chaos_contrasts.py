@@ -5,13 +5,24 @@ from uuid import UUID
 import pytest
 from boto3.dynamodb.types import TypeSerializer
 
+from trinamo.chaos import contrasts
+from trinamo.chaos.compare import Noise
+from trinamo.chaos.runs import Address, ItemId, Request, Row, Run, Sender, Site
 from trinamo.model.tables.specs import TableAddress
-from trinamo.server.layers.chaos.contrasts import contrasted
-from trinamo.server.layers.chaos.journal import ItemId, Row
 
 TABLE = TableAddress(account="123456789012", region="us-east-1", name="shop")
 ONE, TWO = (str(UUID(int=each)) for each in (1, 2))
 LONG = "word " * 100
+
+
+def contrasted(expected, actual, random=()):
+    noise = Noise()
+    noise.values = {("tables", "shop", name) for name in random}
+    runs = (
+        Run([Request(Address(Site((), "PutItem")), Sender(), {}, (), changes=each)])
+        for each in (expected, actual)
+    )
+    return contrasts.contrasted(*runs, noise)
 
 
 def changes(*items):
@@ -41,7 +52,7 @@ def test_a_long_item_shows_its_key_and_the_part_that_differs(expected, actual, s
 def test_expected_items_get_the_generated_values_of_the_actual_ones_and_keep_all_others():
     expected = changes(*({"pk": ONE, "sk": seat, "code": "x", "by": "Ann"} for seat in ("A1", "A2")))
     actual = changes({"pk": TWO, "sk": "A2", "code": "y", "by": "Bob"})
-    assert contrasted(expected, actual, {("shop", "code")})[0] == tuple(
+    assert contrasted(expected, actual, ["pk", "code"])[0] == tuple(
         f"shop: {{'pk': '{TWO}', 'sk': '{seat}', 'code': 'y', 'by': 'Ann'}}" for seat in ("A1", "A2")
     )
 
@@ -53,5 +64,5 @@ def test_of_many_items_those_that_differ_come_first():
 
 
 def test_items_with_different_keys_keep_their_own_values():
-    expected, _ = contrasted(changes({"pk": "a", "id": ONE}), changes({"pk": "b", "id": TWO}))
+    expected, _ = contrasted(changes({"pk": "a", "id": ONE}), changes({"pk": "b", "id": TWO}), ["id"])
     assert ONE in expected[0]

@@ -626,7 +626,15 @@ def test_faults_of_its_own(rows, dynamodb_faults):
     assert fault.fired == 1
 
 
-@pytest.mark.parametrize("passes", [{0}, {0, 1, 3, 5, 7, 9}, {0, 1, 3, 4, 7}], ids=["once", "alternately", "at_times"])
+def runs_of(name, passes, accept):
+    "Of the tests with one path and the same behaviors, only two would run again."
+    return pytest.param(passes, id=name, marks=pytest.mark.dynamodb_chaos(accept=accept))
+
+
+@pytest.mark.parametrize(
+    "passes",
+    [runs_of("once", {0}, "race"), runs_of("alternately", {0, 1, 3, 5}, "race"), runs_of("at_times", {0, 1, 2, 4}, [])],
+)
 def test_that_is_not_repeatable(rows, passes, request, runs={}):
     app.in_a_thread()
     assert next(runs.setdefault(request.node.name, itertools.count())) in passes

@@ -10,8 +10,8 @@ import pytest
 from testing.chaos_project import FILES
 from testing.chaos_runs import run
 from testing.fresh_project import pytest_run, write
-from trinamo.chaos import reports
-from trinamo.chaos.behaviours import EXPLANATIONS, Behaviour
+from trinamo.chaos.behaviours import RACE, Behaviour
+from trinamo.chaos.rules import KINDS
 
 pytestmark = pytest.mark.slow
 
@@ -64,13 +64,13 @@ def test_a_planted_bug_is_reported_with_its_cause_and_line(examples, test):
     (found,) = (each for each in examples.of(f"{test}[faulty]") if each.kinds[0] == behaviour)
     assert found.function == function
     assert code in found.code
-    explanation, text = (EXPLANATIONS | reports.EXPLANATIONS)[behaviour], " ".join(found.text.split())
+    explanation, text = KINDS[behaviour], " ".join(found.text.split())
     assert explanation.why in text
     assert explanation.fix in text
 
 
 def test_every_behaviour_has_a_planted_bug():
-    assert {behaviour for behaviour, *_ in PLANTED.values()} == {*Behaviour, reports.RACE}
+    assert {behaviour for behaviour, *_ in PLANTED.values()} == {*Behaviour, RACE}
 
 
 def test_a_page_shows_a_real_report(examples):

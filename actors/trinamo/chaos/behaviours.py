@@ -47,67 +47,6 @@ class Explanation(NamedTuple):
     fix: str
 
 
-EXPLANATIONS: Final[Mapping[Behaviour, Explanation]] = {
-    Behaviour.SHORT_PAGES: Explanation(
-        "a result has more than one page",
-        "DynamoDB ends a page after 1 MB of items. Tables in tests are rarely that large.",
-        "Repeat the request with ExclusiveStartKey until the response has no LastEvaluatedKey, or use a paginator.",
-    ),
-    Behaviour.EMPTY_PAGES: Explanation(
-        "a page is empty although more items follow",
-        "DynamoDB applies a filter after it has read the page, so a page can be empty.",
-        "Continue until the response has no LastEvaluatedKey, even if a page has no items.",
-    ),
-    Behaviour.UNPROCESSED_ITEMS: Explanation(
-        "a batch is only partly written",
-        "If a partition is busy, BatchWriteItem succeeds but skips some writes. The SDKs do not retry those writes.",
-        "Resend UnprocessedItems with backoff until none are left, or use an SDK helper that does so.",
-    ),
-    Behaviour.UNPROCESSED_KEYS: Explanation(
-        "a batch is only partly read",
-        "If a partition is busy or the items exceed 16 MB, BatchGetItem succeeds but skips some keys.",
-        "Request UnprocessedKeys again with backoff until none are left.",
-    ),
-    Behaviour.STALE_READS: Explanation(
-        "a read misses the latest write",
-        "Without ConsistentRead, DynamoDB can read from a replica that does not have the latest writes yet.",
-        "Set ConsistentRead to true, use the values that the write returns, or add a condition to the next write.",
-    ),
-    Behaviour.INDEX_LAG: Explanation(
-        "a GSI lags behind its table",
-        "DynamoDB updates a GSI after it has responded to the write. Reads of a GSI are never strongly consistent.",
-        "Do not base a write on a GSI read. For uniqueness, write an item keyed by the value, with the condition"
-        " attribute_not_exists. For a limit, update a counter with a condition.",
-    ),
-    Behaviour.REPLICA_LAG: Explanation(
-        "a write has not reached another Region yet",
-        "A global table replicates a write after it has responded. ConsistentRead applies only within one Region.",
-        "Read in the Region that received the write, or create the table with MultiRegionConsistency STRONG.",
-    ),
-    Behaviour.LOST_ANSWER: Explanation(
-        "a write succeeds, its response is lost, and it is sent again",
-        "After a timeout or a 500 error, the write may or may not have been applied. The SDKs retry it automatically.",
-        "Make the write idempotent: record a request ID with a condition, or use TransactWriteItems, which has an"
-        " idempotency token.",
-    ),
-    Behaviour.THROTTLE: Explanation(
-        "a request is throttled once",
-        "DynamoDB throttles briefly when a partition is hot or traffic grows quickly, even in on-demand mode.",
-        "This client was created without retries. Keep the SDK's retries on, or retry with backoff.",
-    ),
-    Behaviour.TRANSACTION_CONFLICT: Explanation(
-        "a transaction conflicts with another request",
-        "If another request is changing the same item, DynamoDB cancels the transaction. The SDKs do not retry it.",
-        "Check CancellationReasons. If a reason is TransactionConflict, retry with backoff or raise the error.",
-    ),
-    Behaviour.DUPLICATE_RECORDS: Explanation(
-        "stream records are delivered twice",
-        "Lambda delivers each record at least once, and can repeat a batch that has succeeded.",
-        "Store the record's eventID in the same write as its effect, with a condition that rejects a known eventID.",
-    ),
-}
-
-
 class Parsed(Protocol):
     """A request with its parts."""
 

@@ -15,7 +15,7 @@ REASONS: Final = {
     "flaky": "the test passes only sometimes; make it independent of time and of earlier runs",
     "failed": "the test fails without chaos; make it pass",
     "skipped": "the test was skipped; add a test that runs to its end",
-    "faults": "the test injects faults; add a test without them",
+    "hangs": "the test hangs after a failed request; pass the errors of a thread on to whoever waits for it",
     "size": "the tests send too many requests; add a smaller test, and give each test a sandbox",
     "timeout": "the test timed out; raise --chaos-timeout",
     "executions": "no executions were left; raise --chaos-runs",

@@ -35,11 +35,11 @@ def finding_of(call: Call, kind: str, explanation: Explanation, verdict: Verdict
         lines=lines,
         origin=origin,
         related=tuple(each for each in related if not each.in_test and each not in lines),
-        request=_shown(request),
+        request=_shown(request) if request.parameters else "",
         steps=tuple(_steps(compared[1])) if compared and compared[1].of("B") else (),
         expected=expected,
         actual=actual,
-        table=request.accesses[0].name,
+        table=request.accesses[0].name if request.accesses else "",
         test=call.subject.test,
         accept=f"{comment_sign(lines[0].path)} chaos: accept {kind}" if lines else "",
     )

@@ -63,6 +63,8 @@ class Plan(NamedTuple):
     position: int | None = None
     """The run begins without the writes of `Subject.history` from this index on."""
     arguments: Edits = ()
+    redelivers: bool = False
+    """Whether a trigger's function gets each batch twice."""
 
 
 USUAL: Final = Plan()

@@ -6,7 +6,7 @@ site, so the order of concurrent requests from different sites does not change i
 
 from collections import Counter
 from collections.abc import Hashable, Iterable, Mapping, Sequence
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
 import attrs
 
@@ -20,6 +20,9 @@ from trinamo.model.values.items import Item
 
 Tree = dict[str, Any]
 Answer = Tree | ApiError
+
+DELIVERY: Final = "stream records"
+"""The operation of the request that stands for all deliveries to a trigger's function. It begins that function's call."""
 
 
 class Abandoned(BaseException):

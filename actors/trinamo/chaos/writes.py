@@ -57,5 +57,15 @@ def tested_attributes(request: Request) -> set[str]:
     return found
 
 
+def claims_keys(transaction: Request) -> bool:
+    """Whether a transaction only puts new items. Whoever is in its way is taking the same key, so it would fail anyway."""
+    parts = transaction.accesses
+    is_new = any(
+        part.statement or "attribute_not_exists" in str(part.members.get("ConditionExpression"))
+        for part in parts
+    )
+    return is_new and all(part.action is Action.PUT for part in parts)
+
+
 def only_delete(writes: Iterable[Request]) -> bool:
     return all(part.action is Action.DELETE for each in writes for part in each.accesses if part.writes)

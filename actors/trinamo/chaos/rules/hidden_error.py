@@ -7,7 +7,6 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
-from trinamo.access.accesses import Action
 from trinamo.chaos import hints
 from trinamo.chaos.behaviours import Behaviour, Explanation, fitting
 from trinamo.chaos.experiments import Call, Check, Experiment, Rule, Trial, Verdict
@@ -25,7 +24,7 @@ from trinamo.chaos.runs import (
     Run,
     written,
 )
-from trinamo.chaos.writes import has_condition, locked_attributes
+from trinamo.chaos.writes import claims_keys, has_condition, locked_attributes
 
 SWALLOWED_ERROR: Final = "swallowed_error"
 
@@ -39,7 +38,7 @@ def checks(call: Call) -> Iterator[Check]:
         if not call.knows_results and not written(call.usual.requests):
             return
         is_valid = request.error is None or request.error.code == "TransactionCanceledException"
-        if Behaviour.TRANSACTION_CONFLICT in fits and is_valid and not _claims_keys(request):
+        if Behaviour.TRANSACTION_CONFLICT in fits and is_valid and not claims_keys(request):
             yield Check(Behaviour.TRANSACTION_CONFLICT, request, partial(_conflict, call, request), situation)
         if request.error:
             continue
@@ -47,16 +46,6 @@ def checks(call: Call) -> Iterator[Check]:
             yield Check(Behaviour.THROTTLE, request, partial(_throttle, call, request), situation)
         else:
             yield Check(SWALLOWED_ERROR, request, partial(_outage, call, request), situation)
-
-
-def _claims_keys(transaction: Request) -> bool:
-    """Whether a transaction only puts new items. Whoever is in its way is taking the same key, so it would fail anyway."""
-    parts = transaction.accesses
-    is_new = any(
-        part.statement or "attribute_not_exists" in str(part.members.get("ConditionExpression"))
-        for part in parts
-    )
-    return is_new and all(part.action is Action.PUT for part in parts)
 
 
 def _throttle(call: Call, request: Request) -> Experiment:

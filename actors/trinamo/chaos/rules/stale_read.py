@@ -68,11 +68,12 @@ def _examine(call: Call, plan: Plan, kind: Behaviour) -> Experiment:
         return None
     later = [each for each in run.since(read.address) if each.wrote]
     harm: tuple[str, bool] | None
-    if isinstance(read.missed, Request):
+    # Without results, one call may stand for a test's loop, or for all deliveries to a trigger.
+    if isinstance(read.missed, Request) and (call.knows_results or not read.address.ordinal):
         writer = read.missed.sender
         harm = ("that was the call's own write", True) if (yield from call.compare(plan)) else None
     else:
-        writer = read.missed
+        writer = read.missed.sender if isinstance(read.missed, Request) else read.missed
         acts = bool(later) or run.sent > call.usual.sent
         harm = (
             (yield from _harm(call, plan, read, writer, is_index=kind is Behaviour.INDEX_LAG))

@@ -46,7 +46,7 @@ def _known_names() -> frozenset[str]:
     from trinamo.advice.findings import Rule
     from trinamo.chaos.rules import KINDS
 
-    kinds = (*KINDS, "duplicate_records", *(rule.id for rule in Rule))
+    kinds = (*KINDS, *(rule.id for rule in Rule))
     return frozenset(name for kind in kinds for name in event_names(kind))
 
 

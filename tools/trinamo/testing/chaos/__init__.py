@@ -6,7 +6,8 @@
     invocations, callers        catches a call at its entry; makes it again in a thread
     arguments, outcomes         the arguments and the result of a call, as JSON
     objects, services           restore Python objects and other AWS services after a repeat
-    search, excuses, syntax     runs a whole test again, if its calls cannot be repeated
+    reruns                      runs a whole test again, if its calls cannot be repeated
+    numbered                    disturbs one place in the ordinary run, for a debugger
     waiting                     the sleeps of a test, of which back-off is skipped
     report, summary             findings and counts for the report
 

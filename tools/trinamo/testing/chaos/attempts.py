@@ -24,10 +24,6 @@ def check_pytest(item: pytest.Function) -> None:
             raise pytest.UsageError(changed("pytest", name, "chaos cannot run tests again"))
 
 
-class NotRepeatable(Exception):
-    """A test fails without chaos when it runs again, or passes with the same chaos under which it has failed."""
-
-
 class Outcome:
     """What a phase of a test would have told pytest. Subtests have reports too."""
 
@@ -45,10 +41,6 @@ class Outcome:
     @property
     def passed(self) -> bool:
         return not self.failed and self.reports[-1].passed and not hasattr(self.reports[-1], "wasxfail")
-
-    @property
-    def error(self) -> BaseException | None:
-        return next((each["call"].excinfo.value for _, each in self.held if "call" in each), None)
 
 
 class _Hooks:
@@ -106,12 +98,10 @@ class Attempts:
         finally:
             item._request, item.funcargs = False, None
 
-    def begin_again(self) -> None:
-        """Tear down the test's own fixtures, and set them up anew. Raises `NotRepeatable`."""
+    def end_run(self) -> None:
+        """Tear down only the test's own fixtures, before it is set up anew."""
         self.restart_timer()
         self._phase("teardown", nextitem=self._item.parent)
-        if not self.set_up().passed:
-            raise NotRepeatable
 
     def restart_timer(self) -> None:
         """Give the test its whole time again, if pytest-timeout watches it."""

@@ -6,8 +6,9 @@
    tests again, examines their calls, and publishes the held reports with the findings.
 """
 
-from collections.abc import Awaitable, Callable, Collection, Generator, Iterable, Iterator
-from contextlib import contextmanager, nullcontext
+import warnings
+from collections.abc import Awaitable, Callable, Generator, Iterable, Iterator
+from contextlib import contextmanager, nullcontext, suppress
 from functools import partial
 from typing import Any, Final
 
@@ -16,36 +17,39 @@ import pytest
 
 from trinamo.access.accesses import writes_items
 from trinamo.access.operations import changes_tables
-from trinamo.chaos import rules
+from trinamo.chaos import evidence, rules
 from trinamo.chaos.behaviours import Behaviour
-from trinamo.chaos.coverage import name_of
-from trinamo.chaos.experiments import Subject
-from trinamo.chaos.runs import Site
+from trinamo.chaos.experiments import Call, Subject
+from trinamo.chaos.runs import DELIVERY, Site
 from trinamo.chaos.suite import Suite
 from trinamo.findings.names import event_names
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.chain import Place
+from trinamo.server.layers.chaos import reruns
 from trinamo.server.layers.chaos.journal import Journal
+from trinamo.server.layers.chaos.traces import Target, Trace
 from trinamo.server.service.cluster import Cluster
-from trinamo.testing.chaos.attempts import TIMEOUT, Attempts, NotRepeatable, Outcome, check_pytest
+from trinamo.testing.chaos.attempts import TIMEOUT, Attempts, Outcome, check_pytest
 from trinamo.testing.chaos.examination import Examination, Process
 from trinamo.testing.chaos.invocations import Tracer
-from trinamo.testing.chaos.report import failure_text, finding_of, finding_of_test
+from trinamo.testing.chaos.numbered import Numbered
+from trinamo.testing.chaos.report import finding_of
+from trinamo.testing.chaos.reruns import Rerun, definition_of
 from trinamo.testing.chaos.sdk_models import shared_models
-from trinamo.testing.chaos.search import Finding, Run, Search
 from trinamo.testing.chaos.selection import Choice, choose
 from trinamo.testing.chaos.services import watch_services
-from trinamo.testing.chaos.trial import Trial, TrialPlan
 from trinamo.testing.chaos.visits import Visits
-from trinamo.testing.locations import locations
+from trinamo.testing.chaos.waiting import Waiting
 from trinamo.testing.senders import Calls
 from trinamo.testing.shared_cluster import SharedCluster
-from trinamo.testing.stacks import Line
 from trinamo.testing.threaded import ThreadCluster
 from trinamo.testing.used import on_read
 
 KINDS: Final = tuple(dict.fromkeys([*map(str, Behaviour), *rules.KINDS]))
+
+HANG_FACTOR: Final = 3  # times the ordinary run
+HANG_EXTRA_S: Final = 5.0
 
 _NOTE: Final = "dynamodb_chaos"
 """The name of the mark, and the attribute of a report that says what chaos did to its test."""
@@ -67,6 +71,9 @@ class _Test:
     sends: bool = False
     writes: bool = False
     can_repeat_calls: bool = True
+    has_faults: bool = False
+    has_trigger_under_test: bool = False
+    counts_requests: bool = False
 
 
 class ChaosHooks:
@@ -79,12 +86,12 @@ class ChaosHooks:
         self.suite = Suite()
         self._process = Process(self.suite, calls, self._wait)
         self._tracer = Tracer()
-        self._proven: set[tuple[Behaviour, Line]] = set()
+        self._rerun_sites: set[Site] = set()
         self._arranged: set[Site] = set()
         self._tested: set[Site] = set()
         self._waiting: list[_Test] = []
         self._test: _Test | None = None
-        self._trial: Trial | None = None
+        self._whole: Rerun | Numbered | None = None
         self._visits: Visits | None = None
         self._examination: Examination | None = None
         self._cluster: Cluster | None = None
@@ -108,21 +115,21 @@ class ChaosHooks:
             # An undo would reach triggers and other engines, and a lagging replica could miss it.
             if cluster.triggers._all or config.mode != "settled" or config.upstream or config.compare:
                 test.can_repeat_calls = False
-        if (recorder := examination or self._visits) is not None and not request.background:
-            if examination is not None:
-                examination.journal.engine = cluster.layers.engine
-            call = self._calls.find(request.operation, request.parameters)
-            handle = partial(recorder.answer, call, handle)
-            if call is not None and call.caller is not None:
-                return handle(request)
-        if (trial := self._trial) is None:
+            if config.throttling or cluster.faults.show() or len(cluster.nodes) < len(cluster.slots):
+                test.has_faults = True
+        if (recorder := self._whole or examination or self._visits) is None or request.background:
             return handle(request)
-        if config.throttling or cluster.faults.show() or len(cluster.nodes) < len(cluster.slots):
-            trial.has_faults = True
-        return trial.answer(cluster, handle, request)
+        if isinstance(recorder, Examination | Rerun):
+            recorder.journal.engine = cluster.layers.engine
+        return recorder.answer(self._calls.find(request.operation, request.parameters), handle, request)
 
     def _deliver(self, handler: Any, deliver: Callable[[], Awaitable[Any]]) -> Awaitable[Any]:
-        return deliver() if (trial := self._trial) is None else trial.deliver(handler, deliver)
+        test, whole = self._test, self._whole
+        if (defined := definition_of(handler, self._calls.sources)) is None:
+            return deliver()
+        if test is not None and not defined.in_test:
+            test.has_trigger_under_test = True
+        return deliver() if whole is None else whole.deliver(defined, deliver)
 
     # -- hooks ------------------------------------------------------------------------------------------------
 
@@ -215,21 +222,19 @@ class ChaosHooks:
     def _call_first(self, test: _Test) -> Outcome:
         if self._number is not None and test.kinds:
             return self._run_once(test, self._number)
-        usual = Trial(self._calls)
-        outcome = test.attempts.call(self._running(usual))
+        test.has_faults = False  # those of a fixture may have ended
+        outcome = test.attempts.call(self._watching_usage(test))
         assert test.blocks is not None
         in_block, fresh_blocks = test.blocks
         test.shares_data = in_block or fresh_blocks == self._shared.fresh_blocks
         if not test.sends:
             return outcome
-        if reason := _reason_to_skip(test, usual, outcome):
+        if reason := _reason_to_skip(test, outcome):
             test.note["reason"] = reason
             self._choose([], reason)
             return outcome
         choice = test.choice = self._choose(test.kinds, None if test.can_repeat_calls else "environment")
-        choice.needs_whole_runs = outcome.passed and any(
-            function is None or function in choice.unrepeatable for function in usual.candidates.values()
-        )
+        choice.needs_whole_runs = outcome.passed and (choice.needs_whole_runs or test.has_trigger_under_test)
         if not choice.sites and not choice:
             test.note["reason"] = "no requests"
         return outcome
@@ -241,15 +246,31 @@ class ChaosHooks:
         return choose(self.suite, visits, kinds, obstacle)
 
     def _run_once(self, test: _Test, number: int) -> Outcome:
-        behaviour = Behaviour(self._kinds[0])
-        trial = Trial(self._calls, numbered=(behaviour, number))
-        outcome = test.attempts.call(self._running(trial))
-        if trial.disturbances:
+        kind, waiting = self._kinds[0], Waiting(self._calls.sources, skips_back_off=False)
+        numbered = self._whole = Numbered(Behaviour(kind), number, partial(self._seconds, waiting))
+        try:
+            outcome = test.attempts.call(waiting.watching(()))
+        finally:
+            self._whole = None
+        if numbered.verdict is not None:
             test.note["examined"] = True
-            self.suite.coverage.kinds.add(str(behaviour))
+            self.suite.coverage.kinds.add(kind)
             if outcome.failed:
-                self._blame(test, Finding(trial.disturbances[0], Run(trial, outcome)))
+                call = Call(self.suite, Subject(test.item.nodeid, "", [kind], "test"))
+                found = evidence.finding_of(call, kind, rules.KINDS[kind], numbered.verdict)
+                test.note["findings"] = [finding_of(found, test.item.nodeid).tree()]
         return outcome
+
+    @contextmanager
+    def _watching_usage(self, test: _Test) -> Iterator[None]:
+        def note_usage() -> None:
+            test.counts_requests |= bool(self._calls.sources.stack().lines)  # not for --dynamodb-usage
+
+        on_read.append(note_usage)
+        try:
+            yield
+        finally:
+            on_read.remove(note_usage)
 
     # -- the second pass --------------------------------------------------------------------------------------
 
@@ -270,34 +291,29 @@ class ChaosHooks:
     def _run_again(self, test: _Test, nextitem: pytest.Item | None) -> None:
         """Only findings leave this run. A test may well fail in it, for example if it counts the messages in a queue."""
         try:
-            usual, outcome = self._examine(test)
-            if test.choice and outcome is None:
-                raise NotRepeatable
-            if test.choice and outcome is not None:
-                self._search(test, usual, outcome)
-        except NotRepeatable:
-            if not test.note.get("examined"):
-                test.note["reason"] = "not repeatable"
+            outcome = self._examine(test)
+            if test.choice and (reason := self._search(test, outcome)) and not test.note["examined"]:
+                test.note["reason"] = reason
         finally:
             test.attempts.tear_down(nextitem)
 
-    def _examine(self, test: _Test) -> tuple[Trial, Outcome | None]:
+    def _examine(self, test: _Test) -> Outcome | None:
         """Run a test again, and repeat its chosen calls. There is no outcome if its fixtures fail."""
-        usual, choice, coverage = Trial(self._calls), test.choice, self.suite.coverage
+        waiting = Waiting(self._calls.sources, skips_back_off=False)
+        choice, coverage = test.choice, self.suite.coverage
         calls = coverage.calls
 
         def on_pause() -> None:
             test.attempts.restart_timer()
-            usual.waiting.resume()
+            waiting.resume()
 
-        subject, journal = Subject(test.item.nodeid, "", test.kinds), Journal(partial(self._seconds, usual))
+        subject, journal = Subject(test.item.nodeid, "", test.kinds), Journal(partial(self._seconds, waiting))
         examination = Examination(self._process, subject, choice, journal, on_pause)
 
         @contextmanager
         def examining() -> Iterator[None]:
             with (
-                self._running(usual),
-                usual.waiting.watching(choice.modules),
+                waiting.watching(choice.modules),
                 self._tracer.watching(choice.functions, examination.on_entry)
                 if choice.calls
                 else nullcontext(),
@@ -315,72 +331,66 @@ class ChaosHooks:
             self._examination = None
         examination.record_calls()
         test.note["examined"] = coverage.calls > calls
-        return usual, outcome
+        return outcome
 
-    def _seconds(self, usual: Trial) -> float:
+    def _seconds(self, waiting: Waiting) -> float:
         assert self._cluster is not None
-        return usual.waiting.seconds(self._cluster.wall_clock.now(), self._cluster.clock.monotonic())
+        return waiting.seconds(self._cluster.wall_clock.now(), self._cluster.clock.monotonic())
 
     def _wait(self, work: Callable[..., Awaitable[Any]], *arguments: Any) -> Any:
         assert isinstance(self._shared.cluster, ThreadCluster)
         return self._shared.cluster._thread.wait(work, *arguments)
 
-    def _search(self, test: _Test, usual: Trial, outcome: Outcome) -> None:
-        """Run the whole test under the behaviours that no repeat of a call has covered. Raises `NotRepeatable`."""
+    def _search(self, test: _Test, outcome: Outcome | None) -> str | None:
+        """Examine by whole runs the sites that no repeat of a call covers. Return the reason if that is impossible."""
         coverage = self.suite.coverage
-
-        def site_of(plan: TrialPlan) -> Site:
-            return Site(locations(plan.place.site), plan.place.operation)
-
-        usual.candidates = {
-            plan: function
-            for plan, function in usual.candidates.items()
-            if plan.behaviour in test.kinds and (function is None or not coverage.has_examined(site_of(plan)))
+        if outcome is None or not outcome.passed:
+            return "not repeatable"
+        sites = {
+            each for each in test.choice.sites if each in self._rerun_sites or not coverage.has_examined(each)
         }
-        if not outcome.passed:
-            raise NotRepeatable
-        if not usual.candidates:
-            return
-        if test.shares_data or usual.counts_requests:
-            if not test.note["examined"]:
-                test.note["reason"] = "shared data" if test.shares_data else "counts"
-            return
-        search = Search(usual, partial(self._repeat, test.attempts, usual), self._proven)
-        finding = search.find([each for each in Behaviour if each in test.kinds])
-        test.note["examined"] |= bool(search.shown)
-        coverage.kinds.update(map(str, search.shown))
-        coverage.examined.update(
-            name_of(site_of(each)) for each in usual.candidates if each.behaviour in search.shown
-        )
-        coverage.runs += test.attempts.repeats - 1
-        if finding is not None:
-            self._blame(test, finding)
+        for later in self._waiting[1:] if sites else ():
+            sites -= {each.site for requests in later.choice.calls.values() for each in requests}
+        if not sites and test.can_repeat_calls:
+            return None
+        if test.shares_data or test.counts_requests:
+            return "shared data" if test.shares_data else "counts"
+        limit_s = outcome.reports[-1].duration * HANG_FACTOR + HANG_EXTRA_S
+        usual, calls = self._rerun(test, limit_s), coverage.calls
+        if not usual.passed:
+            return "not repeatable"
+        for address, call in usual.calls.items():
+            is_under_test = not all(each.sender.lines[0].in_test for each in call.requests)
+            if address.site.operation == DELIVERY and is_under_test:
+                sites.add(address.site)
+        self._rerun_sites |= sites
+        steps = reruns.examine(self.suite, usual, test.kinds, sites, "test")
+        with suppress(StopIteration):
+            target = next(steps)
+            while sites:
+                target = steps.send(self._rerun(test, limit_s, target, usual))
+        test.note["examined"] |= coverage.calls > calls and not usual.flaw
+        return "not repeatable" if usual.flaw == "flaky" else None
 
-    def _blame(self, test: _Test, finding: Finding) -> None:
-        test.note.setdefault("findings", []).append(
-            finding_of_test(finding, test.item, self._shared.seed).tree()
-        )
-        test.note["failure"] = failure_text(finding)
-
-    def _repeat(self, attempts: Attempts, usual: Trial, plans: Collection[TrialPlan], is_last: bool) -> Run:
-        attempts.begin_again()
-        trial = Trial(self._calls, plans, skips_back_off=not is_last)
-        modules = (line.globals for sent in usual.sent for line in sent.place.lines)
-        return Run(trial, attempts.call(self._running(trial, modules), is_shown=is_last))
-
-    @contextmanager
-    def _running(self, trial: Trial, modules: Iterable[dict[str, Any]] = ()) -> Iterator[None]:
-        def note_usage() -> None:
-            trial.counts_requests |= bool(self._calls.sources.stack().lines)  # not for --dynamodb-usage
-
-        self._trial = trial
-        on_read.append(note_usage)
-        try:
-            with trial.waiting.watching(modules) if trial.behaviours else nullcontext():
-                yield
-        finally:
-            self._trial = None
-            on_read.remove(note_usage)
+    def _rerun(
+        self, test: _Test, limit_s: float, target: Target | None = None, usual: Trace | None = None
+    ) -> Trace:
+        attempts, waiting = test.attempts, Waiting(self._calls.sources, skips_back_off=True)
+        trace = Trace(Journal(partial(self._seconds, waiting)), target, usual)
+        trace.name = test.item.nodeid
+        with warnings.catch_warnings(record=True):  # pytest warns of each thread that a disturbance ends
+            attempts.end_run()
+            rerun = self._whole = Rerun(trace)
+            try:
+                trace.passed = attempts.set_up().passed
+                if trace.passed:
+                    with rerun.limited(limit_s):
+                        trace.passed = attempts.call(
+                            waiting.watching(test.choice.modules), is_shown=False
+                        ).passed
+            finally:
+                self._whole = None
+        return trace
 
     def _publish(self, test: _Test, *, stopped: bool = False) -> None:
         """Publish the held reports of a test, with all that is known about its calls."""
@@ -404,10 +414,10 @@ class ChaosHooks:
         item.ihook.pytest_runtest_logfinish(nodeid=item.nodeid, location=item.location)
 
 
-def _reason_to_skip(test: _Test, usual: Trial, outcome: Outcome) -> str | None:
+def _reason_to_skip(test: _Test, outcome: Outcome) -> str | None:
     if not test.kinds:
         return "exempt"
-    if usual.has_faults:
+    if test.has_faults:
         return "faults"
     return "stopped" if _is_urgent(outcome, test.item) else None
 

@@ -21,7 +21,6 @@ class Choice:
     """The chosen calls, with their requests."""
     functions: set[CodeType] = attrs.Factory(set)
     """All functions that can be called again. The calls that were not chosen can still be second callers."""
-    unrepeatable: set[CodeType] = attrs.Factory(set)
     modules: list[dict[str, Any]] = attrs.Factory(list)
     sites: set[Site] = attrs.Factory(set)
     """Those of all its calls. The test is listed with a bug that another test shows there."""
@@ -41,7 +40,7 @@ def choose(suite: Suite, visits: Visits, kinds: Sequence[str], obstacle: str | N
         choice.sites |= visit.sites
         if reason := obstacle or _obstacle(visit):
             suite.coverage.skip(visit.sites, reason)
-            choice.unrepeatable.add(visit.function)
+            choice.needs_whole_runs |= suite.is_new_path(visit.requests, (reason, tuple(kinds)))
             continue
         choice.functions.add(visit.function)
         # The last writer is the second caller of a race.

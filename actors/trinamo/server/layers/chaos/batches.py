@@ -19,9 +19,6 @@ from trinamo.server.layers.chaos.memory import Memory
 from trinamo.server.layers.chaos.schemas import Schemas, id_of
 from trinamo.server.layers.effects import perform_in_part
 
-HOLDS: Final = 2  # so code that tries only once more is found, and a loop of three attempts succeeds
-"""How often the examination of a call holds the same parts back."""
-
 _KEY_SIZE_MAX: Final = 1_024  # DynamoDB: of a sort key
 
 

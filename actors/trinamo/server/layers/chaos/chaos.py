@@ -137,9 +137,7 @@ class Chaos:
                     self._recent.settle(None if table is None else table.name)
         if behaviour is Behaviour.LOST_ANSWER and isinstance(result.answer, bytes):
             return Result(
-                errors.internal_server_error(),
-                "the write took effect, but the response was a 500 error",
-                result.answer,
+                errors.internal_server_error(), "the write took effect, but the response was a 500 error"
             )
         return result
 

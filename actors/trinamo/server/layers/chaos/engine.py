@@ -19,8 +19,6 @@ class Result(NamedTuple):
     answer: bytes | ApiError
     disturbance: str | None = None
     """What chaos did, in a few words. None if it did nothing."""
-    lost: bytes | None = None
-    """The response that was lost."""
     author: object = None
     """The author of the write that this stale response misses."""
 

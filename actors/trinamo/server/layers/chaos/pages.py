@@ -4,43 +4,17 @@ A short page has at least one item, so that the two behaviours find different bu
 A page of one item keeps it and gets a cursor, as when 1 MB is reached at the last item. The next page is then empty.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from typing import Final
 
 import orjson
 
-from trinamo.access.pages import CURSORS, count_of, has_cursor, reads_one_item
+from trinamo.access.pages import count_of, has_cursor, reads_one_item
 from trinamo.access.schemas import TableSchema
-from trinamo.chaos.fillers import varied
 from trinamo.server.layers.chaos.engine import Downstream, Result, Tree
 from trinamo.server.layers.effects import limited
 
 _SKIPPED_MAX: Final = 16  # items that a statement reads and does not return, which its answer does not count
-
-
-def items_in(response: Tree) -> list[Tree]:
-    """Return the items of a page. Those that it only counts are empty."""
-    return list(response.get("Items") or [{}] * count_of(response))
-
-
-def made_up_cursor(model: Tree, number: int) -> Tree:
-    """Return the members of a cursor that resembles that of a real page. The engine does not know it."""
-    key, token = map(model.get, CURSORS)
-    cursor: Tree = {"NextToken": f"{token}{number}"} if token else {}
-    if key:
-        name = next(reversed(key))
-        cursor["LastEvaluatedKey"] = key | {name: varied(key[name], 1_000 + number)}
-    return cursor
-
-
-def page_with(model: Tree, items: Sequence[Tree]) -> Tree:
-    """Return a page with the members of a real one, but with other items and no cursor."""
-    members = {"Items": items, "Count": len(items), "ScannedCount": max(len(items), 1)}
-    return {name: members.get(name, value) for name, value in model.items() if name not in CURSORS}
-
-
-def can_be_short(answer: Tree) -> bool:
-    return count_of(answer) > 1
 
 
 def can_be_empty(answer: Tree) -> bool:

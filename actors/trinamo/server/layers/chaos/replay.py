@@ -20,8 +20,8 @@ _UNIQUE_LENGTH_MIN: Final = 6  # a shorter number may recur with another meaning
 class Replay:
     """B has the credentials of `sent`, which is a request of A."""
 
-    def __init__(self, handle: Handle, sent: ApiRequest) -> None:
-        self.requests: Sequence[Request] = ()
+    def __init__(self, handle: Handle, sent: ApiRequest, requests: Sequence[Request]) -> None:
+        self.requests = requests
         self._handle = handle
         self._sent = sent
         self._names: dict[str, str] = {}

@@ -5,7 +5,7 @@ begins a new call, since to take two calls for one would blame a caller for miss
 """
 
 from collections import Counter
-from collections.abc import Hashable, Sequence
+from collections.abc import Awaitable, Callable, Hashable, Sequence
 from contextlib import suppress
 from typing import Final, NamedTuple
 
@@ -26,8 +26,6 @@ from trinamo.server.layers.chaos.sessions import EXTRA_REQUESTS_MAX
 from trinamo.server.layers.chaos.stage import Stage, request_of
 
 REQUESTS_MAX: Final = 2_000  # of one test
-
-_UNFINISHED: Final = (*CURSORS, "UnprocessedKeys", "UnprocessedItems")
 
 
 class Target(NamedTuple):
@@ -59,16 +57,18 @@ class TracedCall:
         has_ended = any(each.wrote and not each.error for each in requests[-1:])
         if not has_ended or not request.is_read or start_of(request.parameters):
             return True
-        return any(
-            each.site == request.site and any(map(each.response.get, _UNFINISHED)) for each in requests
-        )
+        return any(each.site == request.site and _is_unfinished(each) for each in requests)
 
 
 class Trace:
-    """`labels` stand for the names of the tables that tests create, which may be random."""
+    """The name of a table may be random. So `labels` give each table that a test creates its name in the `usual` run."""
 
     def __init__(
-        self, journal: Journal, target: Target | None = None, labels: dict[str, str] | None = None
+        self,
+        journal: Journal,
+        target: Target | None = None,
+        usual: "Trace | None" = None,
+        labels: dict[str, str] | None = None,
     ) -> None:
         self.journal = journal
         self.name = ""
@@ -80,6 +80,8 @@ class Trace:
         self.sites: set[Site] = set()
         """Those of the code under test, also if a flaw has ended the recording."""
         self.labels = {} if labels is None else labels
+        self._tables: list[str] = []
+        self._usual_tables: list[str] = usual._tables if usual else []
         self._target = target
         self._sent: dict[Address, Tree] = {}
         self._counts: Counter[Hashable] = Counter()
@@ -94,6 +96,13 @@ class Trace:
         trace.flaw = flaw
         return trace
 
+    @property
+    def invites_retry(self) -> bool:
+        """Whether the latest response has given the disturbed call a reason to back off."""
+        call = self._target and self.calls.get(self._target.call)
+        latest = call.requests[-1:] if call and call is self._latest else []
+        return any(each.error or each.missed or _is_unfinished(each) for each in latest)
+
     def run_of(self, call: Address) -> Run:
         """Return the run of a call, with the outcome of the test as its result."""
         if self.flaw or call not in self.calls:
@@ -104,12 +113,9 @@ class Trace:
         self, handle: Handle, sent: ApiRequest, sender: Sender, name: Hashable
     ) -> bytes | ApiError:
         """Respond to any request of the test. `name` is the same for the requests of one call, or empty if that is unknown."""
+        if sent.operation == "CreateTable":
+            self._label(str(sent.parameters.get("TableName")))
         if Trait.ITEMS not in row_of(sent.operation).traits:
-            if (
-                sent.operation == "CreateTable"
-                and (table := str(sent.parameters.get("TableName"))) not in self.labels
-            ):
-                self.labels[table] = f"table {self._next('tables') + 1}"
             return await self.journal.record(sender, handle, sent)
         if len(self._sent) >= REQUESTS_MAX:
             self.flaw = "size"
@@ -133,6 +139,21 @@ class Trace:
                 handle, sent, sender._replace(waited_s=self.journal.now() - call.began_at)
             )
 
+    def announce(self, name: Hashable, first: Request) -> Plan:
+        """Begin a call with something other than a request to the database, unless it has begun. Return its plan."""
+        address, target = first.address, self._target
+        plan = target.plan if target and target.call == address else USUAL
+        if name not in self._named:
+            self._named[name] = self._open(address, plan)
+            self._named[name].stage.run.requests.append(first)
+        return plan
+
+    def _label(self, table: str) -> None:
+        if table not in self._tables:
+            usual = self._usual_tables[len(self._tables) :]
+            self.labels[table] = usual[0] if usual and table not in self._usual_tables else table
+            self._tables.append(table)
+
     def _next(self, counter: Hashable) -> int:
         self._counts[counter] += 1
         return self._counts[counter] - 1
@@ -151,23 +172,28 @@ class Trace:
         return call
 
     async def _begin(self, handle: Handle, sent: ApiRequest, first: Request) -> TracedCall:
-        journal, address = self.journal, Address(first.site, self._next(("calls", first.site)))
-        target = self._target if self._target and self._target.call == address else None
-        plan, history, now = target.plan if target else USUAL, journal.entries[-WRITES_MAX:], journal.now()
+        address, target = Address(first.site, self._next(("calls", first.site))), self._target
+        if target is None or target.call != address:
+            return self._open(address, USUAL)
+        plan, replay = target.plan, Replay(handle, sent, target.model.calls[address].requests)
+        self._teach(replay, target.model, first)
         if plan.position is not None:
             with suppress(ApiError):  # the table is gone
-                await journal.rewind(len(journal.entries) - len(history) + plan.position)
-        replay = Replay(handle, sent)
-        stage: Stage = Stage(journal, plan, began_at=now, on_pause=lambda: replay.play(stage))
-        stage.run.labels = self.labels
-        call = self.calls[address] = TracedCall(stage, history, now)
-        if target is not None:
-            replay.requests = target.model.calls[address].requests
-            call.requests_max = 4 * len(replay.requests) + EXTRA_REQUESTS_MAX
-            self._teach(replay, target.model, first)
+                await self.journal.rewind(max(len(self.journal.entries) - WRITES_MAX, 0) + plan.position)
+        call: TracedCall = self._open(address, plan, lambda: replay.play(call.stage))
+        call.requests_max = 4 * len(replay.requests) + EXTRA_REQUESTS_MAX
         if plan.second and plan.second.when == "before":
-            await replay.play(stage)
+            await replay.play(call.stage)
         return call
+
+    def _open(
+        self, address: Address, plan: Plan, on_pause: Callable[[], Awaitable[None]] | None = None
+    ) -> TracedCall:
+        now = self.journal.now()
+        stage = Stage(self.journal, plan, began_at=now, on_pause=on_pause)
+        stage.run.labels = self.labels
+        self.calls[address] = TracedCall(stage, self.journal.entries[-WRITES_MAX:], now)
+        return self.calls[address]
 
     def _teach(self, replay: Replay, model: "Trace", first: Request) -> None:
         """Tell caller B the present values of what the test has generated before the call."""
@@ -175,3 +201,7 @@ class Trace:
         replay.learn(model._sent, self._sent)
         if first.is_read:
             replay.learn(replay.requests[0].parameters, first.parameters)
+
+
+def _is_unfinished(request: Request) -> bool:
+    return any(map(request.response.get, (*CURSORS, "UnprocessedKeys", "UnprocessedItems")))

@@ -48,16 +48,21 @@ class _Account:
 
 
 class Recorder:
-    """A `Layer`. With `targets`, only those tests are recorded."""
+    """A `Layer`. With `targets`, only those tests are recorded. `usual` are the traces of the first execution."""
 
     def __init__(
-        self, cluster: "Cluster", sources: Sources, targets: Mapping[TestId, Target | None] | None
+        self,
+        cluster: "Cluster",
+        sources: Sources,
+        targets: Mapping[TestId, Target | None] | None,
+        usual: Mapping[TestId, Trace],
     ) -> None:
         self.traces: dict[TestId, Trace] = {}
         self.marks_test_code = False
         self._cluster = cluster
         self._sources = sources
         self._targets = targets
+        self._usual = usual
         self._accounts: dict[str, _Account] = {}
         self._occurrences: Counter[TestId] = Counter()
         self._bytes = 0
@@ -121,7 +126,9 @@ class Recorder:
             journal = Journal(lambda: account.paused_s)
             journal.engine = functools.partial(self._perform, self._cluster.layers.engine)
             journal.entries += [each._replace(at=account.paused_s) for each in account.seeds]
-            self.traces[test] = Trace(journal, (self._targets or {}).get(test), account.labels)
+            self.traces[test] = Trace(
+                journal, (self._targets or {}).get(test), self._usual.get(test), account.labels
+            )
             self.traces[test].name = caller.test
         return account.tests[caller.test]
 

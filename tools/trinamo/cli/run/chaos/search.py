@@ -60,6 +60,7 @@ class Search:
         self._wishes = wishes
         self._summary = summary
         self._snapshot = ""
+        self._usual: Mapping[TestId, Trace] = {}
         self._timeout_s = 0.0
         self._executions = self._timeouts = 0
         self._suite = Suite()
@@ -71,6 +72,7 @@ class Search:
         """Add the findings to the summary, and return the status of the first execution. Raises `CannotExecute`."""
         self._snapshot = await self._cluster.snapshots.take()
         first, recorder = await self._record(None)
+        self._usual = recorder.traces
         await self._summary.close(first)
         self._timeout_s = self._wishes.chaos_timeout or first.seconds * TIMEOUT_FACTOR + TIMEOUT_EXTRA_S
         if self._command.signal is None:
@@ -213,7 +215,7 @@ class Search:
     async def _record(
         self, targets: Mapping[TestId, Target | None] | None, environment: Mapping[str, str] | None = None
     ) -> tuple[Execution, Recorder]:
-        cluster, recorder = self._cluster, Recorder(self._cluster, self._sources, targets)
+        cluster, recorder = self._cluster, Recorder(self._cluster, self._sources, targets, self._usual)
         cluster.layers.set(Place.CHAOS, recorder)
         cluster.sandboxes.on_report.append(recorder.close)
         try:

@@ -1,0 +1,94 @@
+"""`--dynamodb-chaos-only=NAME:NUMBER` shows a behavior at one place of the ordinary run, for a debugger. It compares no runs."""
+
+from collections import Counter
+from collections.abc import Awaitable, Callable, Hashable
+from typing import Any, Final
+
+import orjson
+
+from trinamo.access.pages import start_of
+from trinamo.chaos.behaviours import BATCHES, LAGS, PAGES, Behaviour, fitting
+from trinamo.chaos.experiments import Verdict
+from trinamo.chaos.runs import Request
+from trinamo.chaos.writes import claims_keys, is_relative
+from trinamo.gateway.http.protocol import ApiRequest, Handle
+from trinamo.model.requests.errors import ApiError
+from trinamo.server.layers.chaos.chaos import Chaos
+from trinamo.server.layers.chaos.stage import request_of
+from trinamo.server.triggers.functions import reports_failures
+from trinamo.testing.chaos.reruns import delivery_to
+from trinamo.testing.chaos.visits import sender_of
+from trinamo.testing.senders import Call
+from trinamo.testing.stacks import Line
+
+SAME_PAGE_MAX: Final = 5  # a loop that forgets ExclusiveStartKey would otherwise never end
+
+
+class Numbered:
+    """Places count from 1. `verdict` names the first disturbed request, for the case that the test fails."""
+
+    def __init__(self, behaviour: Behaviour, number: int, now: Callable[[], float]) -> None:
+        self.verdict: Verdict | None = None
+        self._behaviour = behaviour
+        self._number = number
+        self._chaos = Chaos(now)
+        self._places: dict[Hashable, int] = {}
+        self._pages: Counter[bytes] = Counter()
+        self._disturbed_call: object = None
+        self._of_triggers: list[Request] = []
+
+    async def answer(self, call: Call | None, handle: Handle, sent: ApiRequest) -> bytes | ApiError:
+        if call is None or not call.stack.under_test:
+            return (await self._chaos.perform(handle, sent)).answer
+        request = request_of(sent, sender_of(call))
+        if call.stack.in_trigger:
+            self._of_triggers.append(request)
+        result = await self._chaos.perform(
+            handle,
+            sent,
+            self._behaviour if self._fits(request) and self._is_due(call, request) else None,
+            author=request if self._behaviour in LAGS else None,
+        )
+        if result.disturbance is not None:
+            self._disturbed_call = call.stack.entry
+            self._note(request, result.disturbance)
+        return result.answer
+
+    async def deliver(self, defined: Line, deliver: Callable[[], Awaitable[Any]]) -> Any:
+        before, delivery, kind = len(self._of_triggers), delivery_to(defined), Behaviour.DUPLICATE_RECORDS
+        reply, sent = await deliver(), self._of_triggers[before:]
+        if self._behaviour is not kind or (defined.in_test and not sent) or reports_failures(reply):
+            return reply
+        if any(kind in each.sender.accepted for each in (delivery, *sent)) or not self._has_number(delivery):
+            return reply
+        blamed = next((each for each in sent if not each.is_read), delivery)
+        self._note(blamed, f"{defined.function} ({defined}) was called twice with the same records")
+        return await deliver()
+
+    def _note(self, request: Request, text: str) -> None:
+        self.verdict = self.verdict or Verdict(request, f"{text}, and the test failed")
+
+    def _has_number(self, request: Request) -> bool:
+        place = request.operation, request.sender.lines
+        return self._places.setdefault(place, len(self._places) + 1) == self._number
+
+    def _fits(self, request: Request) -> bool:
+        """An SDK's retry hides a throttle, and also a lost response unless the write has an effect each time."""
+        behaviour = self._behaviour
+        if behaviour in request.sender.accepted or behaviour not in fitting(request):
+            return False
+        if behaviour is Behaviour.THROTTLE:
+            return request.sender.retries_off
+        if behaviour is Behaviour.TRANSACTION_CONFLICT:
+            return not claims_keys(request)
+        return behaviour is not Behaviour.LOST_ANSWER or is_relative(request.accesses[0])
+
+    def _is_due(self, call: Call, request: Request) -> bool:
+        """Later pages follow the first page. An error comes only once, so that any loop of retries absorbs it."""
+        if self._behaviour not in PAGES:
+            return self._has_number(request) and (self.verdict is None or self._behaviour in LAGS | BATCHES)
+        is_later_page = call.stack.entry is self._disturbed_call and start_of(request.parameters)
+        if not is_later_page and not self._has_number(request):
+            return False
+        self._pages[page := orjson.dumps(request.parameters)] += 1
+        return self._pages[page] <= SAME_PAGE_MAX

@@ -1,0 +1,95 @@
+"""One further run of a whole test, for the calls that cannot be repeated alone: the unit `test` of the engine.
+
+Timing decides how records are batched. So all deliveries to a trigger's function count as one call.
+"""
+
+import functools
+import inspect
+import signal
+import threading
+from collections.abc import Awaitable, Callable, Hashable, Iterator
+from contextlib import contextmanager
+from types import CodeType
+from typing import Any
+
+import pytest
+
+from trinamo.chaos.behaviours import RACE
+from trinamo.chaos.runs import DELIVERY, Address, Request, Sender, Site
+from trinamo.gateway.http.protocol import ApiRequest, Handle
+from trinamo.model.requests.errors import ApiError
+from trinamo.server.layers.chaos.traces import Trace
+from trinamo.server.triggers.functions import reports_failures
+from trinamo.testing.chaos.visits import sender_of
+from trinamo.testing.locations import locations
+from trinamo.testing.senders import Call
+from trinamo.testing.stacks import Line, Sources
+
+
+class Rerun:
+    """Its coroutines run in the cluster's thread."""
+
+    def __init__(self, trace: Trace) -> None:
+        self.trace = trace
+        self.journal = trace.journal
+        self._functions: set[CodeType] = set()
+
+    async def answer(self, call: Call | None, handle: Handle, request: ApiRequest) -> bytes | ApiError:
+        sender = sender_of(call)
+        if call is None or call.stack.entry is None:
+            return await self.trace.answer(handle, request, sender, None)
+        stack = call.stack
+        name: Hashable = stack.entry
+        if stack.in_trigger:
+            functions = (line.code for line in reversed(stack.lines) if line.code in self._functions)
+            name = next(functions, call.stack.entry.f_code)
+            # Lambda never gives the same records to two callers at once.
+            sender = sender._replace(accepted=sender.accepted | {RACE})
+        answer = await self.trace.answer(handle, request, sender, name)
+        call.may_back_off = self.trace.invites_retry
+        return answer
+
+    async def deliver(self, defined: Line, deliver: Callable[[], Awaitable[Any]]) -> Any:
+        self._functions.add(defined.code)
+        plan = self.trace.announce(defined.code, delivery_to(defined))
+        reply = await deliver()
+        return await deliver() if plan.redelivers and not reports_failures(reply) else reply
+
+    @contextmanager
+    def limited(self, seconds: float) -> Iterator[None]:
+        """Fail a test that waits for a thread which a disturbance has ended. pytest-timeout owns SIGALRM."""
+        if not hasattr(signal, "pthread_kill") or threading.current_thread() is not threading.main_thread():
+            yield
+            return
+
+        def interrupt(_: int, frame: Any) -> None:
+            while frame is not None and frame.f_code.co_name != "pytest_runtest_call":
+                frame = frame.f_back
+            if frame is not None:  # elsewhere the error would end the whole session
+                self.trace.flaw = "hangs"
+                pytest.fail("the test hangs under chaos")
+
+        previous = signal.signal(signal.SIGURG, interrupt)  # by default, a late one is ignored
+        timer = threading.Timer(seconds, signal.pthread_kill, (threading.get_ident(), signal.SIGURG))
+        timer.start()
+        try:
+            yield
+        finally:
+            timer.cancel()
+            signal.signal(signal.SIGURG, previous or signal.SIG_DFL)
+
+
+def definition_of(handler: Any, sources: Sources) -> Line | None:
+    """Return the first line of a trigger's function, if it is in the project."""
+    while isinstance(handler, functools.partial):
+        handler = handler.func
+    function = inspect.unwrap(handler if inspect.isroutine(handler) else type(handler).__call__)
+    code = getattr(function, "__code__", None)
+    return None if code is None else sources.line(code, code.co_firstlineno, function.__globals__)
+
+
+def delivery_to(defined: Line) -> Request:
+    lines = locations([defined])
+    return Request(
+        Address(Site(lines, DELIVERY)), Sender(lines, accepted=frozenset(defined.accepted)), {}, ()
+    )
