@@ -186,6 +186,13 @@ def test_a_run_that_examines_nothing_fails(project, test):
     assert "error: chaos examined no test" in result.stderr
 
 
+def test_a_run_that_disturbs_nothing_fails(project):
+    result = project.chaos("missing")
+    assert (result.returncode, "error: chaos disturbed no request" in result.stderr) == (1, True), (
+        result.stderr
+    )
+
+
 def test_a_misspelled_test_fails_the_run_although_another_one_matches(project):
     result = project.chaos("test_profile", flags=["--chaos-test=test_profile", "--chaos-test=test_porfile"])
     assert result.returncode == 1

@@ -1,7 +1,7 @@
 """A test runner and a client for `test_run_chaos.py`, as small as an adapter for another language.
 
 `ADAPTER` lists what it tells the server: `sandboxes`, `outcomes`, `header`. With `resets`, all tests run, in one sandbox.
-With `marks`, only the tests' own requests have the header.
+With `marks`, only the tests' own requests have the header. With `threads`, no write names its call.
 """
 
 import json
@@ -11,7 +11,7 @@ import sys
 from urllib.parse import urlencode
 
 TELLS = os.environ.get("ADAPTER", "sandboxes outcomes header").split()
-_state = {"key": "test", "test": "", "entry": None, "call": 0}
+_state = {"key": "test", "test": "", "entry": None, "call": 0, "table": "shop"}
 
 
 class Failure(Exception):
@@ -70,10 +70,14 @@ def send(operation, **parameters):
     }
     if "marks" in TELLS and "test-code" in _caller():
         headers["Trinamo-Caller"] = "test-code=1"
+    if "threads" in TELLS and operation not in ("GetItem", "Query", "Scan"):
+        headers["Trinamo-Caller"] = "&".join(
+            each for each in _caller().split("&") if not each.startswith("call=")
+        )
     if operation == "TransactWriteItems":
         parameters.setdefault("ClientRequestToken", os.urandom(16).hex())
     elif not operation.startswith("Batch"):
-        parameters["TableName"] = "shop"
+        parameters["TableName"] = _state["table"]
     for _ in range(3):
         status, response = _http("POST", "/", parameters, headers)
         if status == 200:

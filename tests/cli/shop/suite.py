@@ -225,6 +225,21 @@ def looking():
         Path("leaked").touch()
 
 
+def own_table():
+    adapter._state["table"] = os.urandom(9).hex()
+    send(
+        "CreateTable",
+        KeySchema=[{"AttributeName": "pk", "KeyType": "HASH"}, {"AttributeName": "sk", "KeyType": "RANGE"}],
+        AttributeDefinitions=[{"AttributeName": each, "AttributeType": "S"} for each in ("pk", "sk")],
+        BillingMode="PAY_PER_REQUEST",
+    )
+    test_take()
+
+
+def missing():
+    benign.profile("nobody")
+
+
 def describing():
     send("DescribeTable")
 
