@@ -5,7 +5,7 @@
  * jest-circus, the runner of Jest 27 and later.
  */
 
-import { extendJestTimeout } from "./chaos/runners.js";
+import { checkRunner, extendJestTimeout } from "./chaos/runners.js";
 import { readSelection, type Suite, type Test } from "./plan.js";
 import { TIMEOUT_MS } from "./server/control.js";
 import { TestFile } from "./test-file.js";
@@ -41,6 +41,7 @@ const circus = findCircus();
 const { expect } = require("@jest/globals") as { expect: { getState(): { testPath: string; suppressedErrors: [] } } };
 const isWorker = /jest-worker[\\/].*processChild/.test(process.argv[1] ?? "");
 const file = new TestFile(expect.getState().testPath, isWorker ? process.ppid : process.pid);
+checkRunner(file, expect.getState().testPath, "jest", { timeout: circus.testTimeout });
 const tests = new Map<Entry, Test>();
 const isSelected = readSelection();
 const root = circus.rootDescribeBlock;

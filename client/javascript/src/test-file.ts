@@ -2,7 +2,7 @@
 
 import { Calls } from "./callers/calls.js";
 import { projectPath, Stacks } from "./callers/frames.js";
-import { CALLER_HEADER, callerHeader, withRetries } from "./callers/header.js";
+import { CALLER_HEADER, callerHeader, completed } from "./callers/header.js";
 import type { Repeater } from "./chaos/repeater.js";
 import { Isolation } from "./isolation.js";
 import { Suite, type Test } from "./plan.js";
@@ -26,6 +26,8 @@ export class TestFile {
   readonly stacks: Stacks | undefined;
   /** Only the hidden execution of `trinamo run --chaos` has one. */
   readonly repeater: Repeater | undefined;
+  /** A line for the user of `trinamo run --chaos`. */
+  warning = "";
   readonly #region: string;
 
   /** Directs all DynamoDB requests to this file's sandbox. `runner` is the process with which a new server is to end. */
@@ -89,7 +91,7 @@ export class TestFile {
       ...others,
       host: this.server.host,
       authorization: `AWS4-HMAC-SHA256 Credential=${scope}, SignedHeaders=host, Signature=${"0".repeat(64)}`,
-      [CALLER_HEADER]: withRetries(caller, original),
+      [CALLER_HEADER]: completed(caller, original, this.warning),
     };
   }
 }

@@ -14,7 +14,7 @@ const getHooks: GetHooks = vitest.TestRunner?.getSuiteHooks ?? (await import(/* 
 
 // Tests run in a child process of the runner, or in one of its threads.
 const file = new TestFile(vitest.expect.getState().testPath, isMainThread ? process.ppid : process.pid);
-prepareVitest(file);
+prepareVitest(file, vitest.expect.getState().testPath);
 const tests = new Map<Task, Test>();
 const isSelected = readSelection();
 let root: Task | undefined;

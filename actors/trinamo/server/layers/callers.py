@@ -46,6 +46,8 @@ class Caller:
     """Whether the client makes only one attempt."""
     repeats_calls: bool = False
     """Whether the adapter can repeat single calls for chaos."""
+    warning: str = ""
+    """Why the adapter may not work well for chaos, such as an unsupported version of its runner."""
     run: int = 0
     """The run of the order for which a call is being repeated. It is 0 for the test's own call."""
     role: str = "A"
@@ -97,6 +99,7 @@ def _read(header: bytes, sandbox_name: str) -> Caller:
         accepted=frozenset(fields.get("accept", [])[:ACCEPTED_MAX]),
         retries_off=_choice(fields, "retries-off", "1", "0") == "1",
         repeats_calls=_choice(fields, "repeats-calls", "1", "0") == "1",
+        warning=fields.get("warning", [""])[0],
         run=_number(fields, "run"),
         role=_choice(fields, "caller", "B", "A"),
         waited_s=_number(fields, "waited-ms") / 1000,

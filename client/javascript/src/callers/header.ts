@@ -30,9 +30,12 @@ export function attemptHeader(test: string, attempt: Attempt, frames: Frame[]): 
   return withLines(fields, [...code, ...call.origin]);
 }
 
-/** The SDK names its number of attempts in a header of its own. */
-export function withRetries(caller: string, headers: Record<string, string>): string {
-  return /\bmax=1$/.test(headers["amz-sdk-request"] ?? "") ? `${caller}&retries-off=1` : caller;
+/** Adds the fields that do not depend on the stack. The SDK names its number of attempts in a header of its own. */
+export function completed(caller: string, headers: Record<string, string>, warning: string): string {
+  const fields = [caller];
+  if (/\bmax=1$/.test(headers["amz-sdk-request"] ?? "")) fields.push("retries-off=1");
+  if (warning) fields.push(`warning=${encodeURIComponent(warning)}`);
+  return fields.join("&");
 }
 
 function withLines(fields: URLSearchParams, frames: Frame[]): string {

@@ -1,8 +1,10 @@
 /** What repeats need from the private parts of Vitest and Jest: longer timeouts, and modules that have already loaded. */
 
+import { createRequire } from "node:module";
 import { types } from "node:util";
 import type { TestFile } from "../test-file.js";
 import type { Repeater } from "./repeater.js";
+import { tryRead } from "./values.js";
 
 interface VitestModule {
   exports?: object;
@@ -23,19 +25,36 @@ interface JestTest {
 }
 
 const EXTRA_MS = 600_000;
+const SUPPORTED = { vitest: [3, 4], jest: [29, 30] } as const;
 
-export function prepareVitest({ repeater }: TestFile): void {
-  if (!repeater) return;
+/** Sets the file's warning if chaos does not know this runner. `needed` has the private parts that chaos uses. */
+export function checkRunner(file: TestFile, path: string, runner: "vitest" | "jest", needed: object): void {
+  if (!file.stacks) return;
+  const version: string | undefined = tryRead(() => createRequire(path)(`${runner}/package.json`).version);
+  const major = Number.parseInt(version ?? "", 10);
+  const [oldest, newest] = SUPPORTED[runner];
+  const [missing] = Object.entries(needed).find(([, each]) => each === undefined) ?? [];
+  const effect = "so it may have to rerun whole tests, which finds fewer bugs";
+  if (major < oldest || major > newest) {
+    file.warning = `chaos supports ${runner} ${oldest} to ${newest} and not ${version}, ${effect}`;
+  } else if (missing) {
+    file.warning = `chaos cannot find the ${missing} of this version of ${runner}, ${effect}`;
+  }
+}
+
+export function prepareVitest(file: TestFile, path: string): void {
+  const { repeater } = file;
   const worker: VitestWorker | undefined = Reflect.get(globalThis, "__vitest_worker__");
   const modules = worker?.evaluatedModules?.idToModuleMap ?? worker?.moduleCache;
-  for (const [path, { exports, code, meta }] of modules ?? []) {
-    if (exports) repeater.registerExports(path, exports, code ?? meta?.code ?? "");
+  const timers = Object.getOwnPropertySymbols(globalThis).find((each) => each.description === "vitest:SAFE_TIMERS");
+  checkRunner(file, path, "vitest", { "list of modules": modules, timers });
+  if (!repeater) return;
+  for (const [id, { exports, code, meta }] of modules ?? []) {
+    if (exports) repeater.registerExports(id, exports, code ?? meta?.code ?? "");
   }
   // Vitest also checks the duration of a test at its end. That failure is harmless, unless it stops the run.
   if (worker?.config) worker.config.bail = 0;
-  for (const key of Object.getOwnPropertySymbols(globalThis)) {
-    if (key.description === "vitest:SAFE_TIMERS") Reflect.get(globalThis, key).setTimeout = repeater.setTimeout;
-  }
+  if (timers) Reflect.get(globalThis, timers).setTimeout = repeater.setTimeout;
 }
 
 /** A test that hangs still ends after its own timeout, unless it takes a callback. */

@@ -17,12 +17,13 @@ from trinamo.chaos.experiments import Partner, Subject
 from trinamo.chaos.runs import Request, Sender, Tree, path_of
 from trinamo.chaos.suite import Suite
 from trinamo.findings.model import Location
+from trinamo.findings.names import event_names
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError, validation
 from trinamo.server.layers.callers import Caller, declared_caller
-from trinamo.server.layers.chaos.journal import Journal
+from trinamo.server.layers.chaos.journal import Entry, Journal
 from trinamo.server.layers.chaos.orders import Orders
-from trinamo.server.layers.chaos.recent_writes import LAG_S
+from trinamo.server.layers.chaos.recent_writes import LAG_S, WRITES_MAX
 from trinamo.server.layers.chaos.sessions import FIRST_REQUESTS_MAX, Session
 from trinamo.server.layers.chaos.stage import Stage
 from trinamo.server.layers.sources import Sources
@@ -30,7 +31,6 @@ from trinamo.world.clock import Clock
 
 PARTNERS_MAX: Final = 200  # an adapter keeps at least so many of its latest calls
 OPEN_CALLS_MAX: Final = 32  # of one sandbox; a call that the adapter cannot repeat is never offered
-SEEDS_MAX: Final = 32
 
 
 @functools.lru_cache(1_000)  # each repeat sends the same lines
@@ -40,8 +40,13 @@ def _located(lines: tuple[Location, ...], sources: Sources) -> tuple[Location, .
 
 def sender_of(caller: Caller, sources: Sources) -> Sender:
     lines = _located(caller.lines, sources)
-    accepted = caller.accepted | sources.accepted(caller.lines)
+    accepted = frozenset(sources.accepted(caller.lines)).union(*map(event_names, caller.accepted))
     return Sender(lines, caller.role, accepted, caller.retries_off, caller.waited_s, caller.test_code)
+
+
+def only_creates(write: Entry) -> bool:
+    """To miss such a write is right even if a reset has undone it."""
+    return all(row.item is None for row in write.before.values())
 
 
 @attrs.define(eq=False)
@@ -127,7 +132,7 @@ class Subjects:
             return None
         call.entry = entry
         if obstacle := obstacle or _obstacle_of(box, call):
-            self.suite.coverage.skip((each.site for each in call.requests if each.schema), obstacle)
+            self._skip(call, obstacle)
             return None
         writers = [each for each in reversed(box.offered) if any(request.wrote for request in each.requests)]
         box.offered = [*box.offered, call][-PARTNERS_MAX:]
@@ -154,17 +159,20 @@ class Subjects:
         if box.examination is not None:
             box.examination.cancel()
         entries = box.journal.entries[: box.seeds if report["outcome"] else None]
-        # To miss the creation of an item is right even if a reset has undone it.
-        seeds = [each for each in entries if all(row.item is None for row in each.before.values())][
-            -SEEDS_MAX:
-        ]
+        seeds = list(filter(only_creates, entries))[-WRITES_MAX:]
         box.journal.begin_epoch()
         box.journal.entries += [each._replace(at=box.paused_s) for each in seeds]
         box.seeds, box.idle_since = len(seeds), None
+        for call in box.open.values():
+            self._skip(call, "entry")
         box.open.clear()
 
     def forget_ended(self, live: Container[str]) -> None:
         self._sandboxes = {id_: box for id_, box in self._sandboxes.items() if id_ in live}
+
+    def _skip(self, call: _Call, reason: str) -> None:
+        if call.test in self.tests:
+            self.suite.coverage.skip((each.site for each in call.requests if each.schema), reason)
 
     async def _record(
         self, box: _Sandbox, caller: Caller, sender: Sender, handle: Handle, request: ApiRequest

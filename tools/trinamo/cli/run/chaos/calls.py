@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 import trio
 
 from trinamo.chaos.suite import Suite
+from trinamo.cli.run.chaos.recorder import has_faults
 from trinamo.cli.run.execution import Command, Execution
 from trinamo.server.layers.chain import Place
 from trinamo.server.layers.chaos.subjects import Subjects
@@ -54,11 +55,6 @@ async def repeat_calls(
                 cluster.sandboxes.on_report.remove(layer.on_report)
                 cluster.layers.set(Place.CHAOS, None)
     return execution
-
-
-def has_faults(cluster: "Cluster", account: str) -> bool:
-    owners = (each.fields.get("account") for each in cluster.faults.active)
-    return any(each == account or (each or "") not in cluster.sandboxes for each in owners)
 
 
 def _earlier_tests(first: Execution, tests: Collection[str]) -> Iterator[str]:

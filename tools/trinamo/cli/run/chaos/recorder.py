@@ -6,17 +6,18 @@ from collections.abc import Awaitable, Hashable, Mapping
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 import attrs
+import click
 import orjson
 
 from trinamo.access.accesses import writes_items
-from trinamo.chaos.runs import Sender, Tree
-from trinamo.findings.names import event_names
+from trinamo.chaos.runs import Tree
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.callers import Caller, declared_caller
 from trinamo.server.layers.chaos.engine import can_be_copied
 from trinamo.server.layers.chaos.journal import Entry, Journal
 from trinamo.server.layers.chaos.recent_writes import LAG_S, WRITES_MAX
+from trinamo.server.layers.chaos.subjects import only_creates, sender_of
 from trinamo.server.layers.chaos.traces import Target, Trace
 from trinamo.server.layers.sources import Sources
 
@@ -59,6 +60,9 @@ class Recorder:
     ) -> None:
         self.traces: dict[TestId, Trace] = {}
         self.marks_test_code = False
+        self.repeating_tests: set[str] = set()
+        """The tests whose adapter can repeat single calls."""
+        self._has_warned = targets is not None
         self._cluster = cluster
         self._sources = sources
         self._targets = targets
@@ -74,6 +78,11 @@ class Recorder:
         test, now = self._test_of(account, caller, request), self._cluster.clock.monotonic
         trace = self.traces[test]
         self.marks_test_code |= caller.test_code
+        if caller.repeats_calls:
+            self.repeating_tests.add(caller.test)
+        if caller.warning and not self._has_warned:
+            self._has_warned = True
+            click.echo(f"trinamo: {caller.warning}", err=True)
         is_setup = caller.test_code or request.operation == "CreateTable"
         if not (self._targets is None or test in self._targets or is_setup):
             return await following(request)
@@ -87,7 +96,7 @@ class Recorder:
         self._bytes += len(orjson.dumps(request.parameters))
         handle = functools.partial(self._perform, following)
         try:
-            answer = await trace.answer(handle, request, _sender_of(caller, self._sources), caller.call)
+            answer = await trace.answer(handle, request, sender_of(caller, self._sources), caller.call)
         finally:
             account.idle_since = now()
         self._bytes += len(answer) if isinstance(answer, bytes) else 0
@@ -104,7 +113,7 @@ class Recorder:
         ]
         for trace in traces:
             if trace not in own or not report["outcome"]:  # such as beforeAll, whose items a checkpoint keeps
-                account.seeds = list(filter(_only_creates, trace.journal.entries))[-WRITES_MAX:]
+                account.seeds = list(filter(only_creates, trace.journal.entries))[-WRITES_MAX:]
             if own == [trace]:
                 trace.name = trace.name or report["test"]
                 trace.passed = {"passed": True, "failed": False}.get(report["outcome"])
@@ -136,16 +145,3 @@ class Recorder:
 def has_faults(cluster: "Cluster", account: str) -> bool:
     owners = (each.fields.get("account") for each in cluster.faults.active)
     return any(each == account or (each or "") not in cluster.sandboxes for each in owners)
-
-
-@functools.lru_cache(1_000)
-def _sender_of(caller: Caller, sources: Sources) -> Sender:
-    accepted = sources.accepted(caller.lines).union(*map(event_names, caller.accepted))
-    return Sender(
-        tuple(map(sources.located, caller.lines)), accepted=frozenset(accepted), is_test_code=caller.test_code
-    )
-
-
-def _only_creates(write: Entry) -> bool:
-    """To miss such a write is right even if a reset has undone it."""
-    return all(row.item is None for row in write.before.values())

@@ -19,6 +19,7 @@ import trio
 from trinamo.chaos.rules import KINDS
 from trinamo.chaos.suite import Suite
 from trinamo.cli.run.chaos import summary as texts
+from trinamo.cli.run.chaos.calls import repeat_calls
 from trinamo.cli.run.chaos.recorder import Recorder, TestId
 from trinamo.cli.run.execution import SIGNALED, Command, Execution
 from trinamo.cli.run.summary import Summary
@@ -93,12 +94,15 @@ class Search:
                 tests[test] = trace
             for call in trace.calls.values():
                 suite.observe(call.requests, arranges=test not in tests)
+        repeating = recorder.repeating_tests & {each.name for each in tests.values()}
+        unrepeated = await self._repeat_calls(first, repeating)
         await self._rerun(tests)
         for finding in suite.findings():
             if not finding.lines and not recorder.marks_test_code:
                 finding = attrs.evolve(finding, evidence=f"{finding.evidence}. {texts.MAY_BE_THE_TEST}")
             self._summary.add(attrs.evolve(finding, repeat=self._repeat_command(finding)))
         self._summary.notices += texts.lines_of(suite.coverage, tests, self._executions)
+        self._summary.notices += texts.fallback_lines(suite.coverage, unrepeated)
         if first.status == 0 and self._command.signal is None:
             self._check_coverage({each.name for each in tests.values()})
 
@@ -112,6 +116,27 @@ class Search:
             problems.append("chaos disturbed no request, or finished none of its checks")
         elif not coverage.kinds:
             self._summary.notices.append("  the behaviors of --chaos-only fit no request")
+
+    async def _repeat_calls(self, first: Execution, tests: Collection[str]) -> dict[str, str]:
+        """Return the reason for each site that the adapter has left to reruns."""
+        can_undo = self._cluster.config.mode == "settled"  # otherwise a read may miss the undoing of a repeat
+        if not tests or not can_undo:
+            return {}
+        self._executions += 1
+        progress = f"repeating the calls of {counted(len(tests), 'test')}"
+        click.echo(f"trinamo: chaos execution {self._executions}: {progress}", err=True)
+        await self._restore()
+        await repeat_calls(
+            self._command,
+            self._suite,
+            first,
+            tests,
+            kinds=self._kinds,
+            sources=self._sources,
+            timeout_s=self._timeout_s,
+        )
+        coverage = self._suite.coverage
+        return {site: reason for site, reason in coverage.skipped.items() if site not in coverage.examined}
 
     async def _rerun(self, tests: Mapping[TestId, Trace]) -> None:
         """Examine the sites that no adapter has examined by repeating calls."""

@@ -4,7 +4,8 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Final
 
-from trinamo.chaos.coverage import Coverage
+from trinamo.base.text import printable
+from trinamo.chaos.coverage import REASONS, Coverage
 from trinamo.cli.run.chaos.recorder import TestId
 from trinamo.findings.text import LISTED_MAX, counted
 from trinamo.server.layers.callers import HEADER
@@ -38,3 +39,11 @@ def lines_of(coverage: Coverage, tests: Mapping[TestId, Trace], executions: int)
         yield f"  without the header {HEADER}, chaos cannot tell test code from other code, and finds fewer bugs"
         if Path("package.json").is_file():
             yield "  for Vitest and Jest, the npm package trinamo adds sandboxes and the header (docs/javascript.md)"
+
+
+def fallback_lines(coverage: Coverage, unrepeated: Mapping[str, str]) -> Iterator[str]:
+    """Name the sites that only reruns have examined. Reruns take longer, and cannot see the result of a call."""
+    for reason in sorted(set(unrepeated.values())):
+        if names := sorted(name for name in coverage.examined if unrepeated.get(name) == reason):
+            yield f"  reran whole tests for {counted(len(names), 'request site')}: {REASONS.get(reason, reason)}"
+            yield from (f"    {printable(name)}" for name in names[:LISTED_MAX])
