@@ -1,6 +1,7 @@
 """Chaos repeats calls that use threads and other AWS services, with the oldest and the newest supported libraries."""
 
 import hashlib
+import json
 import subprocess
 import sys
 
@@ -8,7 +9,8 @@ import pytest
 
 from testing.adapter_project import FILES
 from testing.chaos_runs import run
-from testing.fresh_project import pytest_run, write
+from testing.fresh_project import pytest_run, python_run, write
+from trinamo.testing.chaos.hooks import KINDS
 from trinamo.testing.routing.support import OLDEST
 
 pytestmark = pytest.mark.slow
@@ -82,3 +84,87 @@ def test_an_unsupported_library_is_named_in_one_line(tmp_path, library, line):
     output = pytest_run(tmp_path, "--dynamodb-chaos")
     assert output.count(line) == 1, output
     assert "Traceback" not in output
+
+
+GATE = """
+import functools, itertools, boto3
+
+db = boto3.client("dynamodb")
+turns = itertools.count()
+KEY = {"id": {"S": "gate"}}
+
+def opened():
+    db.put_item(TableName="gates", Item=KEY)
+    return "Item" in db.get_item(TableName="gates", Key=KEY)
+
+def only_once():
+    return next(turns) or db.delete_item(TableName="gates", Key=KEY)
+
+def exempt():
+    db.scan(TableName="gates")
+
+def arrange():
+    db.update_item(TableName="gates", Key=KEY)
+
+@functools.cache
+def settings():
+    return db.get_item(TableName="gates", Key=KEY, ConsistentRead=True)
+
+def cached():
+    return "Item" in settings()
+"""
+GATE_TESTS = """
+import pytest, gate
+from tables import table
+
+pytestmark = pytest.mark.dynamodb(tables=[table("gates")])
+
+@pytest.fixture
+def arranged(dynamodb_url):
+    gate.arrange()
+
+def test_once(arranged):
+    gate.only_once()
+
+def test_cached():
+    gate.cached()
+
+@pytest.mark.dynamodb_chaos(exempt=True)
+def test_exempt():
+    gate.exempt()
+"""
+
+
+def test_each_site_is_examined_or_listed_with_its_reason_also_under_xdist(tmp_path):
+    write(tmp_path, {"gate.py": GATE, "test_gate.py": GATE_TESTS})
+    output = pytest_run(tmp_path, "--dynamodb-chaos", "-n2")
+    assert "1 call and 1 request site" in output, output
+    assert "in a fixture\n    DeleteItem at gate.py:13\n" in output
+    assert "add another test\n    Scan at gate.py:16\n" in output
+    assert "make it in a test\n    UpdateItem at gate.py:19\n" in output
+
+
+def test_a_run_that_disturbs_nothing_fails(tmp_path):
+    others = [each for each in KINDS if each != "unprocessed_keys"]
+    tests = GATE_TESTS.replace("exempt=True", f"accept={others}")
+    write(tmp_path, {"gate.py": GATE, "test_gate.py": tests})
+    output = pytest_run(tmp_path, "--dynamodb-chaos", "-k", "exempt")
+    assert "disturbed no request" in output, output
+    assert "so this run fails" in output
+
+
+@pytest.mark.parametrize("fixture", ["dynamodb_url", ""])
+def test_trinamo_run_lets_pytest_repeat_calls_in_one_extra_execution(tmp_path, fixture):
+    table = {
+        "TableName": "gates",
+        "AttributeDefinitions": [{"AttributeName": "id", "AttributeType": "S"}],
+        "KeySchema": [{"AttributeName": "id", "KeyType": "HASH"}],
+        "BillingMode": "PAY_PER_REQUEST",
+    }
+    test = f"import gate\ndef test_without_an_assertion({fixture}): gate.opened()"
+    write(tmp_path, {"gate.py": GATE, "test_gate.py": test, "init.json": json.dumps({"tables": [table]})})
+    command = "run", "--init", "init.json", "--chaos", "--", sys.executable, "-m", "pytest"
+    output = python_run(tmp_path, "-m", "trinamo.cli.main", *command)
+    assert "1 passed" in output, output
+    assert "gate.py:10: confirmed" in output, output
+    assert "2 request sites in 1 extra execution" in output

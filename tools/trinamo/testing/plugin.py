@@ -154,6 +154,12 @@ def _configure_finders(config: pytest.Config) -> None:
         has_all_kinds = config.getoption("--dynamodb-chaos-only") is None
         finders.append(summary := Summary(hooks.suite.coverage, has_all_kinds=has_all_kinds))
         config.pluginmanager.register(summary, "trinamo-chaos-summary")
+        if folder := os.environ.get("TRINAMO_HANDOVER"):
+            from trinamo.testing.chaos.handover import Handover
+
+            handover = Handover(Path(folder), hooks.suite.coverage, _run_of(config).shared, calls_of(config))
+            config.pluginmanager.register(handover, "trinamo-handover")
+            return
     if getattr(config.option, "dynamodb_advice", False):
         from trinamo.testing.pytest_hooks import advice as in_process
         from trinamo.testing.pytest_hooks import sandbox_advice

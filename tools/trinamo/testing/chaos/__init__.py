@@ -10,6 +10,7 @@
     numbered                    disturbs one place in the ordinary run, for a debugger
     waiting                     the sleeps of a test, of which back-off is skipped
     report, summary             findings and counts for the report
+    handover                    the same for `trinamo run --chaos`
 
 Of its sibling packages it may import `routing`.
 """

@@ -20,6 +20,7 @@ from trinamo.chaos.rules import KINDS
 from trinamo.chaos.suite import Suite
 from trinamo.cli.run.chaos import summary as texts
 from trinamo.cli.run.chaos.calls import repeat_calls
+from trinamo.cli.run.chaos.handover import hand_over, is_of_pytest
 from trinamo.cli.run.chaos.recorder import Recorder, TestId
 from trinamo.cli.run.execution import SIGNALED, Command, Execution
 from trinamo.cli.run.summary import Summary
@@ -95,9 +96,10 @@ class Search:
             for call in trace.calls.values():
                 suite.observe(call.requests, arranges=test not in tests)
         repeating = recorder.repeating_tests & {each.name for each in tests.values()}
+        of_pytest = await self._hand_over({each.name for each in tests.values() if is_of_pytest(each.name)})
         unrepeated = await self._repeat_calls(first, repeating)
         await self._rerun(tests)
-        for finding in suite.findings():
+        for finding in of_pytest + suite.findings():
             if not finding.lines and not recorder.marks_test_code:
                 finding = attrs.evolve(finding, evidence=f"{finding.evidence}. {texts.MAY_BE_THE_TEST}")
             self._summary.add(attrs.evolve(finding, repeat=self._repeat_command(finding)))
@@ -117,15 +119,27 @@ class Search:
         elif not coverage.kinds:
             self._summary.notices.append("  the behaviors of --chaos-only fit no request")
 
-    async def _repeat_calls(self, first: Execution, tests: Collection[str]) -> dict[str, str]:
-        """Return the reason for each site that the adapter has left to reruns."""
+    async def _prepare_repeats(self, tests: Collection[str]) -> bool:
+        """Return whether an execution that repeats calls may begin."""
         can_undo = self._cluster.config.mode == "settled"  # otherwise a read may miss the undoing of a repeat
-        if not tests or not can_undo:
-            return {}
+        if not tests or not can_undo or self._why_stopped():
+            return False
         self._executions += 1
         progress = f"repeating the calls of {counted(len(tests), 'test')}"
         click.echo(f"trinamo: chaos execution {self._executions}: {progress}", err=True)
         await self._restore()
+        return True
+
+    async def _hand_over(self, tests: Collection[str]) -> list[Finding]:
+        if not await self._prepare_repeats(tests):
+            return []
+        timeout_s = self._wishes.chaos_timeout or self._timeout_s * TIMEOUT_FACTOR  # it makes all the checks
+        return await hand_over(self._command, self._wishes, self._suite.coverage, timeout_s)
+
+    async def _repeat_calls(self, first: Execution, tests: Collection[str]) -> dict[str, str]:
+        """Return the reason for each site that the adapter has left to reruns."""
+        if not await self._prepare_repeats(tests):
+            return {}
         await repeat_calls(
             self._command,
             self._suite,

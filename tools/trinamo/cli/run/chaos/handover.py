@@ -1,0 +1,44 @@
+"""Lets pytest examine its calls itself, in one hidden execution (`testing/chaos/handover.py`).
+
+pytest then uses a copy of the initial tables in its own process. The ordinary execution cannot do so, because the tests may need
+the server's triggers, or what the command has stored there before.
+"""
+
+import json
+import os
+import shlex
+import tempfile
+
+import trio
+
+from trinamo.chaos.coverage import Coverage
+from trinamo.cli.run.execution import Command
+from trinamo.cli.run.wishes import Wishes
+from trinamo.findings.model import Finding
+
+
+def is_of_pytest(test: str) -> bool:
+    return ".py::" in test
+
+
+async def hand_over(command: Command, wishes: Wishes, coverage: Coverage, timeout_s: float) -> list[Finding]:
+    """Return pytest's findings, and add to `coverage`. The sites that it has not examined are left to reruns."""
+    only = ",".join(wishes.chaos_only)
+    options = [f"--dynamodb-chaos-only={only}" if only else "--dynamodb-chaos"]
+    if wishes.test_code:
+        options += ["-o", "dynamodb_test_code=" + "\n".join(wishes.test_code)]
+    findings: list[Finding] = []
+    with tempfile.TemporaryDirectory() as folder:
+        await trio.Path(folder, "tests").write_text(json.dumps(wishes.chaos_test))
+        environment = {
+            "PYTEST_ADDOPTS": f"{os.environ.get('PYTEST_ADDOPTS', '')} {shlex.join(options)}",
+            "TRINAMO_HANDOVER": folder,
+        }
+        await command.execute(environment=environment, capture=True, timeout_s=timeout_s)
+        for path in await trio.Path(folder).glob("*.json"):  # the command may start pytest several times
+            result = json.loads(await path.read_bytes())
+            findings += map(Finding.of, result["findings"])
+            skipped = result["coverage"].pop("skipped")
+            coverage.merge(result["coverage"])
+            coverage.skipped |= {site: skipped[site] for site in coverage.skipped.keys() & skipped}
+    return findings
