@@ -24,7 +24,7 @@ def npm(folder, *arguments):
     return ended.stdout
 
 
-def install(folder):
+def install(folder, *pins):
     """Pack the source as in a fresh clone, and install it beside the dependencies of the example."""
     shutil.copytree(PACKAGE, folder / "source", ignore=shutil.ignore_patterns("node_modules", "dist"))
     (packed,) = json.loads(npm(folder / "source", "pack", "--json"))
@@ -32,7 +32,15 @@ def install(folder):
     del manifest["trinamo"]
     (folder / "package.json").write_text(json.dumps(manifest))
     flags = ("--no-audit", "--no-fund", "--ignore-scripts", "--prefer-offline", "--include=dev")
-    npm(folder, "install", *flags, f"./source/{packed['filename']}", *TRANSFORMERS)
+    npm(
+        folder,
+        "install",
+        *flags,
+        f"./source/{packed['filename']}",
+        *TRANSFORMERS,
+        "@aws-sdk/client-sqs@3",
+        *pins,
+    )
 
 
 def script(path, text):

@@ -71,10 +71,11 @@ async def test_a_layer_learns_the_caller_from_the_header_or_else_from_the_sandbo
             Caller("\ufffd\ufffd [2J", "", (Location("c.ts", 2),)),
             "'a.ts'",
         ),
+        (b"run=-1&caller=B&waited-ms=250", Caller(role="B", waited_s=0.25), "run must be an integer"),
         (b"test-code=yes", Caller(), "must be 1 or 0"),
         (b"call=1" + b"&at=a:1" * 5_000, Caller("", "1", (Location("a", 1),) * 16), "more than 16,384 bytes"),
     ],
-    ids=["text", "fields", "flag", "size"],
+    ids=["text", "fields", "run", "flag", "size"],
 )
 def test_what_is_malformed_is_ignored_with_one_warning(monkeypatch, header, expected, problem):
     monkeypatch.setattr(callers, "_has_warned", False)
