@@ -16,6 +16,7 @@ from trinamo.world import Batch, Family
 from trinamo.world.storage import DATA, LOG
 
 GROUP_PREFIX: Final = 9  # the kind and the partition of a log entry (`trinamo.lsm.layout.entry_key`)
+FREED_MIN: Final = 1 << 20  # bytes that are worth a flush
 
 Rows = dict[bytes, bytes]
 
@@ -133,6 +134,11 @@ class MemoryEngine:
 
     def data_size(self) -> int:
         return 0
+
+    def free_old_rows(self) -> None:
+        """Free replaced and deleted rows before the write buffer is full. This pays when most rows were deleted."""
+        if self._data.buffer_size() >= FREED_MIN:
+            self._data.start_flush()
 
     def stalled(self) -> bool:
         return False

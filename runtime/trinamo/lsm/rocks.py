@@ -239,6 +239,17 @@ class RocksEngine:
             return 0
         return self._data.property_int_value("rocksdb.cur-size-all-mem-tables") or 0
 
+    def buffer_size(self) -> int:
+        """Return the bytes in the current write buffer of `data`. It keeps every version of a row, also of a deleted one."""
+        return self._data.property_int_value("rocksdb.cur-size-active-mem-table") or 0
+
+    def start_flush(self) -> None:
+        """Flush the write buffer of `data` in the background. Only the last version of each row is kept."""
+        try:
+            self._data.flush(False)
+        except Exception as error:
+            raise _storage_error("flush", error) from error
+
     def stalled(self) -> bool:
         return bool(self._log.property_int_value("rocksdb.is-write-stopped"))
 

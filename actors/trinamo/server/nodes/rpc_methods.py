@@ -11,6 +11,7 @@ from trinamo.base import OperatingError
 from trinamo.cluster.records import SYSTEM_PARTITION, Counters
 from trinamo.faults import InvalidFault
 from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.lsm.memory import MemoryEngine
 from trinamo.server.control.live_cluster import LiveCluster, live_node
 from trinamo.server.nodes.cluster_faults import ClusterFaults, ClusterNodes
 from trinamo.server.nodes.contacts import report_contacts
@@ -68,6 +69,16 @@ async def _remove_outdated(cluster: LiveCluster, _: Parameters) -> None:
     for node in cluster.nodes:
         for kind in (Retention, HistoryRetention, CatalogCleanup):
             await node.supervisor.child(kind).attempt()
+
+
+async def _free_memory(cluster: LiveCluster, _: Parameters) -> None:
+    """Free what the tables have left in memory after a reset. It would pile up for a thousand resets before it reaches its bounds."""
+    for node in cluster.nodes:
+        engine, catalog = node.store.engine, node.host.replicas.get(SYSTEM_PARTITION)
+        if isinstance(engine, MemoryEngine):
+            engine.free_old_rows()
+            if catalog is not None and not catalog.writing:
+                node.host.guard(catalog, catalog.truncate_log)
 
 
 async def _scale(cluster: LiveCluster, _: Parameters) -> None:
@@ -205,6 +216,7 @@ _FUNCTIONS: Final[dict[str, Callable[[CalledCluster, Parameters], Awaitable[Any]
     "delete expired": _delete_expired,
     "adapt capacity": _adapt_capacity,
     "remove outdated": _remove_outdated,
+    "free memory": _free_memory,
     "scale": _scale,
     "locks": _locks,
     "transfer": _transfer,

@@ -196,6 +196,7 @@ class Cluster:
         await self.usage.clear(account, region)
         if everything:
             await everywhere(self, "reset triggers")
+            await everywhere(self, "free memory")
             await self.permissions.reset(keep_keys=snapshot is not None)
         if snapshot is not None:
             await self.snapshots.restore(snapshot)
