@@ -181,6 +181,11 @@ def _judge(call: Call, pair: _Pair, pause: Address, late: list[Request]) -> Expe
     write = (overwrites or unguarded or late)[0]
     # If a condition compares values, the other function may be the one that breaks the protocol.
     is_at_fault = pair.is_same_function or (bool(overwrites) and not compares_values(write))
+    # An item is rarely deleted while it is in use.
+    is_revived = any(
+        id_ in write.items and not new.item for id_, (_, new) in changes_of(raced.of("B")).items()
+    )
+    is_certain &= pair.is_same_function or not is_revived
     where = "".join(f" at {line}" for line in read.site.lines[:1])
     others = [each.sender for each in raced.of("B") if each.wrote]
     text = f"B ran after A's {read.operation}{where}, and {text}"

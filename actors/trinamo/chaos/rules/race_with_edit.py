@@ -50,8 +50,10 @@ def _examine(call: Call, rival: Rival, edits: Tree) -> Experiment:
     found = []
     for name, value in islice(edits.items(), ATTRIBUTES_MAX):
         found.append((yield from _lost(call, rival, name, value)))
-    first = next(filter(None, found), None)
-    return first and attrs.evolve(first, confirmed=len(found) > 1 and all(found))
+    lost = [each for each in found if each]
+    if len(lost) * 2 <= len(found):
+        return None
+    return attrs.evolve(lost[-1], confirmed=len(lost) == len(found) > 1)
 
 
 def _lost(call: Call, rival: Rival, name: str, value: Tree) -> Experiment:
