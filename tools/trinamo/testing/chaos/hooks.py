@@ -278,15 +278,22 @@ class ChaosHooks:
         runs = _to_run_again(self._waiting)
         following = dict(zip(runs, [*(test.item for test in runs[1:]), None], strict=False))
         self._calls.repeating, self._visits = True, None
+        with_findings: list[_Test] = []
         try:
             with self._tracer.in_new_threads(), shared_models():
                 while self._waiting and not (session.shouldfail or session.shouldstop):
                     test = self._waiting[0]
                     if test in following:
                         test.item.ihook.pytest_runtest_protocol(item=test.item, nextitem=following[test])
-                    self._publish(self._waiting.pop(0))
+                    # A later test may show that the fix for a finding belongs above a shared helper.
+                    waits = self.suite.findings(test.choice.sites) and not session.config.getoption(
+                        "maxfail"
+                    )
+                    (with_findings.append if waits else self._publish)(self._waiting.pop(0))
         finally:
             self._calls.repeating = False
+            for test in with_findings:
+                self._publish(test)
 
     def _run_again(self, test: _Test, nextitem: pytest.Item | None) -> None:
         """Only findings leave this run. A test may well fail in it, for example if it counts the messages in a queue."""
