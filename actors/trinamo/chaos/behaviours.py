@@ -33,7 +33,9 @@ class Behaviour(StrEnum):
 
 
 RACE: Final = "race"
-"""It needs a second caller, so it is no `Behaviour` of one request."""
+GROWING_ITEM: Final = "growing_item"
+REJECTED_REQUEST: Final = "rejected_request"
+"""These kinds of findings have several rules each, and are no `Behaviour` of one request."""
 PAGES: Final = frozenset({Behaviour.SHORT_PAGES, Behaviour.EMPTY_PAGES})
 BATCHES: Final = frozenset({Behaviour.UNPROCESSED_ITEMS, Behaviour.UNPROCESSED_KEYS})
 LAGS: Final = frozenset({Behaviour.STALE_READS, Behaviour.INDEX_LAG, Behaviour.REPLICA_LAG})

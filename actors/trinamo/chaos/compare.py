@@ -50,6 +50,14 @@ class Noise:
         self._counts: set[Path] = set()
         self._steady_keys: dict[Path, set[str]] = {}
 
+    @property
+    def attributes(self) -> set[str]:
+        """The top-level attributes of items that have random values."""
+        return {path[2] for path in self.values if path[0] == "tables"}
+
+    def is_random_key(self, path: Path, name: str) -> bool:
+        return name not in self._steady_keys.get(path, [name])
+
     def learn(self, one: Run, other: Run) -> None:
         """Take two runs of the same plan."""
         while self._learn_keys(one, other):

@@ -12,6 +12,7 @@ import attrs
 
 from trinamo.access.accesses import Access, Action
 from trinamo.access.schemas import TableSchema
+from trinamo.chaos.facts import shortened
 from trinamo.chaos.results import Result
 from trinamo.findings.model import Location
 from trinamo.model.requests.errors import ApiError
@@ -202,3 +203,17 @@ def items_written(requests: Iterable[Request]) -> set[ItemId]:
 
 def rejected_sites(requests: Iterable[Request]) -> set[Site]:
     return {each.site for each in requests if each.error}
+
+
+def rejection(run: Run, site: Site) -> str | None:
+    """Say how DynamoDB or the SDK has rejected a request as invalid, unless the call has blamed its caller for that."""
+    if 400 <= (run.result.status or 0) < 500 and not run.result.is_crash:
+        return None
+    for request in run.requests:
+        if request.site == site and request.error and request.error.code == "ValidationException":
+            # DynamoDB's message may quote the whole request before it names the constraint.
+            reason = (request.error.message or "").rpartition("failed to satisfy constraint: ")[2]
+            return f"DynamoDB rejected the {site.operation}: {shortened(reason)}"
+    if run.result.error == "ParamValidationError" and run.find(Address(site)) is None:
+        return f"the SDK rejected the {site.operation}"
+    return None

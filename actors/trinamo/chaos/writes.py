@@ -67,5 +67,13 @@ def claims_keys(transaction: Request) -> bool:
     return is_new and all(part.action is Action.PUT for part in parts)
 
 
+def updated_attributes(part: Access, *sections: str) -> set[str]:
+    """Return the top-level attributes in some sections of an update expression, or in all."""
+    text, names = part.members.get("UpdateExpression"), part.members.get("ExpressionAttributeNames") or {}
+    actions = parse_update_text(text).actions if text else ()
+    heads = (str(each.path.elements[0]) for each in actions if not sections or each.section in sections)
+    return {names.get(each, each) for each in heads}
+
+
 def only_delete(writes: Iterable[Request]) -> bool:
     return all(part.action is Action.DELETE for each in writes for part in each.accesses if part.writes)

@@ -71,7 +71,7 @@ def fork_of(read: Stack, write: Stack) -> Fork | None:
 
 def depth_of(finding: Finding) -> int:
     """Return the depth that follows from this finding alone, so it is the same in every run."""
-    if finding.kind in READS and (fork := fork_of(*read_and_write(finding))):
+    if (finding.kind in READS or finding.origin) and (fork := fork_of(*read_and_write(finding))):
         return fork.read if _blames_read(finding) else fork.write
     if finding.kind in _OF_RESPONSES:  # a helper that returns the whole response drops nothing
         helpers = takewhile(lambda each: _RETURNS_RESPONSE.fullmatch(each.code), own(finding.lines)[:-1])

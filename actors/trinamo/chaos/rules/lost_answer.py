@@ -96,7 +96,7 @@ def _applied_twice(call: Call, address: Address, plan: Plan) -> Experiment:
 def _versions(call: Call, write: Request) -> set[str]:
     """Return the attributes that only lock an item: the write tests them, adds 1 to them, and has other data to store."""
     found: set[str] = set()
-    random = {path[2] for path in call.noise.values if path[0] == "tables"}
+    random = call.noise.attributes
     for before, after in write.changes.values():
         old, new = untyped(before.item or {}), untyped(after.item or {})
         numbers = {name for name in tested_attributes(write) if type(new.get(name)) is int}

@@ -26,7 +26,7 @@ def checks(call: Call) -> Iterator[Check]:
         numbers = [
             name for name in old if "N" in old[name] and "N" in new.get(name, ()) and old[name] != new[name]
         ]
-        random = {path[2] for path in call.noise.values if path[0] == "tables"}
+        random = call.noise.attributes
         if any(map(is_relative, write.accesses)) and not locked_attributes(write) & set(numbers):
             for name in sorted(set(numbers) - random)[:2]:
                 start, end = Decimal(old[name]["N"]), Decimal(new[name]["N"])
