@@ -1,0 +1,55 @@
+"""Fails a later write of a call, and makes the call again. It is stuck if its own first write now keeps it from finishing."""
+
+from collections.abc import Iterator
+from functools import partial
+from typing import Final
+
+from trinamo.chaos.behaviours import Explanation
+from trinamo.chaos.experiments import Call, Check, Experiment, Rule, Verdict
+from trinamo.chaos.facts import shortened
+from trinamo.chaos.plans import Outage, Plan, Second
+from trinamo.chaos.runs import (
+    Abandoned,
+    Request,
+    changes_of,
+    written,
+)
+from trinamo.chaos.writes import only_delete
+
+HALF_DONE: Final = "half_done"
+WRITES_MAX: Final = 3
+
+
+def checks(call: Call) -> Iterator[Check]:
+    writes = [each for each in call.first_requests() if changes_of([each])]
+    if call.knows_results and not call.usual.result.failed:
+        for write in writes[1:WRITES_MAX]:
+            # To release a lock or to clean up is not what the call is for.
+            if not only_delete([write]) and write.items.isdisjoint(writes[0].items):
+                yield Check(HALF_DONE, write, partial(_examine, call, writes[0], write))
+
+
+def _examine(call: Call, first: Request, write: Request) -> Experiment:
+    try:
+        run = yield from call.run(Plan(Outage(write.site), Second("after")))
+    except Abandoned as reason:
+        if str(reason) != "blocked":
+            raise
+        return None  # it tries again until the write succeeds
+    again = run.results["B"]
+    if not run.result.failed or not changes_of(run.of("A")) or not again.failed or written(run.of("B")):
+        return None
+    text = f"the {write.operation} failed after the {first.operation} had taken effect; every further attempt {shortened(again.text)}"
+    return Verdict(write, text, confirmed=False, related=[first.sender])
+
+
+RULE: Final = Rule(
+    checks,
+    {
+        HALF_DONE: Explanation(
+            "a call fails between two writes",
+            "Any request can fail, and a function can time out. The earlier writes then stay in the table.",
+            "Send the writes in one TransactWriteItems, or let another attempt continue where the first one stopped.",
+        )
+    },
+)
