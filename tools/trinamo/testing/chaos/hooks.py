@@ -286,9 +286,7 @@ class ChaosHooks:
                     if test in following:
                         test.item.ihook.pytest_runtest_protocol(item=test.item, nextitem=following[test])
                     # A later test may show that the fix for a finding belongs above a shared helper.
-                    waits = self.suite.findings(test.choice.sites) and not session.config.getoption(
-                        "maxfail"
-                    )
+                    waits = self.suite.findings(test.choice.sites) and not session.config.getoption("maxfail")
                     (with_findings.append if waits else self._publish)(self._waiting.pop(0))
         finally:
             self._calls.repeating = False
