@@ -23,7 +23,7 @@ PAGES = {
     f"tables/{TABLE}/details": "eu-west-1",
     "requests": "PutItem",
     f"usage/{TABLE}": "Hottest keys",
-    "advice": "read-then-write",
+    "advice": "no condition protects it",
     f"streams/{TABLE}": "created",
     "backups": "nightly",
     "regions": "Lost writes",

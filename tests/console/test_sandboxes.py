@@ -38,7 +38,7 @@ def test_the_console_shows_the_items_and_findings_of_a_sandbox(browser, tmp_path
         browser.choose("Region", f"sandbox {NAME} us-east-1 (1)")
         add = {"UpdateExpression": "ADD n :n", "ExpressionAttributeValues": {":n": {"N": "1"}}}
         browser.script(CALL, "UpdateItem", {"TableName": "notes", "Key": {"pk": {"S": "boxed"}}, **add})
-        browser.wait_for("applied-twice")
+        browser.wait_for("lost_answer")
         browser.click("Tables")
         browser.wait_for("boxed")
         assert control("DELETE", f"sandboxes/{box['id']}")["findings"]

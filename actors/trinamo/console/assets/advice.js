@@ -1,7 +1,8 @@
-// The page Advice: mistakes and waste in the requests that the cluster has seen.
+// The page Advice: the findings of chaos, and mistakes and waste in the requests that the cluster has seen.
 
 import { count, h, poll, render } from "./dom.js";
 import { control, session } from "./api.js";
+import { bugsOfRun } from "./bugs.js";
 import { raceTimelines } from "./race.js";
 import { linkToRequests } from "./requests.js";
 
@@ -32,19 +33,20 @@ export function advicePage() {
     h("h2", `${count(findings.length, "finding")} in ${count(requests, "request")} of this sandbox`),
     findings.map(finding),
   ];
+  const drawServer = (advice) => [bugsOfRun(advice.chaos ?? []), draw(advice)];
   const read = async () =>
     session.sandbox
       ? drawSandbox(await control("GET", `sandboxes/${session.sandbox.id}`))
-      : draw(await control("GET", "advice"));
+      : drawServer(await control("GET", "advice"));
   const refresh = poll(element, REFRESH, async () => render(element, await read()), failed);
   return element;
 }
 
-function finding({ rule, title, table, times, line, test, evidence, cost, fix, steps = [], ...more }) {
+function finding({ kind, title, table, times, line, test, evidence, cost, fix, steps = [], ...more }) {
   const row = (name, text) => text && [h("dt", name), h("dd", text)];
   return h(
     "section.finding",
-    h("h3", title, " ", h("span.tag", rule)),
+    h("h3", title, " ", h("span.tag", kind)),
     h(
       "dl.pairs",
       row("Table", table),

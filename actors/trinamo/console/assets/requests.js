@@ -25,6 +25,12 @@ const COLUMNS = [
   { title: "ms", width: 58, class: "number", ...sorted("ms", (row) => row.ms), cell: (row) => milliseconds(row.ms) },
   { title: "Response", width: 92, grows: 0.9, ...sorted("response", outcome), cell: (row) => withTitle(outcome(row)) },
 ];
+// They appear once a request has a caller header or a sandbox.
+const CALLER_COLUMNS = [
+  { title: "Test", width: 90, grows: 1.2, ...sorted("test", (row) => row.test), cell: (row) => withTitle(row.test) },
+  { title: "Line", width: 90, grows: 0.8, ...sorted("line", line), cell: (row) => withTitle(line(row)) },
+];
+const ALL_COLUMNS = [...COLUMNS, ...CALLER_COLUMNS];
 const withTitle = (text) => text && h("span", { title: text }, text); // the cell may cut it
 
 // The link to the requests that the adviser has given these ids. With `opens`, the first one is opened.
@@ -103,11 +109,12 @@ class RequestsPage {
   #draw() {
     const words = this.filter.toLowerCase().split(/\s+/);
     const found = this.rows.filter((row) => {
-      const text = `${row.operation} ${row.table} ${row.index ?? ""} ${row.key ?? ""} ${outcome(row)}`.toLowerCase();
+      const text = [row.operation, row.table, row.index, row.key, outcome(row), row.test, row.lines].join(" ").toLowerCase();
       return (row.error || !this.onlyErrors) && words.every((word) => text.includes(word));
     });
     this.shown.textContent = `${found.length.toLocaleString("en")} of the last ${this.rows.length.toLocaleString("en")}`;
-    this.grid.setRows(found, { empty: this.#explanation() });
+    const columns = this.rows.some((row) => row.test || row.lines) ? ALL_COLUMNS : COLUMNS;
+    this.grid.setRows(found, { empty: this.#explanation(), columns: columns === this.grid.columns ? null : columns });
   }
 
   #explanation() {
@@ -115,6 +122,10 @@ class RequestsPage {
     if (this.only) return [h("h2", "No longer in the log"), h("p", "The log keeps the last 1,000 requests.")];
     return [h("h2", "No requests yet"), h("p", "Your program's requests appear here, with their responses.")];
   }
+}
+
+function line({ lines }) {
+  return lines?.[0];
 }
 
 function time(at) {
@@ -134,10 +145,12 @@ async function showRequest(row) {
   const pair = (name, text) => text && [h("dt", name), h("dd", text)];
   const isKnown = /^[A-Za-z]+$/.test(row.operation); // or what was sent instead of an operation
   const copy = () => showCode(row.operation, bodies.request ?? {});
+  const lines = row.lines?.map((each) => h("div", h("code", each)));
+  const pairs = [pair("Index", row.index), pair("Key", row.key), pair("Test", row.test), pair("Sent from", lines)];
   const content = h(
     "div.request",
     h("p.faint", `${time(row.at)} · ${milliseconds(row.ms)} ms · status ${row.status || "none"}${units}`),
-    (row.index || row.key) && h("dl.pairs", pair("Index", row.index), pair("Key", row.key)),
+    pairs.some(Boolean) && h("dl.pairs", pairs),
     (row.error || row.notes) && h(row.error ? "p.problem" : "p", outcome(row)),
     bodies
       ? h("div.pair-view", body("Request", bodies.request), body("Response", bodies.answer))

@@ -197,7 +197,8 @@ class FastServer:
             return False
         request, connection.started = requests.pop(), None
         if self._request_log is not None:
-            self._request_log.add(started, subject, request.body, body, (), connection.receipt)
+            caller = request.layout.caller and request.headers[request.layout.caller]
+            self._request_log.add(started, subject, request.body, body, (), connection.receipt, "", caller)
         self._server.requests += 1
         response = self._renderer.render(200, JSON_1_0, body, True)
         sent = stream.send_nowait(response)

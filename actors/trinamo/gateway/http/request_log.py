@@ -30,6 +30,7 @@ BODY_SIZE_MAX: Final = 1024 * 1024  # of one request and its answer
 SMALL_REQUEST_MAX: Final = 8 * 1024
 WATCHED_S: Final = 10.0  # the console reads every second
 _NAME_SIZE_MAX: Final = 1_024  # of a table, which may be an ARN
+_CALLER_SIZE_MAX: Final = 16_384  # no more of the header is ever read
 _MESSAGE_SIZE_MAX: Final = 4_096
 _TABLES_MAX: Final = 3  # that are listed for a batch or a transaction
 
@@ -59,9 +60,11 @@ class Failure(NamedTuple):
     message: str | None
 
 
-Entry = tuple[float, float, Subject, Failure | None, tuple[str, ...], Receipt | None, str, bytes]
+Entry = tuple[
+    float, float, Subject, Failure | None, tuple[str, ...], Receipt | None, str, bytes, bytes, str | None
+]
 """When a request began and ended by the monotonic clock, what it was, how it failed, its notes, its receipt, its id in the adviser,
-and its body if that is small. A plain tuple, since each request makes one."""
+its body if that is small, its caller header and the name of its sandbox. A plain tuple, since each request makes one."""
 
 
 Observe = Callable[[Subject, float, Failure | None, tuple[str, ...]], None]
@@ -111,7 +114,17 @@ class RequestLog:
             outcome = internal_server_error()
             raise
         finally:
-            self.add(started, subject, body, outcome, request.notes, request.receipt, request.advice_id)
+            self.add(
+                started,
+                subject,
+                body,
+                outcome,
+                request.notes,
+                request.receipt,
+                request.advice_id,
+                b"",
+                request.sandbox_name,
+            )
 
     def add(
         self,
@@ -122,12 +135,17 @@ class RequestLog:
         notes: tuple[str, ...] = (),
         receipt: Receipt | None = None,
         advice_id: str = "",
+        caller_header: bytes = b"",
+        sandbox_name: str | None = None,
     ) -> None:
         """Record a request that began at `started` and has ended now."""
         ended = self.clock.monotonic()
         failure = None if isinstance(outcome, bytes) else _describe(outcome)
         small = request if len(request) <= SMALL_REQUEST_MAX else b""
-        self._entries.append((started, ended, subject, failure, notes, receipt, advice_id, small))
+        caller_header = caller_header and caller_header[:_CALLER_SIZE_MAX]
+        self._entries.append(
+            (started, ended, subject, failure, notes, receipt, advice_id, small, caller_header, sandbox_name)
+        )
         duration = ended - started
         self.durations.add(subject.operation, "OK" if failure is None else failure.error, duration)
         if self._observe is not None:
@@ -179,7 +197,9 @@ class RequestLog:
         return {"id": number, "request": _parse(bodies.request), "answer": _parse(bodies.answer)}
 
     def _tree(self, number: int, entry: Entry, clock_start: float) -> dict[str, Any]:
-        started, ended, subject, failure, notes, receipt, advice_id, small = entry
+        started, ended, subject, failure, notes, receipt, advice_id, small, caller_header, sandbox_name = (
+            entry
+        )
         bodies = self._bodies.get(number)
         units, keys = receipt or (None, None)
         parts = _parts_of(subject, small if bodies is None else bodies.request)
@@ -199,6 +219,8 @@ class RequestLog:
             "bodies": bodies is not None,
             **({"notes": list(notes)} if notes else {}),
             **({"advice_id": advice_id} if advice_id else {}),
+            **({"caller_header": caller_header.decode("latin-1")} if caller_header else {}),
+            **({"test": sandbox_name} if sandbox_name else {}),
         }
 
 

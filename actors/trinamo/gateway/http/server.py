@@ -300,7 +300,11 @@ class HttpServer(ConnectionServer[HttpConnection]):
         )
         if self._request_log is not None and not is_hidden:
             subject = subject or refused_subject(request)
-            results = () if asked is None else (asked.notes, asked.receipt, asked.advice_id)
+            results = (
+                ()
+                if asked is None
+                else (asked.notes, asked.receipt, asked.advice_id, asked.caller_header, asked.sandbox_name)
+            )
             self._request_log.add(started, subject, request.body, outcome, *results)
 
     def _refuse_page(self, reason: str) -> ApiError:

@@ -15,6 +15,7 @@ from trinamo.gateway.http.responses import Answer
 from trinamo.gateway.large_requests import run_in_turn
 from trinamo.gateway.metrics import CONTENT_TYPE, render_metrics
 from trinamo.server.control.merged_requests import MergedRequests
+from trinamo.server.layers.callers import read_caller
 from trinamo.server.rpc import Processes
 
 _NUMBER: Final = re.compile(r"[0-9]{1,18}")
@@ -68,8 +69,8 @@ def request_log_routes(log: RequestLog | None, processes: Processes | None = Non
     async def show(request: ControlRequest) -> Tree:
         after = _number(request.parameters.get("after", ""))
         if merged is not None:
-            return await merged.show(after, request.account)
-        return {} if log is None else log.show(after, request.account)
+            return _with_callers(await merged.show(after, request.account))
+        return {} if log is None else _with_callers(log.show(after, request.account))
 
     async def show_one(request: ControlRequest) -> Tree:
         number = _number(request.path["id"])
@@ -83,6 +84,17 @@ def request_log_routes(log: RequestLog | None, processes: Processes | None = Non
         Route("GET", "requests", show, Scope.OWN_ACCOUNT, respond=no_log),
         Route("GET", "requests/{id}", show_one, Scope.OWN_ACCOUNT, respond=not_kept),
     ]
+
+
+def _with_callers(shown: Tree) -> Tree:
+    """Replace the caller header of each request with its test and its lines."""
+    for entry in shown["requests"]:
+        caller = read_caller(entry.pop("caller_header", "").encode("latin-1"), entry.get("test"))
+        if caller.test:
+            entry["test"] = caller.test
+        if caller.lines:
+            entry["lines"] = list(map(str, caller.lines))
+    return shown
 
 
 def _number(text: object) -> int:

@@ -23,6 +23,7 @@ _REJECTED: Final = {
 _OWN_SECTIONS: Final = {
     "Common options": ("--init", "--chaos", "--advice", "--usage", "--policy"),
     "Reports": (
+        "--console",
         "--html",
         "--sarif",
         "--baseline",
@@ -65,6 +66,7 @@ _HELP: Final = {
 @click.option(
     "--html", type=_FILE, help="Write the full report to this file. Without --chaos, this implies --advice."
 )
+@click.option("--console", is_flag=True, help="After the summary, keep the web console open until Ctrl-C.")
 @click.option("--baseline", type=_FILE, help="Report only findings that are not in this file.")
 @click.option("--update-baseline", is_flag=True, help="Write all findings to the --baseline file.")
 @click.option(

@@ -7,6 +7,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Final
 
 import attrs
+import click
 import trio
 
 from trinamo.cli.run.environment import environment_of, region_of, variables_of_tables
@@ -31,6 +32,7 @@ class Session:
         self._command: Command | None = None
         self._summary: Summary | None = None
         self._status = 0
+        self._signaled = trio.Event()
         self._error: CannotExecute | None = None
 
     def run(self) -> int:
@@ -56,6 +58,7 @@ class Session:
             self._status = SIGNALED + number
             return False
         self._command.pass_on(number)
+        self._signaled.set()
         return True
 
     async def _use(self, service: serve.Service, cluster: "Cluster") -> None:
@@ -68,7 +71,7 @@ class Session:
             environment["TRINAMO_CONTROL_TOKEN"] = server.control_token
         for listener in service.call_listeners:
             environment["TRINAMO_TCP_URL"] = f"tcp://{_address(listener)}"
-        if wishes.chaos or wishes.advice:
+        if wishes.chaos or wishes.advice or wishes.console:
             environment["TRINAMO_CALLERS"] = "1"
         environment[testcode.VARIABLE] = wishes.test_files.expression
         self._command = Command(wishes.command, cluster, environment)
@@ -77,6 +80,11 @@ class Session:
             self._status = await self._execute(self._command, self._summary)
         except CannotExecute as error:
             self._error = error
+            return
+        if wishes.console and not self._signaled.is_set():
+            self._status, self._summary = self._summary.conclude(self._status), None
+            click.echo(f"trinamo: the console is at {url}/#/advice until you press Ctrl-C", err=True)
+            await self._signaled.wait()
 
     async def _execute(self, command: Command, summary: Summary) -> int:
         if self._wishes.chaos:

@@ -14,6 +14,7 @@ from trinamo.base.text import printable
 from trinamo.cli.run.execution import Execution
 from trinamo.cli.run.totals import ActionTotals, UsageTotals
 from trinamo.cli.run.wishes import Wishes
+from trinamo.findings.details import tree_of
 from trinamo.findings.model import Finding, Location
 from trinamo.findings.report import Report
 from trinamo.findings.text import counted, report_lines, totals
@@ -37,6 +38,11 @@ class Summary:
         self._actions = ActionTotals(cluster)
         self._meter = UsageTotals(cluster) if wishes.usage else None
         self._usage: dict[str, Any] | None = None
+        if wishes.chaos:
+            cluster.advising.chaos_findings = self._chaos_findings
+
+    def _chaos_findings(self) -> list[dict[str, Any]]:
+        return [tree_of(bug) for bug in self._report.new() if not bug.first.rule]
 
     def add(self, finding: Finding) -> bool:
         """Return whether this is the first confirmed finding of a bug that the baseline does not have."""

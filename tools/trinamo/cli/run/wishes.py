@@ -27,6 +27,7 @@ class Wishes:
     policy: bool = False
     policy_file: Path | None = None
     sarif: Path | None = None
+    console: bool = False
     html: Path | None = None
     templates: Sequence[Path] = ()
     """The files of `--init`."""

@@ -4,6 +4,7 @@ A follow-up may arrive at another process than the request before it. So all pro
 that can perform requests, which is also the one that answers control requests.
 """
 
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Protocol
 
 from trinamo.base import OperatingError, Stopped
@@ -32,6 +33,8 @@ class Advising:
     """The adviser of a process. It outlasts resets, since a suite resets between its tests."""
 
     def __init__(self, cluster: WatchedCluster) -> None:
+        self.chaos_findings: Callable[[], list[dict[str, Any]]] | None = None
+        """Set by `trinamo run`, so that the console shows these too."""
         self._cluster = cluster
         self._watcher: Watcher | None = None
         if cluster.processes is not None:
@@ -66,6 +69,12 @@ class Advising:
         return None if self._watcher is None else self._watcher.advice(is_final=True)
 
     async def _show(self, request: ControlRequest) -> dict[str, Any]:
+        # The findings of chaos have items of all accounts.
+        if self.chaos_findings is None or request.confined_to is not None:
+            return self._advice(request)
+        return self._advice(request) | {"chaos": self.chaos_findings()}
+
+    def _advice(self, request: ControlRequest) -> dict[str, Any]:
         if self._watcher is None:
             return {"watching": False, "requests": 0, "dropped": 0, "findings": []}
         query = request.parameters

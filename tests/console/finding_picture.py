@@ -1,0 +1,49 @@
+"""Takes the README's picture: the HTML report of the race that chaos finds in the tutorial's code, without some rows.
+
+Run `PYTHONPATH=tests python -m console.finding_picture`.
+"""
+
+import os
+import re
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+from console.browser import browsing
+
+DOCS = Path(__file__).resolve().parents[2] / "docs"
+FILE = re.compile(r"<!-- file: (\S+) -->\n```\w+\n(.*?)^```$", re.DOTALL | re.MULTILINE)
+WIDTH, MARGIN = 940, 12
+ONLY_THE_FINDING = """
+const finding = document.querySelector(".finding"), page = finding.parentElement;
+for (const row of finding.querySelectorAll(".row-in, .row-request, .row-why, .row-repeat, .row-accept")) {
+  row.previousElementSibling.remove();
+  row.remove();
+}
+page.replaceChildren(finding);
+page.style.padding = `${arguments[0]}px`;
+return finding.offsetHeight;
+"""
+
+
+def report_of_tutorial(folder: Path) -> Path:
+    for name, code in FILE.findall((DOCS / "tutorial.md").read_text())[:2]:  # the code and its tests
+        (folder / name).write_text(code)
+    environment = {name: value for name, value in os.environ.items() if not name.startswith("AWS_")}
+    command = [sys.executable, "-m", "pytest", "-q", "--dynamodb-chaos", "--dynamodb-html=report.html"]
+    subprocess.run(command, cwd=folder, env=environment | {"AWS_EC2_METADATA_DISABLED": "true"}, check=False)
+    return folder / "report.html"
+
+
+def main() -> None:
+    with tempfile.TemporaryDirectory() as folder, browsing() as browser:
+        browser.open(report_of_tutorial(Path(folder)).as_uri())
+        with browser.narrowed(WIDTH, 600):
+            height = browser.script(ONLY_THE_FINDING, MARGIN)
+        with browser.narrowed(WIDTH, height + 2 * MARGIN):
+            (DOCS / "images/finding.png").write_bytes(browser.screenshot())
+
+
+if __name__ == "__main__":
+    main()
