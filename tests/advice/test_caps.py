@@ -70,4 +70,4 @@ def test_only_the_list_without_a_cap_is_reported(tmp_path, tool):
         run = "import sys; from trinamo.cli.main import main; sys.argv[1:] = [*sys.argv[1:], sys.executable, '-m', 'pytest']; main()"
         output = python_run(tmp_path, "-c", run, "run", "--advice", "--")
     findings = re.findall(r"^\S+ at app.py:(\d+)\n((?:  .*\n|\n)*)", output, re.MULTILINE)
-    assert [line for line, text in findings if "[growing-item]" in text] == ["12"], output
+    assert [line for line, text in findings if "[growing_item]" in text] == ["12"], output

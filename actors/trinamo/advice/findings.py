@@ -158,7 +158,7 @@ class Finding:
         if self.rule is Rule.DROPPED_UNPROCESSED and self.subject == "BatchGetItem":
             return "unprocessed_keys"
         [name, *_] = event_names(self.rule.id)
-        is_shared = name != self.rule.name.lower() or self.rule is Rule.EXPIRED_ITEM
+        is_shared = name != self.rule.name.lower() or self.rule in (Rule.EXPIRED_ITEM, Rule.GROWING_ITEM)
         return name if is_shared else self.rule.id
 
     def tree(self) -> dict[str, Any]:

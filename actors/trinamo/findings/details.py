@@ -60,6 +60,8 @@ def _effect(bug: Group) -> Iterator[Row]:
     yield Row("why", [first.why])
     yield Row("fix", [first.fix])
     yield Row("also", [f"{each.title} [{each.kind}]. {each.fix}" for each in bug.other_kinds])
+    aliases = {each.id for each in bug.findings if each.id != each.kind}
+    yield Row("alias", [", ".join(sorted(aliases))], is_code=True)
     yield Row("tests", bug.tests, is_code=True)
     yield Row("repeat", [first.repeat], is_code=True)
     others = [each.kind for each in bug.other_kinds if each.confirmed and first.accept]

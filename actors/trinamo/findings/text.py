@@ -47,8 +47,9 @@ def report_lines(bugs: Sequence[Group], html_flag: str) -> list[Printed]:
     index = [Printed(headline(bug), True, bug.first.confirmed) for bug in bugs]
     if len(lines := [*index, *_in_full(bugs)]) <= LINES_MAX:
         return lines
-    if len(lines := [*index, *_by_kind(bugs, with_advice=True)]) > LINES_MAX:
-        lines = [*index, *_by_kind(bugs, with_advice=False)]
+    for outcome_lines, with_advice in (2, True), (1, True), (1, False):
+        if len(lines := [*index, *_by_kind(bugs, outcome_lines, with_advice=with_advice)]) <= LINES_MAX:
+            break
     hint = f'{html_flag} writes all details. To accept a finding, add the comment "chaos: accept KIND".'
     return [*lines, Printed(""), Printed(hint)]
 
@@ -72,7 +73,7 @@ def _details(bug: Group, explained_at: Group | None = None) -> Iterator[str]:
     yield from (line for row in after for line in _listed(row))
 
 
-def _by_kind(bugs: Sequence[Group], *, with_advice: bool) -> Iterator[Printed]:
+def _by_kind(bugs: Sequence[Group], outcome_lines: int, *, with_advice: bool) -> Iterator[Printed]:
     for kind in dict.fromkeys(bug.first.kind for bug in bugs):
         of_kind = [bug for bug in bugs if bug.first.kind == kind]
         first = of_kind[0].first
@@ -81,22 +82,22 @@ def _by_kind(bugs: Sequence[Group], *, with_advice: bool) -> Iterator[Printed]:
         yield from (Printed(line, True) for line in textwrap.wrap(printable(explanation), _SHORT_WIDTH))
         for bug in of_kind:
             if bug.first.confirmed:
-                yield from map(Printed, _in_short(bug))
+                yield from map(Printed, _in_short(bug, outcome_lines))
             elif with_advice:
                 yield from map(
                     Printed, _cut(printable(f"  {bug.place}{_also(bug)}: "), bug.first.evidence, 2)
                 )
 
 
-def _in_short(bug: Group) -> Iterator[str]:
+def _in_short(bug: Group, outcome_lines: int) -> Iterator[str]:
     first = bug.first
     yield printable(f"  {named(bug.line) if bug.line else bug.place}{_also(bug)}")
     if bug.line is None:
         yield from _cut("    request:  ", first.request, 2)
     yield from _cut("    seen:     ", first.evidence, 2)
     expected, actual = _differences(first.expected, first.actual)
-    yield from _cut("    expected: ", expected, 1)
-    yield from _cut("    actual:   ", actual, 1)
+    yield from _cut("    expected: ", expected, outcome_lines)
+    yield from _cut("    actual:   ", actual, outcome_lines)
     if first.repeat or first.test:
         yield printable(f"    repeat:   {first.repeat}" if first.repeat else f"    test:     {first.test}")
 
