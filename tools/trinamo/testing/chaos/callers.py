@@ -51,7 +51,7 @@ class Caller:
         """Raises `Abandoned`."""
         _guard_network()
         objects, context = self._invocation.objects, self._invocation.context.copy()
-        present = objects.again()
+        present = objects.changed()
         objects.restore()
         try:
             thread = threading.Thread(
@@ -59,13 +59,12 @@ class Caller:
             )
             thread.start()
             self._wait_for(thread)
-            if self.abandoned is not None or self._result is None:
-                raise Abandoned(self.abandoned or "error")
-            return attrs.evolve(
-                self._result, messages=self.messages, kept=self._result.kept + objects.changes()
-            )
         finally:
+            changes = objects.restore()
             present.restore()
+        if self.abandoned is not None or self._result is None:
+            raise Abandoned(self.abandoned or "error")
+        return attrs.evolve(self._result, messages=self.messages, kept=self._result.kept + changes)
 
     def _wait_for(self, thread: threading.Thread) -> None:
         states: list[object] = []

@@ -91,7 +91,8 @@ class Tracer:
             self._files, self._begun = (), set()
 
     def _begin_thread(self, frame: FrameType, event: str, argument: object) -> None:
-        sys.settrace(None if threading.current_thread().name.startswith("trinamo") else self._trace)
+        is_ours = threading.current_thread().name.startswith(("trinamo", "Trio"))
+        sys.settrace(None if is_ours else self._trace)
 
     def _trace(self, frame: FrameType, event: str, argument: object) -> None:
         code = frame.f_code

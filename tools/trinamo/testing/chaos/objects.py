@@ -8,8 +8,8 @@ from collections import OrderedDict, deque
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from functools import cache
-from itertools import zip_longest
-from operator import is_
+from itertools import starmap, zip_longest
+from operator import is_not
 from types import CellType, FunctionType, MemberDescriptorType, MethodType, ModuleType, SimpleNamespace
 from typing import Any, Final
 
@@ -46,28 +46,31 @@ class Snapshot:
         snapshot.reached = list(seen.values())
         return snapshot
 
-    def again(self) -> "Snapshot":
-        """Return a snapshot of the same objects as they are now."""
-        return Snapshot(each for each, _ in self._saved)
-
-    def changes(self) -> int:
-        """Count the elements and attributes that have changed since the snapshot."""
-        pairs = (zip_longest(_contents(each), contents, fillvalue=_EMPTY) for each, contents in self._saved)
-        return sum(present is not saved for pair in pairs for present, saved in pair)
+    def changed(self) -> "Snapshot":
+        """Return a snapshot of the objects that have changed, as they are now."""
+        return Snapshot(each for each, _, _ in self._differences())
 
     def include_caches(self) -> bool:
         """Let `restore` empty the caches of `functools`, which cannot be copied. Return whether there is one."""
         self._caches = [each for each in self.reached if type(each) is _CACHE]
         return bool(self._caches)
 
-    def restore(self) -> None:
+    def restore(self) -> int:
+        """Return the number of elements and attributes that had changed."""
         for each in self._caches:
             each.cache_clear()
-        for each, contents in self._saved:
+        changes = 0
+        for each, present, saved in self._differences():
+            changes += sum(starmap(is_not, zip_longest(present, saved, fillvalue=_EMPTY)))
+            with suppress(TypeError, AttributeError):  # a subclass that refuses changes
+                _fill(each, saved)
+        return changes
+
+    def _differences(self) -> Iterator[tuple[Any, list[Any], list[Any]]]:
+        for each, saved in self._saved:
             present = _contents(each)
-            if len(present) != len(contents) or not all(map(is_, present, contents)):
-                with suppress(TypeError, AttributeError):  # a subclass that refuses changes
-                    _fill(each, contents)
+            if len(present) != len(saved) or any(map(is_not, present, saved)):
+                yield each, present, saved
 
 
 # These functions ask `type` instead of `isinstance`, because proxies and mocks pretend to have another class.
