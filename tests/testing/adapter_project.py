@@ -80,12 +80,25 @@ def before_a_failure(db, name):
     db.put_item(**more(db.get_item(**read(name)), 3))  # race
 
 
+known = {}
+
+
+def behind_a_cache(db, name):
+    if not known:
+        known.update(db.get_item(**read("settings")))
+    db.put_item(**more(db.get_item(**read(name)), 5))  # race
+
+
+def from_a_file(db, name, file):
+    db.put_item(**more(db.get_item(**read(name)), int(file.read())))  # race
+
+
 def for_unittest(db, name):
     db.put_item(**more(db.get_item(**read(name)), 4))  # race
 """
 
 TESTS = """
-import asyncio, http.server, threading, unittest
+import asyncio, http.server, io, threading, unittest
 from contextlib import ExitStack
 
 import boto3, moto, pytest
@@ -115,9 +128,13 @@ def bin_(request):
         yield filled(request.node.name)
 
 
-@pytest.mark.parametrize("name", ["in_a_pool", "in_a_thread", "in_a_map", "with_a_model"])
+@pytest.mark.parametrize("name", ["in_a_pool", "in_a_thread", "in_a_map", "with_a_model", "behind_a_cache"])
 def test_call(bin_, name):
     getattr(depot, name)(*bin_)
+
+
+def test_a_file(bin_):
+    depot.from_a_file(*bin_, io.BytesIO(b"6"))
 
 
 def test_a_task(dynamodb_url):

@@ -7,7 +7,7 @@ itself sees. Afterwards the test goes on as if nothing had happened.
 import inspect
 import threading
 from collections import Counter
-from collections.abc import Awaitable, Callable, Hashable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Hashable, Sequence
 from contextlib import closing
 from functools import partial
 from types import FrameType
@@ -79,6 +79,7 @@ class Examination:
         self._entered: dict[FrameType, Record] = {}
         self._session: Session | None = None
         self._run = 0
+        self._control: Sequence[Request] = ()
 
     def answer(self, call: Call | None, handle: Handle, request: ApiRequest) -> Awaitable[bytes | ApiError]:
         if self._session is None:
@@ -136,13 +137,21 @@ class Examination:
         self.journal.now()  # counts the time until here
         self._on_pause()
         try:
-            if any(
-                self._examine(invocation, each) for each in _originals(invocation, self._choice.calls[name])
-            ):
+            if self._examine_despite_caches(invocation, self._choice.calls[name]):
                 self._tries[name] = TRIES_MAX
         finally:
             invocation.objects.restore()
             self._on_pause()
+
+    def _examine_despite_caches(self, invocation: Invocation, original: Sequence[Request]) -> bool:
+        """Caches may be fuller or emptier than in the ordinary run. A read that they hide stays listed as not examined."""
+        if self._examine(invocation, original):
+            return True
+        # Even without caches of the project, an SDK may just have stored the description of a table.
+        may_be_cached = invocation.objects.include_caches() or not all(map(is_about_items, self._control))
+        if may_be_cached and self._examine(invocation, original):
+            return True
+        return _differs_in_reads(self._control, original) and self._examine(invocation, self._control)
 
     def _examine(self, invocation: Invocation, original: Sequence[Request]) -> bool:
         records = list(reversed(self._process.records.values()))
@@ -167,7 +176,9 @@ class Examination:
         with closing(Services()) as services:
             self._session = Session(self._process.suite, subject, self.journal, make_call)
             try:
-                return bool(self._process.wait(self._session.examine))
+                is_examined = bool(self._process.wait(self._session.examine))
+                self._control = self._session.call.usual.requests
+                return is_examined
             finally:
                 self._session = None
 
@@ -180,10 +191,7 @@ class Examination:
         return Caller(order, invocation, services, self._process.calls).run()
 
 
-def _originals(invocation: Invocation, requests: Sequence[Request]) -> Iterator[Sequence[Request]]:
-    """Yield what a repeat is expected to send. After each mismatch, allow for one more kind of cache."""
-    yield requests
-    if not all(map(is_about_items, requests)):  # SDKs keep the description of a table
-        yield [each for each in requests if is_about_items(each)]
-    if invocation.objects.include_caches():
-        yield requests
+def _differs_in_reads(one: Sequence[Request], other: Sequence[Request]) -> bool:
+    """Whether two runs take different paths to the same writes and the same last request."""
+    ends = [path_of([*(each for each in run if each.wrote), *run[-1:]]) for run in (one, other)]
+    return ends[0] == ends[1] and path_of(one) != path_of(other)

@@ -5,9 +5,10 @@ instances of the project. Objects of libraries, such as clients and connections,
 """
 
 from collections import OrderedDict, deque
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, MutableMapping
 from contextlib import suppress
 from functools import cache
+from io import BytesIO, StringIO
 from itertools import starmap, zip_longest
 from operator import is_not
 from types import CellType, FunctionType, MemberDescriptorType, MethodType, ModuleType, SimpleNamespace
@@ -17,6 +18,7 @@ OBJECTS_MAX: Final = 5_000  # the nearest ones; more would cost as much as the c
 
 _ATOMS: Final = frozenset({str, bytes, int, float, bool, type(None)})
 _ITERATORS: Final[tuple[type, ...]] = type(iter([])), type(iter(())), type(iter(range(0)))
+_FILES: Final = (BytesIO, StringIO)
 _MOCKS: Final = ("unittest.mock", "mock.mock")
 _CACHE: Final = type(cache(len))
 _EMPTY: Final = object()
@@ -51,14 +53,15 @@ class Snapshot:
         return Snapshot(each for each, _, _ in self._differences())
 
     def include_caches(self) -> bool:
-        """Let `restore` empty the caches of `functools`, which cannot be copied. Return whether there is one."""
-        self._caches = [each for each in self.reached if type(each) is _CACHE]
+        """Let `restore` empty the caches of `functools` and cachetools. Return whether there is one."""
+        self._caches = [each.cache_clear for each in self.reached if type(each) is _CACHE]
+        self._caches += [each.clear for each in self.reached if _is_of_cachetools(type(each))]
         return bool(self._caches)
 
     def restore(self) -> int:
         """Return the number of elements and attributes that had changed."""
-        for each in self._caches:
-            each.cache_clear()
+        for clear in self._caches:
+            clear()
         changes = 0
         for each, present, saved in self._differences():
             changes += sum(starmap(is_not, zip_longest(present, saved, fillvalue=_EMPTY)))
@@ -76,8 +79,12 @@ class Snapshot:
 # These functions ask `type` instead of `isinstance`, because proxies and mocks pretend to have another class.
 
 
+def _is_of_cachetools(kind: type) -> bool:
+    return str(kind.__module__).startswith("cachetools") and issubclass(kind, MutableMapping)
+
+
 def _is_mutable(kind: type, is_own: IsOwn) -> bool:
-    is_container = issubclass(kind, (dict, list, set, deque, CellType, *_ITERATORS))
+    is_container = issubclass(kind, (dict, list, set, deque, CellType, *_ITERATORS, *_FILES))
     return is_container or (is_own(kind.__module__) and any(_slots(kind)))
 
 
@@ -95,6 +102,8 @@ def _children(value: Any, is_own: IsOwn) -> list[Any]:
         return list(value)
     if kind is CellType:
         return _contents(value)
+    if kind in (staticmethod, classmethod):
+        return [value.__func__]
     if kind is MethodType:
         return [value.__self__]
     if kind is FunctionType:
@@ -126,6 +135,8 @@ def _contents(value: Any) -> list[Any]:
     if kind in _ITERATORS:  # such as the `side_effect` of a mock
         return list(value.__reduce__()[2:])
     try:
+        if kind in _FILES:
+            return [value.tell()]
         if kind is CellType:
             return [value.cell_contents]
     except ValueError:
@@ -160,10 +171,12 @@ def _fill(value: Any, contents: list[Any]) -> None:
     elif kind in _ITERATORS:
         for position in contents:
             value.__setstate__(position)
+    elif kind in _FILES and not value.closed:
+        value.seek(*contents)
     elif kind is CellType:
         for each in contents:
             value.cell_contents = each
     else:
-        for slot, each in zip(_slots(kind), contents, strict=True):
+        for slot, each in zip(_slots(kind), contents, strict=False):
             if each is not _EMPTY:
                 slot.__set__(value, each)
