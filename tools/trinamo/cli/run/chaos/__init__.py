@@ -2,6 +2,7 @@
 
     options         the flags
     search          executes the command again and again, as `server.layers.chaos.reruns` asks
+    handover        lets pytest examine its calls itself
     recorder        the layer that sorts requests by test
     summary         what was examined, and what was not
 
