@@ -158,40 +158,6 @@ def test_the_next_page_continues_the_same_read(program, change, is_wrong):
     assert program.rules() == ["wrong-next-page"] * is_wrong
 
 
-def entry(name):
-    return update(f"SET m.{name} = :v", v="seen")
-
-
-def append(condition=None, **values):
-    return update("SET l = list_append(l, :l)", condition, l=["x"], **values)
-
-
-GROWTHS = {
-    "an append": ([[append()]], True),
-    "an append with a bound": ([[append("size(l) < :max", max=9)]], False),
-    "an append that another call trims": ([[append()], [update("REMOVE l[0] SET n = :n", n=1)]], False),
-    "two keys of a map": ([[entry("ann")], [entry("bob")]], True),
-    "one field of a map, twice": ([[entry("theme")], [entry("theme")]], False),
-    "a key that is a date": ([[entry("d20240105")]], True),
-    "two members of a set": ([[update("ADD s :s", s={name})] for name in "ab"], True),
-    "a list that is put again": ([[get, put(l=["x"] * size)] for size in (1, 2)], True),
-    "a list that drops its oldest entry": ([[get, put(l=list(each))] for each in ("a", "ab", "bc")], False),
-    "a list that drops its last entry": ([[get, put(l=list(each))] for each in ("a", "ba", "cb")], False),
-    "a list with an edited entry": ([[get, put(l=list(each))] for each in ("a", "ab", "ac")], True),
-    "a list that is put unchanged": ([[get, put(l=list(each))] for each in ("a", "aa", "aa")], True),
-    "a list that is replaced": ([[put(l=["x"] * size)] for size in (1, 2)], False),
-}
-
-
-@pytest.mark.parametrize("name", GROWTHS)
-def test_one_or_two_calls_show_that_an_item_grows(program, name):
-    calls, grows = GROWTHS[name]
-    put(l=[], m={})(program.table)
-    for steps in calls:
-        program.call(*steps)
-    assert program.rules("applied-twice", "read-then-write") == ["growing-item"] * grows
-
-
 @pytest.mark.parametrize(
     ("write", "is_trusted"),
     [(update("SET note = :s", s="used"), True), (update("SET ends = :e", e=1), False)],

@@ -9,7 +9,7 @@ from trinamo.advice.exchanges import Exchange
 from trinamo.advice.expiry import Expiry
 from trinamo.advice.findings import FINDINGS_MAX, Finding, Report, merged
 from trinamo.advice.follow_ups import FollowUps
-from trinamo.advice.growth import Collections, Growth
+from trinamo.advice.growth import Growth
 from trinamo.advice.races import Races
 from trinamo.advice.reads import Reads
 from trinamo.advice.repeats import Repeats
@@ -21,7 +21,7 @@ TESTS_MAX: Final = 256  # that run at once: as many as a server has sandboxes
 class _Test:
     """The rules with what they remember of one test."""
 
-    def __init__(self, report: Report, prices: Prices, collections: Collections) -> None:
+    def __init__(self, report: Report, prices: Prices) -> None:
         self.follow_ups = FollowUps(report)
         self.repeats = Repeats(report)
         self.rules = (
@@ -29,14 +29,14 @@ class _Test:
             Races(report),
             self.repeats,
             Expiry(report),
-            Growth(collections),
+            Growth(report),
             Reads(report, prices),
             HotKeys(report),
         )
 
 
 class Adviser:
-    """Keeps the tests apart, so that they may run at once. Only indexes and growth are judged over all of them.
+    """Keeps the tests apart, so that they may run at once. Only indexes are judged over all of them.
 
     Of more than `tests_max` tests, the one that has been silent longest counts as ended.
     """
@@ -48,13 +48,12 @@ class Adviser:
         self._dropped = 0
         self._requests = 0
         self._indexes = IndexUses()
-        self._collections = Collections()
         self._tests: dict[tuple[str, str], _Test] = {}  # by sandbox and name, the latest last
 
     def see(self, exchange: Exchange) -> None:
         key = exchange.sender.sandbox, exchange.sender.test
         if (test := self._tests.pop(key, None)) is None:
-            test = _Test(self._add, self._prices, self._collections)
+            test = _Test(self._add, self._prices)
         self._tests[key] = test
         if len(self._tests) > self._tests_max:
             self._end(next(iter(self._tests)))
@@ -89,7 +88,7 @@ class Adviser:
     def observations(self, now: float = math.inf) -> dict[str, Any]:
         """Return what `conclude` needs, as a JSON tree. Without `now`, no follow-up is expected any more."""
         overdue = (each for test in self._tests.values() for each in test.follow_ups.overdue(now))
-        findings = *self._findings.values(), *overdue, *self._collections.findings()
+        findings = *self._findings.values(), *overdue
         return {
             "requests": self._requests,
             "dropped": self._dropped,

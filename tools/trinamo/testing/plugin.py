@@ -165,12 +165,10 @@ def _configure_finders(config: pytest.Config) -> None:
         from trinamo.testing.pytest_hooks import sandbox_advice
 
         if (url := read_settings(config).endpoint) is None:
-            advice = watching = in_process.AdviceHooks(calls_of(config), config.rootpath)
+            advice = watching = in_process.AdviceHooks(calls_of(config))
             _run_of(config).shared.on_start.append(watching.watch)
         else:
-            advice = sandbox_advice.SandboxAdviceHooks(
-                _run_of(config).shared, _caller_headers(config, url), config.rootpath
-            )
+            advice = sandbox_advice.SandboxAdviceHooks(_run_of(config).shared, _caller_headers(config, url))
         config.pluginmanager.register(advice, "trinamo-advice")
         finders.append(advice)
     for name in ("sarif", "html", "baseline", "update-baseline"):

@@ -50,7 +50,7 @@ class _Padded:
 
 
 def checks(call: Call) -> Iterator[Check]:
-    for write in call.first_requests() if call.knows_results else ():
+    for write in call.first_requests():
         for id_, (before, after) in islice(write.changes.items(), 2):
             is_blind_put = write.operation == "PutItem" and not call.usual.before(write.address)
             for name, new in () if is_blind_put else (after.item or {}).items():

@@ -117,7 +117,9 @@ def _optional_key(call: Call, request: Request, place: Place, value: str) -> Exp
 
 
 def _key_text(request: Request) -> str:
-    keys = [row.key for row, _ in request.changes.values()] or [each.attributes for each in request.accesses]
+    keys: list[Any] = [row.key for row, _ in request.changes.values()] or [
+        each.attributes for each in request.accesses
+    ]
     return " ".join(scalars(keys))
 
 

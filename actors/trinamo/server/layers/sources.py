@@ -29,13 +29,9 @@ class _File:
     code: Sequence[str]
     accepted: dict[int, frozenset[str]]
 
-    def function(self, index: int) -> range:
-        """Return the lines of the innermost named function around a line, or else the whole file."""
-        first = next((each for each in self._enclosing(index) if self._begins_function(each)), None)
-        return range(len(self.code)) if first is None else self._block(first)
-
-    def text(self, lines: range) -> str:
-        return "\n".join(self.code[lines.start : lines.stop])
+    def function_start(self, index: int) -> int:
+        """Return the first line of the innermost named function around a line, or else of the file."""
+        return next((each for each in self._enclosing(index) if self._begins_function(each)), 0)
 
     def _begins_function(self, index: int) -> bool:
         return bool(_FUNCTION.match(self.code[index].rstrip()[:300]))
@@ -46,11 +42,6 @@ class _File:
             if _opens(self.code[each]) and _indent(self.code[each]) < indent:
                 indent = _indent(self.code[each])
                 yield each
-
-    def _block(self, first: int) -> range:
-        indent, later = _indent(self.code[first]), range(first + 1, len(self.code))
-        ends = (each for each in later if _opens(self.code[each]) and _indent(self.code[each]) <= indent)
-        return range(first, next(ends, len(self.code)))
 
 
 class Sources:
@@ -67,20 +58,13 @@ class Sources:
         if (file := self._file(line)) is None:
             return line
         code = file.lines[line.line - 1].strip()[:300]
-        earlier = file.lines[file.function(line.line - 1).start : line.line - 1]
+        earlier = file.lines[file.function_start(line.line - 1) : line.line - 1]
         return attrs.evolve(line, code=code, occurrence=sum(each.strip() == code for each in earlier))
 
     def accepted(self, lines: Sequence[Location]) -> set[str]:
         """Return the names in comments `chaos: accept …` in or above the statements at these lines."""
         files = ((self._file(each), each.line) for each in lines)
         return {name for file, number in files if file for name in file.accepted.get(number, ())}
-
-    def code_at(self, lines: Sequence[Location]) -> str:
-        """Return the functions on a stack that are not test code, without their comments."""
-        own = [each for each in lines if not each.in_test and each.path not in self._test_code]
-        return "\n".join(
-            file.text(file.function(line.line - 1)) for line in own if (file := self._file(line))
-        )
 
     def _file(self, line: Location) -> _File | None:
         if line.path not in self._files:

@@ -66,7 +66,6 @@ class Summary:
             self._take_advice(execution)
 
     def _take_advice(self, execution: Execution) -> None:
-        from trinamo.advice.caps import without_capped
         from trinamo.advice.findings import accepted_rules
         from trinamo.advice.text import findings_of
         from trinamo.server.layers.sources import Sources
@@ -75,7 +74,7 @@ class Summary:
             self.problems.append("there is no advice, because the command has stopped the adviser")
             return
         sources = Sources(Path.cwd(), self._wishes.test_files)
-        for finding in findings_of(without_capped(advice, sources.code_at)):
+        for finding in findings_of(advice):
             if finding.rule not in accepted_rules(sources.accepted((*finding.lines, *finding.related))):
                 self.add(finding.with_lines(sources.located))
         tests = {report["test"] for report in execution.reports if report["requests"] and report["test"]}

@@ -2,14 +2,12 @@
 
 from collections import Counter
 from collections.abc import Iterator
-from pathlib import Path
 from types import FrameType
 from typing import TYPE_CHECKING, Any, Final
 
 import pytest
 
 from trinamo.advice.adviser import Adviser, conclude
-from trinamo.advice.caps import without_capped
 from trinamo.advice.exchanges import Sender
 from trinamo.advice.findings import FINDINGS_MAX, accepted_rules
 from trinamo.advice.text import findings_of
@@ -18,7 +16,6 @@ from trinamo.findings.text import counted
 from trinamo.gateway.http.protocol import ApiRequest
 from trinamo.server.layers.advice.watcher import Watcher
 from trinamo.server.layers.chain import Place
-from trinamo.server.layers.sources import Sources
 from trinamo.testing.locations import locations
 from trinamo.testing.senders import Calls
 from trinamo.usage.prices import PRICES
@@ -34,8 +31,7 @@ class AdviceHooks:
 
     name = "advice"
 
-    def __init__(self, calls: Calls, root: Path) -> None:
-        self._sources = Sources(root)
+    def __init__(self, calls: Calls) -> None:
         self._calls = calls
         self._watcher: Watcher | None = None
         self._of_workers: list[dict[str, Any]] = []
@@ -93,7 +89,7 @@ class AdviceHooks:
             self._sites.update(sites)
 
     def findings(self) -> Iterator[Finding]:
-        return findings_of(without_capped(conclude(self._observations(), PRICES), self._sources.code_at))
+        return findings_of(conclude(self._observations(), PRICES))
 
     @property
     def tests(self) -> int:

@@ -1,17 +1,14 @@
 """`pytest --dynamodb-advice` with `dynamodb_endpoint`: collects the findings that the server reports for each test's sandbox."""
 
 from collections.abc import Iterator
-from pathlib import Path
 from typing import Any, Final
 
 import pytest
 
-from trinamo.advice.caps import without_capped
 from trinamo.advice.findings import merged
 from trinamo.advice.text import findings_of
 from trinamo.findings.model import Finding
 from trinamo.findings.text import counted
-from trinamo.server.layers.sources import Sources
 from trinamo.testing.pytest_hooks.caller_headers import CallerHeaders
 from trinamo.testing.shared_cluster import SharedCluster
 
@@ -23,8 +20,7 @@ class SandboxAdviceHooks:
 
     name = "advice"
 
-    def __init__(self, shared: SharedCluster, headers: CallerHeaders, root: Path) -> None:
-        self._sources = Sources(root)
+    def __init__(self, shared: SharedCluster, headers: CallerHeaders) -> None:
         self._lines = headers.lines
         self._findings: list[dict[str, Any]] = []
         self._tests: set[str] = set()
@@ -50,7 +46,7 @@ class SandboxAdviceHooks:
         self._tests.update(tests)
 
     def findings(self) -> Iterator[Finding]:
-        return findings_of(without_capped({"findings": merged(self._findings)}, self._sources.code_at))
+        return findings_of({"findings": merged(self._findings)})
 
     @property
     def tests(self) -> int:
