@@ -95,7 +95,8 @@ def test_the_fixed_twin_has_no_confirmed_finding(project):
     project.fix()
     result = project.chaos()
     assert (result.returncode, reported(result)) == (0, set()), result.stderr
-    assert not [place for place, _ in reported(result, "advice") if "shop" in place], result.stderr
+    # Its test of a session asserts nothing, so the check of the time stays unseen.
+    assert {kind for place, kind in reported(result, "advice") if "shop" in place} == {"expired_item"}
     assert "did not " not in result.stderr
 
 
@@ -125,8 +126,8 @@ def test_without_the_header_the_test_and_the_request_are_named(project, tells):
 def test_without_the_header_a_finding_says_that_the_request_may_be_the_tests_own(project):
     tests, flags = ("test_own_requests", "test_two_orders"), ["--chaos-only=short_pages"]
     unknown = project.chaos(*tests, flags=flags, tells="sandboxes outcomes").stderr
-    levels = re.findall(r"^table shop: (\w+): .*\n  request: +(\w+)", unknown, re.MULTILINE)
-    assert sorted(levels) == [("advice", "Query"), ("advice", "Scan")], unknown
+    assert "2 findings: 0 confirmed, 2 advice" in unknown
+    assert sorted(re.findall(r"\n  request: +(\w+)", unknown)) == ["Query", "Scan"]
     assert " ".join(unknown.split()).count("'Trinamo-Caller: test-code=1'") == 2
     marking = project.chaos(*tests, flags=flags, tells="sandboxes outcomes marks").stderr
     assert "1 finding: " in marking

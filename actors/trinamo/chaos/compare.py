@@ -63,7 +63,8 @@ class Noise:
         while self._learn_keys(one, other):
             pass
         left, right = self.facts(one), self.facts(other)
-        self.values |= _differing(left, right)
+        # A test that runs again may also have generated what the call leaves unchanged, such as a key.
+        self.values |= _differing(left, right) | _differing(self._stored(one), self._stored(other))
         self._counts |= _differing(_without_values(left), _without_values(right))
 
     def difference(self, one: Sequence[Run], other: Sequence[Run], only: Address | None = None) -> Difference:
@@ -108,6 +109,13 @@ class Noise:
                 yield from self.facts_in(path, each)
         else:
             yield path, plain
+
+    def _stored(self, run: Run) -> Facts:
+        facts: Facts = Counter()
+        for id_, (_, after) in run.changes.items():
+            path = "tables", run.labels.get(id_.table.name, id_.table.name)
+            facts.update(self.facts_in(path, untyped(after.item or {})))
+        return facts
 
     def _learn_keys(self, one: Run, other: Run) -> bool:
         """Note the outermost map whose keys differ. Return False if there is none."""

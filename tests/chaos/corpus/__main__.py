@@ -17,6 +17,9 @@ def main():
         "words", nargs="*", default=[], metavar="WORD", help="a part of a family, function or kind"
     )
     parser.add_argument("--renamed", action="store_true", help="change names, messages and numbers first")
+    parser.add_argument(
+        "--reruns", action="store_true", help="for python: run whole tests again, without results"
+    )
     parser.add_argument("--plain", action="store_true", help="only check that the tests pass without chaos")
     parser.add_argument("--workspace", type=Path, help="use this folder's node_modules, and install nothing")
     parser.add_argument("-v", "--verbose", action="store_true", help="also print the output of the run")
@@ -35,6 +38,7 @@ def main():
             selected(options.words),
             workspace=workspace,
             renamed=options.renamed,
+            reruns=options.reruns,
             chaos=not options.plain,
         )
     if options.verbose:

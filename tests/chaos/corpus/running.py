@@ -15,6 +15,7 @@ from chaos.corpus.verdicts import mismatches
 from javascript.workspace import SECONDS_MAX, Project
 
 RUNNERS = ("python", "vitest", "jest")
+NO_REPEATS = "\nfrom trinamo.testing.chaos import selection\nselection.can_be_invoked = lambda _: False\n"
 SARIF = "findings.sarif"
 
 
@@ -23,11 +24,17 @@ class Outcome(NamedTuple):
     output: str
 
 
-def run(runner, table, *, workspace=None, renamed=False, chaos=True):
-    """Vitest and Jest need a `workspace` with `node_modules`. Without chaos, only check that all tests pass."""
+def run(runner, table, *, workspace=None, renamed=False, chaos=True, reruns=False):
+    """Vitest and Jest need a `workspace` with `node_modules`. Without chaos, only check that all tests pass.
+
+    With `reruns`, pytest sees no results and runs whole tests again, as `trinamo run` does for Java and Go.
+    """
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name).resolve()
         write_project(folder, runner, table, renamed=renamed)
+        if reruns:
+            with (folder / "conftest.py").open("a") as conftest:
+                conftest.write(NO_REPEATS)
         if runner == "python":
             status, output = _finish(_start_pytest(folder, chaos))
         else:
@@ -39,7 +46,10 @@ def run(runner, table, *, workspace=None, renamed=False, chaos=True):
         if status not in (0, 1) or not (folder / SARIF).exists():
             return Outcome([f"the run broke off with status {status}:\n{output}"], output)
         sarif = json.loads((folder / SARIF).read_text())
-    return Outcome([*_problems(sarif, status), *mismatches(sarif, runner, table)], output)
+    return Outcome(
+        [*_problems(sarif, status), *mismatches(sarif, runner, table, unit="command" if reruns else "call")],
+        output,
+    )
 
 
 def _problems(sarif, status):

@@ -8,6 +8,13 @@ def page_of(user):
     return page["Items"], page.get("LastEvaluatedKey")
 
 
+def count_pages(user):
+    request, count = {"KeyConditionExpression": "pk = :u", **values(u=user)}, 1
+    while start := send("Query", **request).get("LastEvaluatedKey"):
+        request["ExclusiveStartKey"], count = start, count + 1
+    return count
+
+
 def raw_page(user):
     return send(
         "Query", KeyConditionExpression="pk = :u", FilterExpression="phase = :p", **values(u=user, p="open")

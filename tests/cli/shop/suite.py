@@ -138,6 +138,10 @@ def test_page():
     assert len(benign.page_of(two_orders())[0]) == 2
 
 
+def test_count_pages():
+    assert benign.count_pages(two_orders()) == 1
+
+
 def test_raw_page():
     assert benign.raw_page(two_orders())["Count"] == 2
 

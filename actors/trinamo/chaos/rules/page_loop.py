@@ -13,7 +13,7 @@ from trinamo.chaos.behaviours import (
 from trinamo.chaos.experiments import Call, Check, Experiment, Rule, Verdict
 from trinamo.chaos.facts import shortened
 from trinamo.chaos.fillers import Likeness
-from trinamo.chaos.paging import LastCursor, Pages, cursor_of, first_pages, ignores_cursor, pages_of
+from trinamo.chaos.paging import REAL, LastCursor, Pages, cursor_of, first_pages, ignores_cursor, pages_of
 from trinamo.chaos.plans import Plan
 from trinamo.chaos.runs import (
     Request,
@@ -48,8 +48,10 @@ def _examine(call: Call, read: Request) -> Experiment:
     if not is_followed or may_stop_early or not read.found:
         return None
     if not call.knows_results and (yield from call.compare(plan)):
+        # A test may count the pages. It then also notices an empty first page.
+        is_certain = not (yield from call.compare(Plan(Pages(read.address, ((), (REAL,))))))
         return Verdict(
-            read, "an empty last page changed the outcome, so earlier pages are lost", compared=compared
+            read, "an empty last page changed the outcome, so earlier pages are lost", is_certain, compared
         )
     return (yield from _lost_page(call, read))
 

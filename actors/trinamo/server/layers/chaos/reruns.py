@@ -21,7 +21,14 @@ T = TypeVar("T")
 Reruns = Generator[Target | None, Trace, T]
 """Yields what the test is to meet in its next run, and gets the trace. None stands for the control run of all its calls."""
 
-_MINOR: Final = ("swallowed_error", "expired_item", "throttle", "transaction_conflict")
+_MINOR: Final = (
+    "swallowed_error",
+    "expired_item",
+    "growing_item",
+    "rejected_request",
+    "throttle",
+    "transaction_conflict",
+)
 """Without results these are only advice. They come last, since the runs may be limited."""
 
 
@@ -106,9 +113,13 @@ class _Subject:
         if self.call.round and (verdict.confirmed or self.has_failed):
             # The test may have begun to fail by itself, or a clock may have moved on since B was recorded.
             yield from self.call.run(USUAL, self.controls)
-        if self.is_guessed and (verdict.compared is None or any(map(self._is_cut_short, verdict.compared))):
-            return attrs.evolve(verdict, confirmed=False)
-        return verdict
+        is_doubtful = self.is_guessed and (
+            verdict.compared is None or any(map(self._is_cut_short, verdict.compared))
+        )
+        if verdict.confirmed and not is_doubtful:
+            return verdict
+        text = f"{verdict.text}. Chaos saw the outcome of the test, but not what the call returned"
+        return attrs.evolve(verdict, text=text, confirmed=False)
 
     def _is_cut_short(self, run: Run) -> bool:
         """Whether writes may be missing only because they belong to a later call, which the failed test did not reach."""
