@@ -13,6 +13,7 @@ from typing import Final
 OBJECTS_MAX: Final = 2_000_000
 """The new objects after which the collector runs even in a pause. Otherwise garbage would grow without a bound during a long one.
 The largest request has fewer."""
+FROZEN_MIN: Final = 10_000  # some versions of Python freeze a few hundred objects themselves
 
 _pauses = 0
 _thresholds = (0, 0, 0)
@@ -34,6 +35,12 @@ def resume_collector() -> None:
     _pauses -= 1
     if not _pauses:
         gc.set_threshold(*_thresholds)
+
+
+def collect_if_cheap() -> None:
+    """Collect all generations if the program has frozen its modules, as a server has. In a test process, it could take a second."""
+    if gc.get_freeze_count() > FROZEN_MIN:
+        gc.collect()
 
 
 @contextmanager

@@ -135,10 +135,12 @@ class MemoryEngine:
     def data_size(self) -> int:
         return 0
 
-    def free_old_rows(self) -> None:
-        """Free replaced and deleted rows before the write buffer is full. This pays when most rows were deleted."""
-        if self._data.buffer_size() >= FREED_MIN:
-            self._data.start_flush()
+    def free_old_rows(self) -> bool:
+        """Free replaced and deleted rows before the write buffer is full. Returns False if there are too few."""
+        if self._data.buffer_size() < FREED_MIN:
+            return False
+        self._data.start_flush()
+        return True
 
     def stalled(self) -> bool:
         return False

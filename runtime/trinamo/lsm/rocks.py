@@ -244,7 +244,9 @@ class RocksEngine:
         return self._data.property_int_value("rocksdb.cur-size-active-mem-table") or 0
 
     def start_flush(self) -> None:
-        """Flush the write buffer of `data` in the background. Only the last version of each row is kept."""
+        """Flush the write buffer of `data` in the background, and empty the block cache. Only the last version of each row is kept."""
+        _cache.set_capacity(0)  # the blocks of files that were compacted would stay until the cache is full
+        _cache.set_capacity(BLOCK_CACHE_SIZE)
         try:
             self._data.flush(False)
         except Exception as error:

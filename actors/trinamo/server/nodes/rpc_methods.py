@@ -8,6 +8,7 @@ from functools import partial
 from typing import Any, Final, Protocol
 
 from trinamo.base import OperatingError
+from trinamo.base.collector import collect_if_cheap
 from trinamo.cluster.records import SYSTEM_PARTITION, Counters
 from trinamo.faults import InvalidFault
 from trinamo.gateway.control_routes import BadControlRequest
@@ -73,12 +74,15 @@ async def _remove_outdated(cluster: LiveCluster, _: Parameters) -> None:
 
 async def _free_memory(cluster: LiveCluster, _: Parameters) -> None:
     """Free what the tables have left in memory after a reset. It would pile up for a thousand resets before it reaches its bounds."""
+    has_freed = False
     for node in cluster.nodes:
         engine, catalog = node.store.engine, node.host.replicas.get(SYSTEM_PARTITION)
         if isinstance(engine, MemoryEngine):
-            engine.free_old_rows()
+            has_freed |= engine.free_old_rows()
             if catalog is not None and not catalog.writing:
                 node.host.guard(catalog, catalog.truncate_log)
+    if has_freed:
+        collect_if_cheap()  # removed replicas have reference cycles
 
 
 async def _scale(cluster: LiveCluster, _: Parameters) -> None:
