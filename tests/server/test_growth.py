@@ -66,3 +66,10 @@ async def test_a_reset_frees_the_log_of_the_catalog_and_the_old_rows(autojump_cl
             await cluster.reset()
         assert len(replica(cluster, "n1").core.log) < 20
         assert cluster.nodes[0].store.engine._data.buffer_size() < 2 << 20
+
+
+async def test_a_reset_of_a_small_table_pays_for_no_flush(autojump_clock):
+    async with running() as cluster:
+        for number in range(3):
+            await reset(cluster, number)
+        assert not cluster.nodes[0].store.engine.free_old_rows()

@@ -16,7 +16,7 @@ from trinamo.world import Batch, Family
 from trinamo.world.storage import DATA, LOG
 
 GROUP_PREFIX: Final = 9  # the kind and the partition of a log entry (`trinamo.lsm.layout.entry_key`)
-FREED_MIN: Final = 1 << 20  # bytes that are worth a flush
+FREED_MIN: Final = 2 << 20  # bytes that are worth a flush; a buffer takes 1 MB for its first rows
 
 Rows = dict[bytes, bytes]
 
