@@ -117,6 +117,7 @@ GATE_TESTS = """
 import pytest, gate
 from tables import table
 
+SIGNATURE = "AWS4-HMAC-SHA256 Credential=a/20240101/us-east-1/dynamodb/aws4_request, SignedHeaders=host, Signature=0"
 pytestmark = pytest.mark.dynamodb(tables=[table("gates")])
 
 @pytest.fixture
@@ -125,6 +126,15 @@ def arranged(dynamodb_url):
 
 def test_once(arranged):
     gate.only_once()
+
+@pytest.mark.xfail
+def test_known():
+    assert not gate.opened()
+
+def test_without_an_sdk(dynamodb_cluster):
+    headers = {"X-Amz-Target": "DynamoDB_20120810.Scan", "Content-Type": "application/x-amz-json-1.0"}
+    headers |= {"X-Amz-Date": "20240101T000000Z", "Authorization": SIGNATURE}
+    assert dynamodb_cluster.send("POST", "/", headers, b'{"TableName": "gates"}').status == 200
 
 def test_cached():
     gate.cached()
@@ -140,6 +150,8 @@ def test_each_site_is_examined_or_listed_with_its_reason_also_under_xdist(tmp_pa
     output = pytest_run(tmp_path, "--dynamodb-chaos", "-n2")
     assert "1 call and 1 request site" in output, output
     assert "in a fixture\n    DeleteItem at gate.py:13\n" in output
+    assert "a test that passes\n    GetItem at gate.py:10\n" in output
+    assert "1 request of another process or SDK" in output
     assert "add another test\n    Scan at gate.py:16\n" in output
     assert "make it in a test\n    UpdateItem at gate.py:19\n" in output
 

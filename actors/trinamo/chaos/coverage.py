@@ -30,6 +30,7 @@ REASONS: Final = {
     "exempt": "a marker exempts the test; remove the marker, or add another test",
     "faults": "the test injects faults itself; add a test without faults",
     "repeats itself": "Hypothesis or the flaky marker repeats the test; add a plain test",
+    "xfail": "the test is skipped or expected to fail; add a test that passes",
     "fixture": "only fixtures make the call; make it in a test",
     "stopped": "the run stopped at a failure or a timeout; run it again without that limit",
     "services": "the call uses another AWS service in a way that cannot be replayed; add a test for that path",

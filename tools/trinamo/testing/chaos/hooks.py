@@ -233,10 +233,11 @@ class ChaosHooks:
             test.note["reason"] = reason
             self._choose([], reason)
             return outcome
+        test.note["unknown"] = self._visits.unknown if self._visits else 0
         choice = test.choice = self._choose(test.kinds, None if test.can_repeat_calls else "environment")
         choice.needs_whole_runs = outcome.passed and (choice.needs_whole_runs or test.has_trigger_under_test)
         if not choice.sites and not choice:
-            test.note["reason"] = "no requests"
+            test.note["reason"] = "no lines" if test.note["unknown"] else "no requests"
         return outcome
 
     def _choose(self, kinds: list[str], obstacle: str | None) -> Choice:
@@ -424,6 +425,8 @@ def _reason_to_skip(test: _Test, outcome: Outcome) -> str | None:
         return "exempt"
     if test.has_faults:
         return "faults"
+    if outcome.reports[-1].skipped or hasattr(outcome.reports[-1], "wasxfail"):
+        return "xfail"  # a finding could not fail it
     return "stopped" if _is_urgent(outcome, test.item) else None
 
 

@@ -12,6 +12,8 @@ from trinamo.findings.text import LISTED_MAX, counted
 REASONS: Final = {
     "exempt": "exempt by a marker",
     "no requests": "only test code or fixtures send requests",
+    "no lines": "the senders of its requests are unknown",
+    "xfail": "the test is skipped or expected to fail",
     "faults": "the test injects faults itself",
     "counts": "the test counts requests with usage()",
     "shared data": "the test uses the data of other tests",
@@ -36,6 +38,7 @@ class Summary:
     def __init__(self, coverage: Coverage, *, has_all_kinds: bool) -> None:
         self._coverage = coverage
         self._has_all_kinds = has_all_kinds
+        self._unknown = 0
         self._reasons: dict[str, str | None] = {}
 
     def pytest_sessionfinish(self, session: pytest.Session) -> None:
@@ -51,6 +54,7 @@ class Summary:
         note = getattr(report, "dynamodb_chaos", None)
         if note:
             self._reasons[report.nodeid] = note.get("reason")
+            self._unknown += note.get("unknown", 0)
         elif report.failed and report.when != "teardown":
             self._reasons[report.nodeid] = "failed"
         elif report.passed and report.when == "call":
@@ -75,4 +79,6 @@ class Summary:
             yield f"  skipped {counted(len(tests), 'test')}: {REASONS.get(reason, reason)}"
             if reason == "not repeatable":
                 yield from (f"    {printable(test)}" for test in tests[:LISTED_MAX])
+        if self._unknown:
+            yield f"  did not examine {counted(self._unknown, 'request')} of another process or SDK; use trinamo run --chaos"
         yield from coverage.lines()

@@ -8,6 +8,7 @@ from typing import Any
 import attrs
 
 from trinamo.access.accesses import writes_items
+from trinamo.access.operations import Trait, row_of
 from trinamo.chaos.runs import Request, Sender, Site
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
@@ -47,6 +48,8 @@ class Visits:
         self.by_entry: dict[FrameType, Visit] = {}
         self.modules: dict[int, dict[str, Any]] = {}
         """The globals of the modules that lead to requests."""
+        self.unknown = 0
+        """Counts the requests for items whose line is unknown."""
         self._journal = journal
         self._counts: Counter[Hashable] = Counter()
 
@@ -57,6 +60,8 @@ class Visits:
 
     async def answer(self, call: Call | None, handle: Handle, sent: ApiRequest) -> bytes | ApiError:
         if call is None or call.stack.entry is None:
+            has_no_line = call is None or not call.stack.lines
+            self.unknown += has_no_line and Trait.ITEMS in row_of(sent.operation).traits
             journal = self._journal
             return await (handle(sent) if journal is None else journal.record(sender_of(call), handle, sent))
         visit = self.by_entry.get(call.stack.entry) or self._begin(call.stack.entry, call.stack)
