@@ -25,7 +25,7 @@ interface JestTest {
 }
 
 const EXTRA_MS = 600_000;
-const SUPPORTED = { vitest: [3, 4], jest: [29, 30] } as const;
+const SUPPORTED = { vitest: [3, 5], jest: [29, 30] } as const;
 
 /** Sets the file's warning if chaos does not know this runner. `needed` has the private parts that chaos uses. */
 export function checkRunner(file: TestFile, path: string, runner: "vitest" | "jest", needed: object): void {
