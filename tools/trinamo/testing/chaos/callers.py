@@ -39,6 +39,7 @@ class Caller:
         self.services = services
         self.messages: list[Any] = []
         self.waited_s = 0.0
+        self._clock_lead_s = float("inf")
         self.abandoned: str | None = None
         self._order = order
         self._invocation = invocation
@@ -108,6 +109,11 @@ class Caller:
             self.abandoned = "blocked"
         self.stop_if_abandoned()
         return attrs.evolve(stack, lines=stack.lines + self._invocation.outer)
+
+    def see_clock(self, lead_s: float) -> None:
+        """Take the lead of the cluster's wall clock over real time. A call that advances that clock has waited."""
+        self.waited_s += max(lead_s - self._clock_lead_s, 0.0)
+        self._clock_lead_s = lead_s
 
     def stop_if_abandoned(self) -> None:
         if self.abandoned is not None or self._result is not None:

@@ -121,7 +121,10 @@ class ChaosHooks:
             return handle(request)
         if isinstance(recorder, Examination | Rerun):
             recorder.journal.engine = cluster.layers.engine
-        return recorder.answer(self._calls.find(request.operation, request.parameters), handle, request)
+        call = self._calls.find(request.operation, request.parameters)
+        if call is not None and call.caller is not None:
+            call.caller.see_clock(cluster.wall_clock.now() - cluster.clock.monotonic())
+        return recorder.answer(call, handle, request)
 
     def _deliver(self, handler: Any, deliver: Callable[[], Awaitable[Any]]) -> Awaitable[Any]:
         test, whole = self._test, self._whole
