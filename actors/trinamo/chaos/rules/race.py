@@ -169,7 +169,7 @@ def _judge(call: Call, pair: _Pair, pause: Address, late: list[Request]) -> Expe
     elif all(differences):
         text = "both callers pass a check that only one of them passes in either order"
         # To delete an item twice is usually harmless, and so is work that is done twice with the same effect.
-        is_certain = not only_delete(late) and _is_rejected(call, serial[0], raced)
+        is_certain = not only_delete(late[:1]) and _is_rejected(call, serial[0], raced)
     elif pair.is_same_function and not only_delete(late):
         text, is_certain = (
             "both callers pass the check and write, so a change in between would be lost",
@@ -185,7 +185,7 @@ def _judge(call: Call, pair: _Pair, pause: Address, late: list[Request]) -> Expe
     is_revived = any(
         id_ in write.items and not new.item for id_, (_, new) in changes_of(raced.of("B")).items()
     )
-    is_certain &= pair.is_same_function or not is_revived
+    is_certain &= pair.is_same_function or not (is_revived or only_delete([write]))
     where = "".join(f" at {line}" for line in read.site.lines[:1])
     others = [each.sender for each in raced.of("B") if each.wrote]
     text = f"B ran after A's {read.operation}{where}, and {text}"

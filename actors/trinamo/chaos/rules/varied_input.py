@@ -8,7 +8,6 @@ from functools import partial
 from itertools import islice
 from typing import Any, Final
 
-from trinamo.access.accesses import Action
 from trinamo.access.operations import Trait, row_of
 from trinamo.chaos.arguments import Place, edit, places, scalars
 from trinamo.chaos.behaviours import (
@@ -58,7 +57,8 @@ def _follows(request: Request, value: Any) -> bool:
             for name in index_keys
         )
     if isinstance(value, dict):
-        return part.action is Action.UPDATE and bool(value) and value.keys() == updated_attributes(part)
+        names_item = any(len(each) > 1 and each in _key_text(request) for each in scalars(value))
+        return bool(value) and not names_item and value.keys() == updated_attributes(part)
     if not isinstance(value, list) or not value:
         return False
     if row_of(request.operation).traits & (Trait.BATCH | Trait.TRANSACTION):
