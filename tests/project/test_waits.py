@@ -17,6 +17,7 @@ PAUSE = "a pause that an event may end early"
 STATE = "the code after the wait examines the state that it waited for"
 STATUS = "the response shows the status"
 EXCUSED = {
+    "actor/peers.py _link_again_and_again": "a pause between two attempts, which a greeting ends early",
     "client/network/frames.py call": STATE,
     "client/network/scheduler.py close": "the connection is closed either way",
     "cluster/catalog_follower.py _refresh": PAUSE,
