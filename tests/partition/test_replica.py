@@ -105,6 +105,8 @@ async def group(*, partitions: int = 1, number: int = 0, bounds: Bounds = Bounds
         await cluster.nodes[0].database.tables.get(HERE)
         route = cluster.nodes[0].view.tables[HERE].partitions[number]
         await until(cluster, lambda: leads(cluster, "n1", route.partition))
+        # A quorum elects the leader, so the third replica may not have started yet.
+        await until(cluster, lambda: all(route.partition in each.host.replicas for each in cluster.nodes))
         yield Group(cluster, route)
 
 
@@ -366,6 +368,7 @@ async def test_replaced_entries_no_longer_count_towards_the_bytes_of_a_log(autoj
         assert not deposed.wants_flush
 
 
+@pytest.mark.slow
 async def test_a_follower_that_needs_a_snapshot_catches_up_while_writes_go_on(
     autojump_clock: MockClock,
 ) -> None:
