@@ -12,6 +12,7 @@ from trinamo.gateway.operations.items import get_item
 from world.sockets import needs_epoll
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["http", "calls", "message"])
 def test_mutated_input_causes_no_unexpected_exception(kind: str) -> None:
     run_batch(kind, 0, 2_000)

@@ -19,6 +19,7 @@ def schema(filler: str) -> Any:
     return payload.TABLES[filler][0]["KeySchema"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("operation", payload.TARGETS)
 def test_requests_have_the_right_content_length(operation: str) -> None:
     for request in payload.requests(operation, "127.0.0.1:8000"):

@@ -75,6 +75,7 @@ def test_the_clock_is_shown_and_advanced(server: Server) -> None:
     assert output_of(server, "clock", "--advance", "1h30m") == {"offset_s": 5400.0}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "reason"),
     [

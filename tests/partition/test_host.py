@@ -143,6 +143,7 @@ def fail_log(cluster: Cluster, name: str, patch: pytest.MonkeyPatch) -> None:
     patch.setattr(engine, "write", fail)
 
 
+@pytest.mark.slow
 async def test_a_node_whose_log_writer_failed_opens_its_store_again(
     autojump_clock: object, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -169,6 +170,7 @@ async def test_a_replica_that_could_not_be_recorded_starts_when_the_disk_works(
         await until(cluster, lambda: partition in node(cluster, "n3").host.replicas)
 
 
+@pytest.mark.slow
 async def test_the_pause_after_a_failure_grows_to_a_bound(
     autojump_clock: object, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -326,6 +326,7 @@ def _random_write(rng: random.Random) -> ItemWrite:
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 async def test_replicas_hold_the_same_indexes_also_one_that_was_away(
     autojump_clock: MockClock, seed: int

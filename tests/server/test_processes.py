@@ -187,6 +187,7 @@ async def test_a_request_that_was_performed_in_part_can_go_on_in_another_process
         assert await two.cluster.handle(attrs.evolve(request)) == b"{}"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("verb", ["crash", "isolate"])
 async def test_a_process_whose_node_is_cut_off_still_answers(verb: str) -> None:
     async with processes() as (one, two, three):

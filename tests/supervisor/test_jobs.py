@@ -108,6 +108,7 @@ async def test_a_late_worker_changes_nothing_of_an_export(autojump_clock):
         assert_exact(jobs, done, items(200))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_last", [False, True], ids=["in an object", "when it is complete"])
 async def test_an_import_continues_after_a_crash(autojump_clock, monkeypatch, is_last):
     async with with_bucket(nodes=3) as jobs:

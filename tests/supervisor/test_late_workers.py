@@ -78,6 +78,7 @@ async def test_the_worker_of_a_complete_split_takes_no_records_from_the_next_one
         assert await contents(cluster) == sorted((pk, "old") for pk in pks)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("settings_are_old", [False, True])
 async def test_all_requests_of_a_split_may_arrive_again_after_it(
     autojump_clock, monkeypatch, settings_are_old
@@ -150,6 +151,7 @@ async def test_a_new_partition_waits_until_the_index_has_the_backfill_of_the_old
         assert await contents(cluster, IndexName="by-g") == [("k", "new")]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("deleted", [False, True])
 async def test_a_stream_does_not_keep_the_backfill_records_of_an_index(autojump_clock, monkeypatch, deleted):
     async with running() as cluster:

@@ -100,6 +100,7 @@ async def test_a_cluster_of_one_node_grows_to_three_replicas(autojump_clock: Moc
         await until(cluster, lambda: all(len(one.host.replicas) == 2 for one in cluster.nodes))
 
 
+@pytest.mark.slow
 async def test_replicas_of_a_node_that_stays_down_are_rebuilt_elsewhere(autojump_clock: MockClock) -> None:
     async with running(partitions=5, replace_after_s=10) as cluster:
         tables = cluster.nodes[0].database.tables

@@ -136,6 +136,7 @@ async def test_a_cancelled_receiver_loses_no_frame(pair: Pair) -> None:
     assert await received(pair.far) == frame(1)
 
 
+@pytest.mark.slow
 async def test_senders_wait_while_the_channel_is_full(pair: Pair) -> None:
     sent = 0
 

@@ -171,6 +171,7 @@ def test_exports_of_other_times_are_refused(
     assert code == "InvalidExportTimeException"
 
 
+@pytest.mark.slow
 @fact("integrations.17")
 def test_an_increment_of_an_hour_is_accepted(server: Server, db: Any) -> None:
     table = active(db, "increment")

@@ -169,6 +169,7 @@ async def left_after(t, request, *, write):
     return await admitted(lambda _: t.ask("GetItem", Key=key("none"))) / 2
 
 
+@pytest.mark.slow
 @fact("throttling.4", "throttling.21", "throttling.22", "throttling.23", "throttling.24")
 async def test_every_operation_is_debited_its_consumed_capacity(autojump_clock):
     local = index("pk", "g", Projection={"ProjectionType": "KEYS_ONLY"})

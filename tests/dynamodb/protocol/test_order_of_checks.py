@@ -126,13 +126,20 @@ def rows() -> list[Any]:
     ]
 
 
+@pytest.mark.parametrize(
+    "part",
+    [
+        pytest.param(slice(2), id="alone and with the next"),
+        pytest.param(slice(None), id="all pairs", marks=pytest.mark.slow),
+    ],
+)
 @pytest.mark.parametrize(("order", "check"), rows())
 def test_the_error_of_the_earlier_check_is_reported(
-    refusal: Any, request: pytest.FixtureRequest, order: Order, check: Check
+    refusal: Any, request: pytest.FixtureRequest, order: Order, check: Check, part: slice
 ) -> None:
     table: str = request.getfixturevalue(order.table)
     reported, expected = {}, {}
-    for name, invalid in order.requests(check).items():
+    for name, invalid in list(order.requests(check).items())[part]:
         invalid = for_table(table, invalid)
         reported[name] = code_and_text(refusal(order.operation, invalid))
         text = check.expected_text(invalid)

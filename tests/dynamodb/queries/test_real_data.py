@@ -13,6 +13,8 @@ from vega_datasets import local_data
 
 from dynamodb.support.clients import every_item, every_page, load
 
+pytestmark = pytest.mark.slow
+
 Item = dict[str, Any]
 AIRPORTS, TEMPERATURES = "real.airports", "real.temperatures"
 SEGMENTS = 7
