@@ -249,6 +249,16 @@ async def test_a_channel_ends_when_the_other_machine_takes_nothing_more(
         await send_all()
 
 
+@pytest.mark.slow
+async def test_on_one_machine_a_channel_waits_for_a_process_that_does_not_read(nursery, monkeypatch) -> None:
+    monkeypatch.setattr(tcp, "UNACKNOWLEDGED_MAX_S", 0.1)
+    port = await serve(nursery, ignore)
+    channel = await TcpNetwork(N2, TcpPort(port.addresses, SECRET, one_machine=True)).connect(N1)
+    with trio.move_on_after(1.5):  # the length of the stall; `LinkDown` would fail the test
+        while True:
+            await channel.send(encode_frame(bytes(1 << 20)))
+
+
 def test_a_file_that_is_no_certificate_is_named(tmp_path: Path) -> None:
     file = tmp_path / "cert.pem"
     file.write_text("not a certificate")

@@ -80,7 +80,7 @@ class TcpStream:
         self._consume_error: Exception | None = None
 
     def end_when_unacknowledged(self, seconds: float) -> None:
-        """Break the connection when the peer's machine has acknowledged nothing for so long.
+        """Break the connection when the peer's machine has acknowledged nothing for so long. 0 sets no limit.
 
         Only Linux can do this. Otherwise the kernel tries for minutes, and more rarely each time.
         """

@@ -160,9 +160,18 @@ class TcpPort:
     same `secret`, and all or none have `tls`.
     """
 
-    def __init__(self, addresses: dict[NodeId, Address], secret: bytes, tls: Tls | None = None) -> None:
+    def __init__(
+        self,
+        addresses: dict[NodeId, Address],
+        secret: bytes,
+        tls: Tls | None = None,
+        *,
+        one_machine: bool = False,
+    ) -> None:
         self.addresses = addresses
         self._secret = secret
+        # On one machine no peer is cut off. The limit would only break the full connections to a stalled process.
+        self._unacknowledged_max_s = 0.0 if one_machine else UNACKNOWLEDGED_MAX_S
         self._tls = tls
         self._networks: dict[str, TcpNetwork] = {}  # those that serve, by their names
         self._unproven: dict[TcpStream, None] = {}  # accepted, without a handshake so far; the oldest first
@@ -221,7 +230,7 @@ class TcpPort:
         try:
             with trio.fail_after(CONNECT_TIMEOUT_S):
                 connected = TcpStream(await connect_to(host, port))
-                connected.end_when_unacknowledged(UNACKNOWLEDGED_MAX_S)
+                connected.end_when_unacknowledged(self._unacknowledged_max_s)
                 stream = await self._encrypted(connected, accepted=False)
                 await prove_connecting(stream, self._secret, name)
                 return stream
@@ -244,7 +253,7 @@ class TcpPort:
     async def _accept(self, accepted: TcpStream) -> None:
         """Give a connection to its network, if it is from a node."""
         network: TcpNetwork | None = None
-        accepted.end_when_unacknowledged(UNACKNOWLEDGED_MAX_S)
+        accepted.end_when_unacknowledged(self._unacknowledged_max_s)
         try:
             with trio.move_on_after(CONNECT_TIMEOUT_S):
                 stream = await self._encrypted(accepted, accepted=True)

@@ -101,7 +101,7 @@ async def _serve(settings: NodeSettings, launcher: Connection) -> None:
         with suppress(OSError):  # the launcher has ended, which `receive` notices
             launcher.send(topology)
 
-    port = TcpPort(settings.addresses, common.secret)
+    port = TcpPort(settings.addresses, common.secret, one_machine=True)
     port.listen(settings.port)
     service = Service(
         config=common.config,

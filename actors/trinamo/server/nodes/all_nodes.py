@@ -24,7 +24,7 @@ class AllNodes(Deployment):
         self._timeline = SharedTimeline(cluster.machine_clock)
         self._config = cluster.config
         self._hub = MemoryHub()
-        self._port = TcpPort({}, new_secret()) if self._config.transport == "tcp" else None
+        self._port = TcpPort({}, new_secret(), one_machine=True) if self._config.transport == "tcp" else None
         self._joining = trio.Lock()
 
     @property
