@@ -81,7 +81,7 @@ class Baseline:
 
 def _entry(fields: dict[str, Any]) -> Identity:
     entry = Identity(**fields)
-    if list(map(type, entry)) != list(Identity.__annotations__.values()):
+    if not (isinstance(entry.path, str) and isinstance(entry.caller, str)):
         raise TypeError
     return entry
 
