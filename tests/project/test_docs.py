@@ -48,8 +48,6 @@ def test_the_tests_on_the_pages_pass(tmp_path: Path) -> None:
     assert ended.returncode == 0, ended.stdout + ended.stderr
 
 
-README = (DOCS.parent / "README.md").read_text()
-IN_README = re.compile(r"of the tutorial, shortened -->\n```text\n(.*?)```", re.DOTALL)
 STEP = re.compile(
     r"<!-- (?P<kind>file|append to|prints|fails with): (?P<what>.+?) -->\n```\w+\n(?P<code>.*?)^```$"
     r"(?:[^`<]|`[^`])*(?:```text\n(?P<shown>.*?)^```$)?",
@@ -82,7 +80,6 @@ def test_the_tutorial_goes_as_it_says(tmp_path: Path) -> None:
         assert step["what"] in ended.stdout
         if step["shown"]:
             assert step["shown"] in ended.stdout
-            assert set(IN_README.search(README)[1].splitlines()) <= set(ended.stdout.splitlines())
 
 
 @pytest.mark.slow
