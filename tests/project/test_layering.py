@@ -43,7 +43,7 @@ MAY_IMPORT: dict[str, set[str]] = {
     "triggers": {"base"},
     "usage": {"base", "wire", "model", "access"},
     "findings": {"base"},
-    "chaos": {"base", "wire", "model", "expressions", "partiql", "access", "findings"},
+    "chaos": {"base", "wire", "model", "expressions", "partiql", "access", "findings", "permissions"},
     "advice": {"base", "wire", "model", "expressions", "access", "usage", "findings"},
     "formats": {"base", "wire", "model"},
     "s3": {"base", "wire", "world"},

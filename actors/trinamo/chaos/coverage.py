@@ -52,6 +52,9 @@ class Coverage:
     errors: set[str] = attrs.Factory(set)
     kinds: set[str] = attrs.Factory(set)
     """The kinds of bugs that were tried. If there is none, the run has disturbed nothing."""
+    templates: set[str] = attrs.Factory(set)
+    unresolved: set[str] = attrs.Factory(set)
+    """The parts of the deployment that could not be used, each with its reason."""
     calls: int = 0
     runs: int = 0
 
@@ -85,7 +88,17 @@ class Coverage:
                 names = sorted(name for name in entries if entries[name] == reason)
                 yield f"  did not {verb} {counted(len(names), noun)}: {REASONS.get(reason, reason)}"
                 yield from (f"    {printable(name)}" for name in names)
+        if self.templates or self.unresolved:
+            used = _first(self.templates, 3) or "no template"
+            unused = f"; skipped {_first(self.unresolved, 1)}" if self.unresolved else ""
+            yield printable(f"  deployment: used {used}{unused}")
         yield from (f"  error in chaos: {printable(each)}" for each in sorted(self.errors)[:LISTED_MAX])
+
+
+def _first(names: set[str], count: int) -> str:
+    """In reverse order, the tables and roles that tests have needed come before the parts of templates."""
+    more = f" and {len(names) - count} more" if len(names) > count else ""
+    return ", ".join(sorted(names, reverse=True)[:count]) + more
 
 
 def name_of(site: Site) -> str:

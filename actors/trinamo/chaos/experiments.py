@@ -107,6 +107,8 @@ class Call:
         return [each for each in self.usual.requests if each.schema and not each.address.ordinal]
 
     def add(self, plan: Plan, run: Run) -> None:
+        if plan != USUAL:  # no caller may ever pass the arguments that a rule has made up
+            self.suite.check_deployment(run.requests, self.subject.test, can_confirm=not plan.arguments)
         runs = self._runs.setdefault(plan, [])
         if runs and not run.abandoned:
             if runs[0].abandoned or path_of(runs[0].requests) != path_of(run.requests):

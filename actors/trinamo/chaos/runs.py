@@ -60,6 +60,8 @@ class Sender(NamedTuple):
     waited_s: float = 0.0
     """How long the caller has slept since its call began, including the sleeps that were skipped."""
     is_test_code: bool = False
+    variables: tuple[str, ...] = ()
+    """`NAME=value` for the environment variables of another process that may name tables."""
 
 
 class Site(NamedTuple):

@@ -4,14 +4,16 @@ An adapter shows all ordinary calls to `Suite.observe` before it has any call ex
 """
 
 from collections import Counter
-from collections.abc import Collection, Hashable, Iterator, Sequence
+from collections.abc import Collection, Hashable, Iterator, Mapping, Sequence
 from typing import Final
 
 import attrs
 
 from trinamo.access.accesses import Access, Action
 from trinamo.access.pages import start_of
-from trinamo.chaos.coverage import Coverage
+from trinamo.chaos.coverage import Coverage, name_of
+from trinamo.chaos.deployment.audit import Audit
+from trinamo.chaos.deployment.model import Deployment
 from trinamo.chaos.runs import Request, Site, path_of
 from trinamo.findings.model import Finding
 
@@ -24,6 +26,7 @@ class Suite:
 
     def __init__(self) -> None:
         self.coverage = Coverage()
+        self.audit = Audit(Deployment(), self.coverage, (), {})
         self.tried: Counter[Hashable] = Counter()
         self.finding_items: set[Site] = set()
         """The reads that have returned an item in some test."""
@@ -35,8 +38,23 @@ class Suite:
         self._writes: dict[Site, list[Access]] = {}
         self._findings: dict[tuple[str, Site], Finding] = {}
 
-    def observe(self, requests: Sequence[Request], *, arranges: bool = False) -> None:
+    def deploy(self, deployment: Deployment, kinds: Collection[str], environment: Mapping[str, str]) -> None:
+        """Check all further requests against a deployment."""
+        self.audit = Audit(deployment, self.coverage, kinds, environment)
+
+    def check_deployment(
+        self, requests: Sequence[Request], test: str = "", *, arranges: bool = False, can_confirm: bool = True
+    ) -> None:
+        for request in requests if self.audit.kinds else ():
+            try:
+                for finding in self.audit.findings(request, arranges=arranges, can_confirm=can_confirm):
+                    self.add(request.site, attrs.evolve(finding, test=test))
+            except Exception as error:  # noqa: BLE001  # a template must not stop a run
+                self.coverage.errors.add(f"the deployment of {name_of(request.site)}: {error!r}")
+
+    def observe(self, requests: Sequence[Request], *, arranges: bool = False, test: str = "") -> None:
         """Take the requests of an ordinary call. It `arranges` if a fixture has made it, so that it is not examined."""
+        self.check_deployment(requests, test, arranges=arranges)
         for request in requests:
             site = request.site
             if request.found and not arranges:

@@ -63,7 +63,8 @@ def read_file(reading: Reading, path: Path, region: str | None = None) -> None:
         raise UnknownFormat(f"{path}: {reason}")
     before = len(reading.found.items)
     read_tree(reading, source, tree, region)
-    reading.found.notes += repeated_keys(source, has_items=len(reading.found.items) > before)
+    if not reading.is_survey:
+        reading.found.notes += repeated_keys(source, has_items=len(reading.found.items) > before)
 
 
 def read_tree(reading: Reading, source: Source, tree: Any, region: str | None = None) -> None:

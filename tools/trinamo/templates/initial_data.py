@@ -143,7 +143,7 @@ def _read(declared: list[Declared], given: Given, *, may_repeat: bool = False) -
     items: dict[str, list[DeclaredItems]] = {}
     for part in found.items:
         items.setdefault(part.table, []).append(part)
-    _apply_additions(found, notes)
+    apply_additions(found, notes)
     tables = [
         attrs.evolve(table, items=_distinct(table, items.get(table.name, []), notes))
         for table in _tables(found, may_repeat, notes)
@@ -163,7 +163,7 @@ def _read(declared: list[Declared], given: Given, *, may_repeat: bool = False) -
     return Initial(tables, triggers, merged(notes), found.environments)
 
 
-def _apply_additions(found: Declaration, notes: list[str]) -> None:
+def apply_additions(found: Declaration, notes: list[str]) -> None:
     """Add to the tables what has resources of its own, unless CreateTable would then reject them."""
     for each in sorted(
         found.additions, key=lambda each: each.what != "index"
@@ -194,7 +194,7 @@ def _apply_additions(found: Declaration, notes: list[str]) -> None:
 def _tables(found: Declaration, may_repeat: bool, notes: list[str]) -> list[InitialTable]:
     accounts = {id(source): account for source, account in found.accounts}
     tables: dict[tuple[str, str | None], InitialTable] = {}
-    for source, request, named in found.tables:
+    for source, request, named, *_ in found.tables:
         name, region = request["TableName"], None if named == DEFAULT_REGION else named
         if not isinstance(name, str):
             raise ValueError(f"{source}: the name of this table is not a string")

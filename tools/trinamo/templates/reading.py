@@ -12,6 +12,7 @@ from typing import Any, Final, NamedTuple
 
 import attrs
 
+from trinamo.chaos.deployment.names import stand_in
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.http.keyring import caller_of
 from trinamo.gateway.http.protocol import DEFAULT_REGION
@@ -20,6 +21,7 @@ from trinamo.server.init.source import Source, Unbounded, Unresolved
 from trinamo.templates.accounting import Ledger, dropped, has_value, omission
 from trinamo.templates.documents import parse, read_source
 from trinamo.templates.repeated_keys import repeated_keys
+from trinamo.templates.survey import Holder, Survey
 
 Request = dict[str, Any]
 Environment = Callable[[], Iterable[tuple[str, Callable[[], Any]]]]
@@ -29,6 +31,7 @@ STEPS_MAX: Final = 100_000  # a table takes about 100
 TABLES_MAX: Final = 2_500  # DynamoDB: the quota of a Region
 REGION_VARIABLES: Final = ("AWS_REGION", "AWS_DEFAULT_REGION")
 _CHARACTERS_OF_A_STEP: Final = 100
+_STEPS_OF_A_CHECK: Final = 50
 
 
 class DeclaredTable(NamedTuple):
@@ -37,6 +40,10 @@ class DeclaredTable(NamedTuple):
     source: Source
     request: Request
     region: str | None = None
+    label: str = ""
+    """Only a survey sets this field and the following ones, for a `DeployedTable`."""
+    reference: str = ""
+    is_certain: bool = True
 
 
 class DeclaredAddition(NamedTuple):
@@ -122,6 +129,8 @@ class Declaration:
     environments: list[Environment] = attrs.field(factory=list, eq=False, repr=False)
     roles: list[Callable[[], Iterable[DeclaredRole]]] = attrs.field(factory=list, eq=False, repr=False)
     """For each module or state of Terraform, the function that finds its roles."""
+    holders: list[Callable[[], Iterable[Holder]]] = attrs.field(factory=list, eq=False, repr=False)
+    """What a survey needs besides `stacks`."""
 
     def extend(self, other: "Declaration") -> None:
         """Add all that another one has."""
@@ -145,6 +154,7 @@ class Given:
     """All files and directories that the user names, resolved."""
     wants_roles: bool = False
     """Whether parts matter that may have IAM policies, but no tables."""
+    survey: Survey | None = None
 
 
 @attrs.define
@@ -167,6 +177,37 @@ class Reading:
     _characters: int = 0  # less than those of a step
     matching_seconds: float = 0
     """The CPU time that regular expressions of the user have taken."""
+    has_skipped_files: bool = False
+
+    @property
+    def is_survey(self) -> bool:
+        return self.given.survey is not None
+
+    @property
+    def choices(self) -> int:
+        return self.given.survey.choices if self.given.survey else 0
+
+    def count_choice(self) -> None:
+        if self.given.survey:
+            self.given.survey.choices += 1
+
+    def renew_steps(self) -> None:
+        """A survey evaluates every role, and each has its own limit."""
+        self._steps = 0
+
+    @contextmanager
+    def table(self, label: str, reference: str) -> Iterator[None]:
+        """Surround the reading of a table. A survey labels the table, and continues if it cannot be read."""
+        if not self.is_survey:
+            yield
+            return
+        tables, count, choices = self.found.tables, len(self.found.tables), self.choices
+        with self.part():
+            yield
+        tables[count:] = [
+            each._replace(label=label, reference=reference, is_certain=choices == self.choices)
+            for each in tables[count:]
+        ]
 
     def region(self, named: object = None) -> str | None:
         """Return the Region of tables for which a file names this one. None if nothing names one."""
@@ -187,6 +228,8 @@ class Reading:
     def require(self, name: str, source: Source, reason: str) -> str:
         """Return the parameter that stands for a value which is not known here. Raises `Unresolved`."""
         if name not in self.given.parameters:
+            if self.is_survey:
+                return stand_in(name)
             raise Unresolved(f"{source}: {reason}: {advice(name)}")
         return self.given.parameters[name]
 
@@ -205,11 +248,13 @@ class Reading:
             source = read_source(path)
             self._documents[key] = source, parse(source, yaml_1_2=yaml_1_2)
             self.included.add(key)
-            self.found.notes += repeated_keys(source)
+            self.found.notes += () if self.is_survey else repeated_keys(source)
         return self._documents[key]
 
     def spend(self, source: Source, steps: int = 1) -> None:
         """Count steps of evaluation. Raises `Unbounded`."""
+        if self.given.survey and self._steps % _STEPS_OF_A_CHECK + steps >= _STEPS_OF_A_CHECK:
+            self.given.survey.check_time()
         self._steps += steps
         if self._steps > STEPS_MAX:
             raise Unbounded(f"{source}: this expands to more than {STEPS_MAX:,} values")

@@ -116,7 +116,7 @@ def without_refused(reading: Reading, source: Source, request: Request) -> Reque
     """Return a request without the settings that CreateTable would refuse, and that a table can do without."""
     optional = [name for name in _DISPENSABLE if name in request]
     needed = {name: value for name, value in request.items() if name not in optional}
-    if not optional or refusal(needed) is not None:
+    if not optional or reading.is_survey or refusal(needed) is not None:
         return request
     for name in optional:
         if (error := refusal({**needed, name: request[name]})) is None:

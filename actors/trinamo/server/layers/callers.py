@@ -54,6 +54,8 @@ class Caller:
     """The caller of that order."""
     waited_s: float = 0.0
     """The sleeps that the repeat has skipped so far."""
+    variables: tuple[str, ...] = ()
+    """`NAME=value` for each environment variable that TRINAMO_TABLE_VARIABLES names."""
 
     def header(self) -> str:
         """Return the value of the header that declares this caller."""
@@ -103,6 +105,7 @@ def _read(header: bytes, sandbox_name: str) -> Caller:
         run=_number(fields, "run"),
         role=_choice(fields, "caller", "B", "A"),
         waited_s=_number(fields, "waited-ms") / 1000,
+        variables=tuple(fields.get("variable", ())),
     )
 
 

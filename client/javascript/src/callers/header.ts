@@ -35,6 +35,10 @@ export function completed(caller: string, headers: Record<string, string>, warni
   const fields = [caller];
   if (/\bmax=1$/.test(headers["amz-sdk-request"] ?? "")) fields.push("retries-off=1");
   if (warning) fields.push(`warning=${encodeURIComponent(warning)}`);
+  for (const name of process.env.TRINAMO_TABLE_VARIABLES?.split(" ") ?? []) {
+    const value = process.env[name];
+    if (value) fields.push(new URLSearchParams({ variable: `${name}=${value}` }).toString());
+  }
   return fields.join("&");
 }
 

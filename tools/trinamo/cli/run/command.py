@@ -32,7 +32,7 @@ _OWN_SECTIONS: Final = {
         "--policy-file",
         "--prices",
     ),
-    "Chaos": ("--chaos-only", "--chaos-test", "--chaos-runs", "--chaos-timeout", "--seed"),
+    "Chaos": ("--chaos-only", "--chaos-test", "--chaos-runs", "--chaos-timeout", "--deployment", "--seed"),
     "Server": DEV_SECTIONS["Common options"],
 }
 _SECTIONS: Final = {**_OWN_SECTIONS, **DEV_SECTIONS, "Common options": _OWN_SECTIONS["Common options"]}
@@ -99,7 +99,10 @@ def run(command: tuple[str, ...], **values: Any) -> int:
 
     values["advice"] |= any(values[name] for name in ("sarif", "html")) and not values["chaos"]
     own = {name: values.pop(name) for name in attrs.fields_dict(Wishes) if name in values}
-    wishes = Wishes(command=command, templates=values["init"], **own)
+    parameters = dict(
+        each.partition("=")[::2] for each in values["parameters"]
+    )  # the server checks their form
+    wishes = Wishes(command=command, templates=values["init"], template_parameters=parameters, **own)
     return Session(read_dev_server(**values, chaos=False, advice=wishes.advice), wishes).run()
 
 

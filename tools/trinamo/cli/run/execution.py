@@ -59,7 +59,7 @@ class Command:
         self.cluster = cluster
         self.signal: int | None = None
         """The first signal that asked the run to end. No further execution should begin then."""
-        self._environment = environment
+        self.environment = dict(environment)
         self._process: subprocess.Popen[bytes] | None = None
         self._has_own_group = False
         self._descendants: list[Process] = []
@@ -78,7 +78,7 @@ class Command:
 
         `environment` has further variables. With `capture`, the command has no input, and its output is not shown.
         """
-        variables = {**self._environment, "TRINAMO_RUN": new_secret().hex()[:16], **(environment or {})}
+        variables = {**self.environment, "TRINAMO_RUN": new_secret().hex()[:16], **(environment or {})}
         reports: list[Tree] = []
         sandboxes, clock = self.cluster.sandboxes, self.cluster.clock
         with ExitStack() as stack:

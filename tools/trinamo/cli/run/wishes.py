@@ -1,6 +1,7 @@
 """The flags of `trinamo run` that `trinamo dev` lacks, or that mean something else there."""
 
-from collections.abc import Sequence
+import os
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 import attrs
@@ -22,6 +23,8 @@ class Wishes:
     chaos_test: Sequence[str] = ()
     chaos_runs: int = CHAOS_RUNS
     chaos_timeout: float | None = None
+    deployment: Sequence[str] = ()
+    template_parameters: Mapping[str, str] = attrs.Factory(dict)
     advice: bool = False
     usage: bool = False
     policy: bool = False
@@ -54,6 +57,11 @@ class Wishes:
         raise click.UsageError(f"--baseline {self.baseline}: {cause}")
 
     def __attrs_post_init__(self) -> None:
+        for path in () if list(self.deployment) == ["none"] else self.deployment:
+            if not os.path.exists(path):
+                raise click.UsageError(
+                    f"--deployment {path}: the path does not exist; give a template, its directory, or none"
+                )
         if self.update_baseline and self.baseline is None:
             raise click.UsageError("--update-baseline needs --baseline FILE")
         if self.baseline is not None and not (self.chaos or self.advice):

@@ -109,7 +109,7 @@ def _read_resource(logical_id: str, kind: str, resource: Node) -> None:
         )
     if kind in TABLES:
         is_included = template.resource is not None or resource.source.name != template.source.name
-        with reading.part() if is_included else nullcontext():
+        with reading.part() if is_included else nullcontext(), reading.table(logical_id, f"{logical_id}.Arn"):
             _read_table(logical_id, kind, resource)
     elif kind in STACKS:
         with reading.part():
@@ -151,7 +151,9 @@ def _words(value: Any) -> set[str]:
 
 def _exists(resource: Node) -> bool:
     condition = resource["Condition"]
-    return condition.value is None or resource.template.holds(condition)
+    return (
+        condition.value is None or resource.template.reading.is_survey or resource.template.holds(condition)
+    )
 
 
 def _environment(owner: Node, member: str) -> Iterator[tuple[str, Callable[[], Any]]]:

@@ -1,5 +1,6 @@
 """The permissions for DynamoDB that templates get by a name: SAM's policy templates and connectors, and AWS's managed policies."""
 
+import re
 from collections.abc import Mapping
 from typing import Final
 
@@ -48,3 +49,8 @@ MANAGED: Final[Mapping[str, str]] = {
     **dict.fromkeys((STREAM_READER, "AWSLambdaInvocation-DynamoDB"), f"{READ_STREAM} ListStreams"),
 }
 """The actions that each allows on all resources."""
+WITHOUT_DYNAMODB: Final = re.compile(
+    r"AWSLambda(\w+ExecutionRole|Execute|Role|ENIManagementAccess)|SecretsManagerReadWrite"
+    r"|(AWSX[Rr]ay|CloudWatch|AWSStepFunctions|Amazon(S3|SQS|SNS|SES|SSM|Kinesis|Cognito|EventBridge|APIGateway|ECSTask))\w*"
+)
+"""Usual policies that allow no action on items. Others do, although their names do not say so, such as AWSLambdaFullAccess."""

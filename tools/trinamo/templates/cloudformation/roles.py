@@ -15,6 +15,7 @@ from trinamo.server.init.source import Source, Unresolved
 from trinamo.templates.cloudformation import aws_policies
 from trinamo.templates.cloudformation.template import TABLES, Node, Template
 from trinamo.templates.reading import table_arn
+from trinamo.templates.survey import SOURCE, UNREADABLE, assumed_roles, gap
 
 Tree = dict[str, Any]
 
@@ -22,7 +23,7 @@ ROLE: Final = "AWS::IAM::Role"
 ROLE_OF_SERVICE: Final = "IamRoleLambdaExecution"  # the Serverless Framework makes it
 _OF_SAM: Final = ("AWS::Serverless::Function", "AWS::Serverless::StateMachine")
 FUNCTIONS: Final = ("AWS::Lambda::Function", *_OF_SAM)
-_ATTACHED: Final = {
+ATTACHED: Final = {
     "AWS::IAM::Policy": "Roles",
     "AWS::IAM::ManagedPolicy": "Roles",
     "AWS::IAM::RolePolicy": "RoleName",
@@ -32,18 +33,24 @@ _OF_AWS: Final = re.compile(r"(?:arn:[^:]+:iam::aws:policy/(?:.*/)?)?([\w+=,.@-]
 
 def resources_of(template: Template, *kinds: str) -> Iterator[tuple[str, Node]]:
     """Yield the resources of these types whose conditions hold, with their logical ids."""
-    for logical_id, member in template.resources.items():
-        resource = member()
-        if resource["Type"].value in kinds:
-            condition = resource["Condition"]
-            if condition.value is None or template.holds(condition):
-                yield logical_id, resource
+    key = " ".join(kinds)
+    if key not in template.indexes:
+        found = []
+        for logical_id, member in template.resources.items():
+            with suppress(*UNREADABLE if template.reading.is_survey else ()):  # `read_stack` has listed it
+                if (resource := member())["Type"].value in kinds:
+                    found.append((logical_id, resource))
+        template.indexes[key] = found
+    for logical_id, resource in template.indexes[key]:
+        condition = resource["Condition"]
+        if condition.value is None or template.reading.is_survey or template.holds(condition):
+            yield logical_id, resource
 
 
 def read_role(logical_id: str, resource: Node) -> Tree:
     """Return the `policy`, `boundary` and `principal` of a role or function. Raises `ValueError`."""
     template, properties = resource.template, resource["Properties"]
-    boundary = properties["PermissionsBoundary"].chosen()
+    boundary = properties["PermissionsBoundary"]
     if resource["Type"].value == ROLE:
         role = logical_id
         documents = [
@@ -51,36 +58,62 @@ def read_role(logical_id: str, resource: Node) -> Tree:
         ]
         documents += [each for arn in properties["ManagedPolicyArns"].elements() for each in managed(arn)]
     elif properties["Role"].evaluate() is not None or resource["Type"].value not in _OF_SAM:
-        found = _role_named(properties["Role"])
+        found = role_named(properties["Role"])
+        if "handle" in found and _all_connectors(
+            template
+        ):  # those of other functions may add to a shared role
+            template.reading.count_choice()
         return found | {"policy": [*found["policy"], *_of_connectors(template, logical_id)]}
     else:
         role = f"{logical_id}Role"  # as SAM names it
         documents = [*_of_sam(properties, logical_id), *_of_connectors(template, logical_id)]
-        if boundary.value is None:
-            boundary = template.root["Globals"]["Function"]["PermissionsBoundary"].chosen()
-    found = {"policy": [*documents, *attached(template, role)], "principal": role}
-    return found if boundary.value is None else found | {"boundary": list(managed(boundary))}
+        if boundary_of(boundary) is None:
+            boundary = template.root["Globals"]["Function"]["PermissionsBoundary"]
+    found: Tree = {"policy": [*documents, *attached(template, role)], "principal": role}
+    if template.reading.is_survey:
+        found["handle"] = template.handle(role)
+    limits = boundary_of(boundary)
+    return found if limits is None else found | {"boundary": limits}
 
 
-def _role_named(arn: Node) -> Tree:
+def boundary_of(arn: Node) -> list[Tree] | None:
+    """A boundary only takes permissions away, so a survey can do without one that has a condition."""
+    if arn.template.reading.is_survey and isinstance(arn.value, Mapping) and "Fn::If" in arn.value:
+        return None
+    return None if arn.chosen().value is None else list(managed(arn))
+
+
+def role_named(arn: Node) -> Tree:
     name = arn.text().rpartition("/")[2]
-    wanted = _ids_by_name(arn.template).get(name, name)
-    for logical_id, resource in resources_of(arn.template, ROLE):
-        if logical_id == wanted:
-            return read_role(logical_id, resource)
+    wanted = role_handles(arn.template).get(name, name)
+    for stack in arn.template.related:
+        for logical_id, resource in resources_of(stack, ROLE) if wanted in role_handles(stack) else ():
+            if stack.handle(logical_id) == wanted:
+                return read_role(logical_id, resource)
     raise ValueError(
         f"{arn.source}: the role {name} is not in this template: give its policy, or its own template"
     )
 
 
-def _ids_by_name(template: Template) -> dict[str, str]:
-    """Return the logical ids of the roles that have a RoleName."""
-    ids = {}
-    for logical_id, resource in resources_of(template, ROLE):
-        with suppress(Unresolved):  # whatever names that role is not known either
-            if (name := resource["Properties"]["RoleName"].evaluate()) is not None:
-                ids[str(name)] = logical_id
-    return ids
+def role_handles(template: Template) -> dict[str, str]:
+    """Return the handles of a stack's roles, by all that may name them."""
+    if "handles" not in template.indexes:
+        handles = {}
+        for logical_id in (*_implicit_roles(template), *dict(resources_of(template, ROLE))):
+            handles[logical_id] = handles[template.handle(logical_id)] = template.handle(logical_id)
+        for logical_id, resource in resources_of(template, ROLE):
+            # Whatever names that role is not known either.
+            with suppress(*UNREADABLE if template.reading.is_survey else (Unresolved,)):
+                if (name := resource["Properties"]["RoleName"].evaluate()) is not None:
+                    handles[str(name)] = template.handle(logical_id)
+        template.indexes["handles"] = handles
+    found: dict[str, str] = template.indexes["handles"]
+    return found
+
+
+def _implicit_roles(template: Template) -> set[str]:
+    """These roles are no resources."""
+    return {ROLE_OF_SERVICE, *(f"{name}Role" for name, _ in resources_of(template, *_OF_SAM))}
 
 
 def document_of(document: Node, name: str) -> Tree:
@@ -102,8 +135,12 @@ def _one_or_many(node: Node) -> list[Node]:
 def _statement(node: Node) -> Tree | None:
     actions = node["Action"].evaluate()
     if actions is not None and not any(is_served(str(each)) for each in listed(actions)):
-        return None
+        return (
+            next(iter(assumed_roles({"Action": actions})), None) if node.template.reading.is_survey else None
+        )
     statement: Tree = node.evaluate()
+    if node.template.reading.is_survey:
+        statement[SOURCE] = node.source
     for name in statement.keys() & {
         "Resource",
         "NotResource",
@@ -130,40 +167,57 @@ def allowing(name: str, table: str, *grants: aws_policies.Grant) -> Tree:
 def managed(arn: Node) -> Iterator[Tree]:
     """Yield a managed policy of the template or of AWS, unless it is about other services."""
     text = arn.text()
-    for logical_id, resource in resources_of(arn.template, "AWS::IAM::ManagedPolicy"):
-        if text == logical_id:
-            yield document_of(resource["Properties"]["PolicyDocument"], logical_id)
-            return
-    yield from managed_by_aws(text, arn.source)
+    for stack in arn.template.related:
+        for logical_id, resource in resources_of(stack, "AWS::IAM::ManagedPolicy"):
+            if text == stack.handle(logical_id):
+                yield document_of(resource["Properties"]["PolicyDocument"], logical_id)
+                return
+    yield from managed_by_aws(text, arn.source, is_survey=arn.template.reading.is_survey)
 
 
-def managed_by_aws(text: str, source: Source) -> Iterator[Tree]:
+def managed_by_aws(text: str, source: Source, *, is_survey: bool = False) -> Iterator[Tree]:
     """Yield the policy of AWS with this name or ARN, unless it is about other services. Raises `ValueError`."""
     of_aws = _OF_AWS.fullmatch(text)
     if of_aws is not None and of_aws[1] in aws_policies.MANAGED:
         yield allowing(of_aws[1], "*", (aws_policies.MANAGED[of_aws[1]], ("",)))
+    elif is_survey:
+        if of_aws is None or not aws_policies.WITHOUT_DYNAMODB.fullmatch(of_aws[1]):
+            yield gap(f"the policy {text.rpartition('/')[2]} is only known on AWS")
     elif of_aws is None or re.search("dynamodb|deny", text, re.IGNORECASE):
         raise ValueError(f"{source}: the statements of the policy {text} are only known on AWS")
 
 
 def attached(template: Template, role: str) -> Iterator[Tree]:
     """Yield the policies that name a role, given by its logical id."""
-    for logical_id, resource in resources_of(template, *_ATTACHED):
-        properties = resource["Properties"]
-        roles = properties[_ATTACHED[resource["Type"].text()]]
-        if role in _role_ids(roles):
-            yield document_of(properties["PolicyDocument"], logical_id)
+    handle = template.handle(role)
+    for stack in template.related:
+        for logical_id, properties, roles in attachments(stack):
+            if handle in roles:
+                yield document_of(properties["PolicyDocument"], logical_id)
+
+
+def attachments(template: Template) -> list[tuple[str, Node, set[str]]]:
+    """Return the logical id and the properties of each policy, with the handles of its roles."""
+    found: list[tuple[str, Node, set[str]]] = template.indexes.get("attachments", [])
+    if not found:
+        for logical_id, resource in resources_of(template, *ATTACHED):
+            properties, roles, choices = resource["Properties"], {""}, template.reading.choices
+            with suppress(*UNREADABLE if template.reading.is_survey else ()):
+                roles = set(_role_ids(properties[ATTACHED[resource["Type"].text()]]))
+            if choices != template.reading.choices:
+                roles.add("")  # a role that is not known
+            found.append((logical_id, properties, roles))
+        template.indexes["attachments"] = found
+    return found
 
 
 def _role_ids(roles: Node) -> Iterator[str]:
-    template = roles.template
-    implicit = {ROLE_OF_SERVICE, *(f"{name}Role" for name, _ in resources_of(template, *_OF_SAM))}
-    ids = _ids_by_name(template)
+    implicit, ids = _implicit_roles(roles.template), role_handles(roles.template)
     is_list = isinstance(roles.value, Sequence) and not isinstance(roles.value, str)
     for written in (roles.child(*each) for each in enumerate(roles.value)) if is_list else [roles]:
         match written.value:
-            case {"Ref": str(name)} if name in implicit:  # these roles are no resources
-                yield name
+            case {"Ref": str(name)} if name in implicit:
+                yield ids[name]
             case _:
                 yield from (ids.get(each.text(), each.text()) for each in _one_or_many(written))
 
@@ -175,7 +229,8 @@ def _of_sam(properties: Node, function: str) -> Iterator[Tree]:
         elif "Statement" in policy.value:
             yield document_of(policy, function)  # SAM adds no Version, so variables need one in the template
         else:
-            yield from _of_policy_templates(policy)
+            place = {SOURCE: policy.source} if policy.template.reading.is_survey else {}
+            yield from (each | place for each in _of_policy_templates(policy))
     if any(event()["Type"].value == "DynamoDB" for _, event in properties["Events"].entries()):
         yield allowing(
             aws_policies.STREAM_READER, "*", (aws_policies.MANAGED[aws_policies.STREAM_READER], ("",))
@@ -208,7 +263,9 @@ def _of_connectors(template: Template, function: str) -> Iterator[Tree]:
             )
         return end["Arn"].text() if end["Type"].value in TABLES else None
 
-    for name, source, properties in _connectors(template):
+    for name, source, properties in _all_connectors(template):
+        if source == "None":  # without an Id, it may name any role
+            template.reading.count_choice()
         permissions = [each.text() for each in properties["Permissions"].elements()]
         for destination in _one_or_many(properties["Destination"]):
             if source == function and (arn := table_of(destination)) is not None:
@@ -219,6 +276,12 @@ def _of_connectors(template: Template, function: str) -> Iterator[Tree]:
                     table_arn(template.region, template.table_name(source)),
                     aws_policies.STREAM_CONNECTOR,
                 )
+
+
+def _all_connectors(template: Template) -> list[tuple[str, str, Node]]:
+    if "connectors" not in template.indexes:
+        template.indexes["connectors"] = list(_connectors(template))
+    return list(template.indexes["connectors"])
 
 
 def _connectors(template: Template) -> Iterator[tuple[str, str, Node]]:

@@ -14,6 +14,7 @@ from typing import Any, Final
 import attrs
 import orjson
 
+from trinamo.chaos.deployment.names import has_unknown, is_unknown, stand_in
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.http.protocol import DEFAULT_REGION
 from trinamo.model.requests.arns import aws_domain, aws_partition, make_arn
@@ -231,7 +232,11 @@ class Node:
             self.template.reading.spend_text(self.source, len(written))
             spelled = next((each for each in written if text_of(each, node.source) == key), key)
             node = node.chosen()[spelled]
+        if self.template.reading.is_survey and has_unknown([name, *keys]):
+            return stand_in((name, keys))
         if node.value is not None:
+            if not isinstance(node.value, str):
+                self.template.reading.count_choice()
             return node.evaluate()
         if arguments[3:]:
             return arguments[3]["DefaultValue"].evaluate()
@@ -291,6 +296,22 @@ class Template:
     _stand_ins: list[str] = attrs.field(factory=list, init=False)  # the logical ids that `Ref` has returned
     _nested: dict[str, "Template"] = attrs.field(factory=dict, init=False)
     _conditions: dict[str, bool] = attrs.field(factory=dict, init=False)
+
+    indexes: dict[str, Any] = attrs.field(factory=dict, init=False)
+    """What `roles` looks up for every function."""
+
+    @property
+    def related(self) -> list["Template"]:
+        """The stacks whose roles and policies this one may name."""
+        survey = self.reading.given.survey
+        return survey.stacks if survey else [self]
+
+    def handle(self, logical_id: str) -> str:
+        """Return what stands for the name of a resource. In a survey, it differs from stack to stack."""
+        if not self.reading.is_survey:
+            return logical_id
+        parent = self.resource and self.resource.template.handle(str(self.resource.source.path))
+        return stand_in((parent, self.source.name, logical_id))
 
     @property
     def root(self) -> Node:
@@ -369,6 +390,8 @@ class Template:
             )
         if name is not None:
             return text_of(name, node.source)
+        if self.reading.is_survey:
+            return f"{self.handle('')}-{logical_id}-{self.handle(logical_id)}"  # as CloudFormation names it
         owner = self.invented_names.setdefault(logical_id, self)
         return logical_id if owner is self else f"{self.stack_name()}-{logical_id}"
 
@@ -383,15 +406,20 @@ class Template:
             return self.region or DEFAULT_REGION
         if name.startswith("AWS::"):
             return self._pseudo_parameter(name, source)
+        is_table = name in self.resources and self.resources[name]()["Type"].value in TABLES
+        if self.reading.is_survey and not is_table:
+            return self.handle(name)
         if name not in self.resources:
             raise ValueError(f"{source}: there is no parameter or resource {name}")
-        if self.resources[name]()["Type"].value in TABLES:
+        if is_table:
             return self.table_name(name)
         self._stand_ins.append(name)
         return name
 
     def _pseudo_parameter(self, name: str, source: Source) -> Any:
         if name == "AWS::StackName":
+            if self.reading.is_survey and (self.resource or self.stack_name() == _STACK_NAME):
+                return self.handle("")
             if self.stack_name() == _STACK_NAME:
                 self.reading.note(
                     f"{self.source.name}: the name of the stack is {_STACK_NAME} here; or {advice(name)}"
@@ -423,6 +451,8 @@ class Template:
                 value = self.reading.require(name, source, f"the value of {name} is in AWS's Parameter Store")
             if value is None:
                 value = declared["Default"].evaluate()
+                if self.resource is None and value is not None and ("List" in kind or ":" in str(value)):
+                    self.reading.count_choice()  # actions or ARNs
         if value is None:
             value = self.reading.require(name, source, f"the parameter {name} has no default")
         if "List" in kind and not isinstance(value, list):
@@ -463,6 +493,8 @@ class Template:
             return _arn(kind, name, self.region)
         if attribute == "StreamArn" and kind in TABLES:
             return f"{table_arn(self.region, name)}/stream/latest"
+        if self.reading.is_survey:
+            return name if attribute == "PolicyArn" else stand_in((name, attribute))
         self.reading.note(
             f"{source}: {logical_id}.{attribute} is only known on AWS, so its name is used instead; or "
             + advice(f"{logical_id}.{attribute}")
@@ -472,6 +504,7 @@ class Template:
     def holds(self, condition: Node) -> bool:
         """Return the result of a condition, or of one that is given by its name."""
         self.reading.spend(condition.source)
+        self.reading.count_choice()
         match condition.value:
             case True | False:
                 return bool(condition.value)
@@ -502,6 +535,8 @@ class Template:
 def _compared(node: Node) -> Any:
     """Return an operand of `Fn::Equals`, which compares scalars as texts."""
     value = node.evaluate()
+    if node.template.reading.is_survey and has_unknown(value):
+        raise Unresolved(f"{node.source}: this condition needs a parameter")
     return value if isinstance(value, list | dict) else text_of("" if value is None else value, node.source)
 
 
@@ -514,4 +549,6 @@ def _arn(kind: Any, name: str, region: str | None) -> str:
             return make_arn("kms", region, DEFAULT_ACCOUNT, f"key/{name}")
         case "AWS::IAM::Role":
             return f"arn:{aws_partition(region)}:iam::{DEFAULT_ACCOUNT}:role/{name}"
+        case str() if kind.startswith("AWS::") and kind not in TABLES and is_unknown(name):
+            return make_arn(kind.split("::")[1].lower(), region, DEFAULT_ACCOUNT, f"resource/{name}")
     return table_arn(region, name)

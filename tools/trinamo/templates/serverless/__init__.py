@@ -17,6 +17,7 @@ from trinamo.templates.cloudformation import Node, Template, read_stack, variabl
 from trinamo.templates.reading import Reading, Request, members
 from trinamo.templates.serverless.variables import LazyList, LazyObject, Variables
 from trinamo.templates.settings import add_trigger, table_of_stream
+from trinamo.templates.survey import Code, Holder
 
 _SECTIONS: Final = ("Resources", "Parameters", "Conditions", "Mappings", "extensions")
 _OTHER_SECTIONS: Final = (
@@ -90,6 +91,7 @@ def read_service(reading: Reading, source: Source, tree: Request, resources: Any
     template = Template(reading, place, merged, region, stack_name)
     template.functions = partial(_functions, template, variables, source, tree)
     read_stack(template)
+    reading.found.holders.append(partial(_holders, template, variables, source, tree))
     reading.found.environments += [
         lambda: variables_of(Node(template, variables.lookup("provider", "environment"), source)),
         partial(_variables_of_functions, template, variables, source, tree),
@@ -145,6 +147,26 @@ def _functions(
         for functions in parts
         for name in functions
     }
+
+
+def _holders(template: Template, variables: Variables, source: Source, tree: Request) -> Iterator[Holder]:
+    def code(functions: LazyObject, name: str) -> Code:
+        return Code(functions[name].get("handler", ""), source.directory / functions[name].get("module", ""))
+
+    def environment(functions: LazyObject, name: str) -> Iterator[tuple[str, Callable[[], Any]]]:
+        yield from variables_of(Node(template, variables.lookup("provider", "environment"), source))
+        yield from variables_of(Node(template, functions[name], source)["environment"])
+
+    roles = template.functions()
+    for functions in _objects(variables, tree.get("functions"), source.at("functions")):
+        for name in functions:
+            yield Holder(
+                str(name),
+                functions.source.at(name),
+                roles[str(name)],
+                partial(code, functions, name),
+                partial(environment, functions, name),
+            )
 
 
 def _variables_of_functions(

@@ -1,5 +1,6 @@
 """The policies with which the functions of a service of the Serverless Framework run."""
 
+import re
 from collections.abc import Mapping
 from typing import Any
 
@@ -31,7 +32,7 @@ def read_function_role(
     for role in (function["role"].chosen(), provider["role"].chosen(), shared):
         if isinstance(role.value, str):
             for logical_id, resource in resources_of(template, ROLE):
-                if logical_id == role.value.rpartition("/")[2]:
+                if role.value.rpartition("/")[2] in (logical_id, template.handle(logical_id)):
                     return read_role(logical_id, resource)
             raise ValueError(f"{role.source}: the role {role.value} is not in this file: give its policy")
     own = [
@@ -40,6 +41,8 @@ def read_function_role(
         if each.value is not None
     ]
     inherits = function["iamRoleStatementsInherit"].value or function["iam"]["inheritStatements"].value
+    if inherits is None and own:
+        inherits = variables.lookup("custom", "serverless-iam-roles-per-function", "defaultInherit")
     lists = own + ([] if own and not inherits else [shared["statements"], provider["iamRoleStatements"]])
     documents = [
         document_of(Node(template, {"Version": VERSION, "Statement": each.value}, each.source), name)
@@ -48,6 +51,12 @@ def read_function_role(
     ]
     for arns in () if own else (shared["managedPolicies"], provider["iamManagedPolicies"]):
         documents += [each for arn in arns.elements() for each in managed(arn)]
+    if template.reading.is_survey:
+        documents += [
+            each for arn in function["iam"]["role"]["managedPolicies"].elements() for each in managed(arn)
+        ]
+        if _may_be_changed(template, variables, has_own_role=bool(own)):
+            template.reading.count_choice()
     for event in function["events"].elements():
         stream = event["stream"].chosen()
         arn = stream["arn"].evaluate() if isinstance(stream.value, Mapping) else stream.value
@@ -62,3 +71,11 @@ def read_function_role(
         if boundary.chosen().value is not None:
             return found | {"boundary": list(managed(boundary))}
     return found
+
+
+def _may_be_changed(template: Template, variables: Variables, *, has_own_role: bool) -> bool:
+    """Whether a plugin, a construct or an override may give a function other permissions than its statements."""
+    plugins, per_function = str(variables.tree.get("plugins")), "serverless-iam-roles-per-function"
+    is_overridden = any(ROLE_OF_SERVICE in template.tree[each] for each in ("Resources", "extensions"))
+    has_plugin = re.search(r"iam|role|polic|permission|lift|\./", plugins.replace(per_function, ""))
+    return is_overridden or bool(has_plugin) or (has_own_role and per_function not in plugins)

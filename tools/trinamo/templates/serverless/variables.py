@@ -12,6 +12,7 @@ from typing import Any, Final
 
 import attrs
 
+from trinamo.chaos.deployment.names import stand_in
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.http.protocol import DEFAULT_REGION
 from trinamo.server.init.source import Source, UnknownFormat, Unresolved
@@ -118,6 +119,10 @@ class Variables:
             with self.reading.evaluating(key, source, "this variable"):
                 self._values[key] = self._interpolate(value, source)
         found = self._values[key]
+        if (
+            isinstance(found, LazyList | LazyObject) and value.count("${") > 1
+        ):  # such as statements for each stage
+            self.reading.count_choice()
         if isinstance(found, str) and _PSEUDO_PARAMETER.search(found):
             known = {"AWS::Region": self.region() or DEFAULT_REGION, "AWS::AccountId": DEFAULT_ACCOUNT}
             return _PSEUDO_PARAMETER.sub(lambda match: known.get(match[1], match[0]), found)
@@ -158,6 +163,8 @@ class Variables:
                 return value
         if "null" in alternatives:
             return None
+        if self.reading.is_survey:
+            return stand_in(alternatives)
         if failure is not None:
             raise failure
         kind, argument, name = missing[0] if missing else ("", None, "")

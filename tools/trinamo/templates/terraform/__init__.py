@@ -24,6 +24,7 @@ from trinamo.templates.terraform.files import (
     read_configuration,
     read_module,
 )
+from trinamo.templates.terraform.holders import holders_of
 from trinamo.templates.terraform.modules import Body, Module, is_table_module, reference
 from trinamo.templates.terraform.replicas import REPLICA, read_replica, read_replica_blocks
 from trinamo.templates.terraform.resources import (
@@ -55,6 +56,7 @@ def read_directory(reading: Reading, directory: Path) -> None:
     module = Module(reading, read_module(reading, directory))
     _read_blocks(module, list(module.files.named.values()))
     reading.found.roles.append(partial(_roles, reading, module.files))
+    reading.found.holders.append(partial(holders_of, module))
 
 
 def read_file(reading: Reading, file: Block) -> None:
@@ -79,6 +81,7 @@ def read_file(reading: Reading, file: Block) -> None:
         if _kind(block) in ADDITIONS and block not in own:
             _read_additions(module, block, quiet=True)
     reading.found.roles.append(partial(_roles, reading, files))
+    reading.found.holders.append(partial(holders_of, module))
 
 
 def _kind(block: Block) -> str | None:
@@ -151,7 +154,13 @@ def _optional_instances(module: Module, block: Block) -> list[Body]:
 
 def _read_table(module: Module, body: Body, arguments: Mapping[str, Any]) -> None:
     reading, source = module.reading, body.block.source
-    with accounted_table(reading, source, arguments, of_module=body.block.kind == "module") as table:
+    label = ".".join([*module.path(), module.label_of(body)]) if reading.is_survey else ""
+    is_single = body.block.kind == "resource" and None in module.instances(body.block)
+    arn = f"{TABLE}.{body.block.labels[-1]}.arn" if is_single else ""
+    with (
+        reading.table(label, arn),
+        accounted_table(reading, source, arguments, of_module=body.block.kind == "module") as table,
+    ):
         request = table_request(reading, source, table, _default_tags(module, body))
         region = module.region(body)
         reading.add_table(source, request, region)

@@ -9,6 +9,7 @@ from typing import Any, Final
 
 import attrs
 
+from trinamo.chaos.deployment.names import has_unknown, is_unknown, stand_in
 from trinamo.server.init.source import Source, Unbounded, Unresolved
 from trinamo.templates.documents import read_source
 from trinamo.templates.reading import Reading
@@ -24,6 +25,7 @@ from trinamo.templates.terraform.syntax import (
     unescape,
     word,
 )
+from trinamo.templates.terraform.unknowns import has_unknown_result, is_part_of_name
 from trinamo.templates.terraform.values import Set, boolean, known, number, pairs, text
 
 _ARITHMETIC: Final[dict[str, Callable[[Any, Any], Any]]] = {
@@ -103,9 +105,11 @@ class Scope:
             case "object":
                 return {self._key(key): self._deferred(value) for key, value in map(parts, children)}
             case "conditional":
-                return self._value(children[1 if boolean(self._value(children[0])) else 2])
+                return self._choose(*children)
             case "unary_op":
                 operand = self._value(children[0])
+                if self._is_open(operand):
+                    return stand_in(("not", operand))
                 return not boolean(operand) if tree.children[0] == "!" else -number(operand)
             case "binary_op":
                 sign, right = parts(children[1])
@@ -136,12 +140,29 @@ class Scope:
             else text(self._value(inner))
         )
 
+    def _is_open(self, value: Any) -> bool:
+        return self.reading.is_survey and has_unknown(value)
+
+    def _choose(self, condition: Tree, first: Tree, second: Tree) -> Any:
+        holds = self._value(condition)
+        if self._is_open(holds):
+            return stand_in((holds, self.source.name, self.source.line))
+        value = self._value(first if boolean(holds) else second)
+        if not is_part_of_name(value):
+            self.reading.count_choice()
+        return value
+
     def _operate(self, sign: str, left: Any, written: Tree) -> Any:
-        if sign == "&&":
-            return boolean(left) and boolean(self._value(written))
-        if sign == "||":
-            return boolean(left) or boolean(self._value(written))
+        is_logical = sign in ("&&", "||")
+        if is_logical and not self._is_open(left) and boolean(left) == (sign == "||"):
+            return boolean(left)
         right = self._value(written)
+        if self._is_open([left, right]):
+            is_set = any(has_unknown(each) and not is_unknown(each) for each in (left, right))
+            if not (is_set and (left in (None, "") or right in (None, ""))):
+                return stand_in((sign, left, right))
+        if is_logical:
+            return boolean(right)
         if sign in ("==", "!="):
             self._weigh(left, needs_all=right is not None)
             self._weigh(right, needs_all=left is not None)
@@ -166,6 +187,9 @@ class Scope:
             key = word(parts(step)[0])
         else:
             key = self._value(parts(step)[0]) if step.data == "braces_index" else step.children[1]
+        is_open_key = self._is_open(key) and not (isinstance(value, dict) and key in value)
+        if is_open_key or (isinstance(value, str) and self._is_open(value)):
+            return stand_in((value if isinstance(value, str) else self.source.line, key))
         if isinstance(value, Mapping):
             return known(value[text(key)])
         if not isinstance(value, list) or step.data == "get_attr" or number(key) < 0:
@@ -188,7 +212,7 @@ class Scope:
                     value = self._checked(each)
                 except Invalid:
                     continue
-                return value if name == "try" else True
+                return value if name == "try" or (self._is_open(value) and is_unknown(value)) else True
             if name == "can":
                 return False
             raise Invalid(f"{self.source}: no argument of try has a value")
@@ -220,6 +244,8 @@ class Scope:
             self.reading.spend(
                 self.source, sum(len(each) for each in arguments if isinstance(each, dict)) // 100
             )
+        if self.reading.is_survey and has_unknown_result(name, arguments):
+            return stand_in((name, arguments))
         try:
             result = function(*arguments)
         except (Unresolved, Unbounded):
@@ -293,6 +319,8 @@ class Scope:
     def convert(self, value: Any, kind: Any) -> Any:
         """Return the value of a variable as its type says: with the defaults of `optional`, and sets as sets."""
         if value is None or isinstance(value, Unresolved) or not hasattr(kind, "data"):
+            return value
+        if isinstance(value, str) and self._is_open(value):
             return value
         self.reading.spend(self.source)
         name, arguments = _type(kind)

@@ -92,8 +92,12 @@ def read_module(reading: Reading, directory: Path, paths: Iterable[Path] | None 
         raise ValueError(f"{directory}: there is no module here")
     for path in configuration_paths(directory) if paths is None else paths:
         reading.opened.add(path.resolve())
+        skipped = len(reading.found.skipped)
+        if reading.given.survey:
+            reading.given.survey.check_time()
         with reading.part():
             files.add(read_configuration(reading, path))
+        reading.has_skipped_files |= len(reading.found.skipped) > skipped
     return files
 
 

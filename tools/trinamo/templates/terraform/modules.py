@@ -11,6 +11,7 @@ from typing import Any, Final
 
 import attrs
 
+from trinamo.chaos.deployment.names import is_unknown, stand_in
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.http.protocol import DEFAULT_REGION
 from trinamo.model.requests.arns import aws_partition
@@ -101,7 +102,9 @@ def reference(expression: Expression | None) -> str | None:
 
 def _elements(body: Body) -> list[tuple[Any, Any]]:
     try:
-        found = pairs(body["for_each"])
+        collection = body["for_each"]
+        is_open = body.scope.reading.is_survey and is_unknown(collection)
+        found = [(collection, collection)] if is_open else pairs(collection)
     except (KeyError, TypeError):
         raise Invalid(f"{body.block.source}: for_each needs a list, set or map") from None
     body.scope.reading.spend(body.block.source, len(found))
@@ -119,18 +122,25 @@ class Module:
     unknown: dict[str, ValueError] | None = None
     """If given, a text stands for each attribute that is only known on AWS, and is added here with its error."""
     _values: dict[tuple[Any, ...], Any] = attrs.field(factory=dict, init=False)
+    _chosen: set[tuple[Any, ...]] = attrs.field(factory=set, init=False)
+    """The values that a survey has computed with a choice."""
 
     def scope(self, source: Source) -> Scope:
         """Return the scope of this module's expressions."""
         return Scope(self.reading, self._resolve, source)
 
     def _once(self, key: tuple[Any, ...], source: Source, what: str, compute: Callable[[], Any]) -> Any:
+        if key in self._chosen:
+            self.reading.count_choice()
         if key not in self._values:
+            choices = self.reading.choices
             with self.reading.evaluating((self, key), source, what):
                 try:
                     self._values[key] = compute()
                 except Unresolved as error:
                     self._values[key] = error
+            if choices != self.reading.choices and key[0] != "instances":
+                self._chosen.add(key)
         return known(self._values[key])
 
     def _resolve(self, name: str, source: Source) -> Any:
@@ -146,6 +156,8 @@ class Module:
                 root = self if self.parent is None else self.parent._resolve(name, source)["root"]
                 here = str(self.files.directory.resolve())
                 return {"module": here, **dict.fromkeys(("root", "cwd"), here if root is self else root)}
+            case "terraform" if self.reading.is_survey:
+                return {"workspace": self.reading.require("terraform.workspace", source, "")}
             case "terraform":
                 return {"workspace": self.reading.given.parameters.get("terraform.workspace", "default")}
             case "module":
@@ -173,6 +185,8 @@ class Module:
                 value = self.reading.require(name, source, reason)
             else:
                 value = scope.evaluate(arguments["default"])
+                if self.call is None and isinstance(value, list | dict):
+                    self.reading.count_choice()
         try:
             return scope.convert(value, arguments["type"].written) if "type" in arguments else value
         except (TypeError, ValueError) as error:
@@ -210,18 +224,26 @@ class Module:
 
     def _instances(self, block: Block) -> dict[Any, Body]:
         single = Body(block, self.scope(block.source))
+        choices = self.reading.choices
         if "for_each" in single:
             collection = single["for_each"]
             if isinstance(collection, list) and not isinstance(collection, Set):  # a set in a JSON file
                 elements = [(each, each) for each in Set(collection)]
             else:
                 elements = _elements(single)
+            if (
+                choices != self.reading.choices and "policy" in block.labels[0]
+            ):  # other values may attach more
+                elements.append((stand_in(block.labels),) * 2)
             count, names = (
                 len(elements),
                 ((key, {"each": {"key": key, "value": value}}) for key, value in elements),
             )
         elif "count" in single:
             written = single["count"]
+            may_exist = is_unknown(written) or (not written and choices != self.reading.choices)
+            if self.reading.is_survey and may_exist:
+                written = 1
             try:
                 count = int(written if isinstance(written, bool) else number(written))
             except (TypeError, ValueError, OverflowError):

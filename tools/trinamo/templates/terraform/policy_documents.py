@@ -59,4 +59,4 @@ def _statement(block: Arguments) -> dict[str, Any]:
 
 def _texts(block: Arguments, name: str) -> list[str]:
     """`&{` is how Terraform's users write the `${` of IAM's policy variables."""
-    return [text(each).replace("&{", "${") for each in known(block.get(name)) or ()]
+    return [text(each).replace("&{", "${") for each in blocks_of(block, name)]

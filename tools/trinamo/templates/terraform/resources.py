@@ -7,6 +7,7 @@ from typing import Any, Final
 
 import orjson
 
+from trinamo.chaos.deployment.names import has_unknown
 from trinamo.server.init.source import Source, Unresolved
 from trinamo.templates.api_files import add_items
 from trinamo.templates.reading import Reading, Request, members
@@ -93,6 +94,12 @@ def table_request(reading: Reading, source: Source, table: Arguments, default_ta
         request = _needed(table)
     except KeyError as error:
         raise ValueError(f"{source}: this table has no {error.args[0]}") from None
+    if reading.is_survey:  # it needs no other settings, but also the attribute of a disabled TTL
+        ttl = first_block(table, "ttl")
+        may_be_on = is_on(ttl, "enabled") or has_unknown(_get(ttl, "enabled"))
+        return request | {
+            TIME_TO_LIVE: {"Enabled": may_be_on, "AttributeName": _get(ttl, "attribute_name") or None}
+        }
     of_table = f"of table {request['TableName']}"
     for name, read in _OPTIONAL.items():
         with reading.optional(f"{name} {of_table}"):

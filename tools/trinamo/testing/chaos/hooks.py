@@ -22,6 +22,7 @@ from trinamo.chaos.behaviours import Behaviour
 from trinamo.chaos.experiments import Call, Subject
 from trinamo.chaos.runs import DELIVERY, Site
 from trinamo.chaos.suite import Suite
+from trinamo.findings.model import Finding
 from trinamo.findings.names import event_names
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
@@ -31,6 +32,7 @@ from trinamo.server.layers.chaos.journal import Journal
 from trinamo.server.layers.chaos.traces import Target, Trace
 from trinamo.server.service.cluster import Cluster
 from trinamo.testing.chaos.attempts import TIMEOUT, Attempts, Outcome, check_pytest
+from trinamo.testing.chaos.deployed import LocalTables, deploy
 from trinamo.testing.chaos.examination import Examination, Process
 from trinamo.testing.chaos.invocations import Tracer
 from trinamo.testing.chaos.numbered import Numbered
@@ -67,6 +69,7 @@ class _Test:
     choice: Choice = attrs.Factory(Choice)
     blocks: tuple[bool, int] | None = None
     """The blocks of the shared cluster when the test's own fixtures began."""
+    tables: LocalTables = attrs.Factory(LocalTables)
     shares_data: bool = False
     sends: bool = False
     writes: bool = False
@@ -84,6 +87,7 @@ class ChaosHooks:
         self._shared = shared
         self._calls = calls
         self.suite = Suite()
+        deploy(self.suite, config, self._kinds)
         self._process = Process(self.suite, calls, self._wait)
         self._tracer = Tracer()
         self._rerun_sites: set[Site] = set()
@@ -119,6 +123,12 @@ class ChaosHooks:
                 test.has_faults = True
         if (recorder := self._whole or examination or self._visits) is None or request.background:
             return handle(request)
+        if (
+            test is not None
+            and self.suite.audit.kinds
+            and not (test.has_faults or config.upstream or config.compare)
+        ):
+            handle = partial(test.tables.answer, self.suite.audit, cluster.layers.engine, handle)
         if isinstance(recorder, Examination | Rerun):
             recorder.journal.engine = cluster.layers.engine
         call = self._calls.find(request.operation, request.parameters)
@@ -183,8 +193,13 @@ class ChaosHooks:
     def pytest_runtest_makereport(self, item: pytest.Item) -> Generator[None, Any, Any]:
         report = yield
         if report.when == "call" and isinstance(item, pytest.Function) and _repeats_itself(item):
-            setattr(report, _NOTE, {"reason": "repeats itself"})
-            self._choose([], "repeats itself")
+            self._choose(item, [], "repeats itself")
+            found = [
+                finding_of(each, item.nodeid).tree()
+                for each in self._own(item)
+                if each.kind not in _accepted(item)
+            ]
+            setattr(report, _NOTE, {"reason": "repeats itself", "findings": found})
         return report
 
     @pytest.hookimpl(wrapper=True)
@@ -212,7 +227,8 @@ class ChaosHooks:
             self._begin()
             test.held.append(self._call_first(test))
             setattr(test.held[-1].reports[-1], _NOTE, test.note)
-        if not test.choice.sites and not test.choice:
+        has_findings = self._own(test.item) and not _is_urgent(test.held[-1], test.item)
+        if not (test.choice.sites or test.choice or has_findings):
             _release(test)  # while the fixtures are alive, as --pdb needs
         teardown = attempts.tear_down(nextitem)
         test.held.append(teardown)
@@ -234,20 +250,25 @@ class ChaosHooks:
             return outcome
         if reason := _reason_to_skip(test, outcome):
             test.note["reason"] = reason
-            self._choose([], reason)
+            self._choose(test.item, [], reason)
             return outcome
         test.note["unknown"] = self._visits.unknown if self._visits else 0
-        choice = test.choice = self._choose(test.kinds, None if test.can_repeat_calls else "environment")
+        choice = test.choice = self._choose(
+            test.item, test.kinds, None if test.can_repeat_calls else "environment"
+        )
         choice.needs_whole_runs = outcome.passed and (choice.needs_whole_runs or test.has_trigger_under_test)
         if not choice.sites and not choice:
             test.note["reason"] = "no lines" if test.note["unknown"] else "no requests"
         return outcome
 
-    def _choose(self, kinds: list[str], obstacle: str | None) -> Choice:
+    def _own(self, item: pytest.Item) -> list[Finding]:
+        return [each for each in self.suite.findings() if each.test == item.nodeid]
+
+    def _choose(self, item: pytest.Item, kinds: list[str], obstacle: str | None) -> Choice:
         visits, self._visits = self._visits or Visits(), None
         for visit in list(visits.by_entry.values()):
             (self._arranged if visit.stack.arranges else self._tested).update(visit.sites)
-        return choose(self.suite, visits, kinds, obstacle)
+        return choose(self.suite, visits, kinds, obstacle, item.nodeid)
 
     def _run_once(self, test: _Test, number: int) -> Outcome:
         kind, waiting = self._kinds[0], Waiting(self._calls.sources, skips_back_off=False)
@@ -407,7 +428,7 @@ class ChaosHooks:
         if not test.held:
             return
         # A repeat can reach sites that the test itself does not.
-        own = [each for each in self.suite.findings() if each.test == item.nodeid]
+        own = self._own(item)
         others = [each for each in self.suite.findings(test.choice.sites) if each not in own]
         note.setdefault("findings", []).extend(
             finding_of(each, item.nodeid).tree() for each in own + others if each.kind in test.kinds

@@ -30,11 +30,11 @@ class Choice:
         return bool(self.calls) or self.needs_whole_runs
 
 
-def choose(suite: Suite, visits: Visits, kinds: Sequence[str], obstacle: str | None) -> Choice:
+def choose(suite: Suite, visits: Visits, kinds: Sequence[str], obstacle: str | None, test: str) -> Choice:
     """Show the calls of a test to the suite. `obstacle` is a key of `coverage.REASONS` if none of them can be repeated."""
     choice, last_writer = Choice(modules=list(visits.modules.values())), None
     for visit in list(visits.by_entry.values()):
-        suite.observe(visit.requests, arranges=visit.stack.arranges)
+        suite.observe(visit.requests, arranges=visit.stack.arranges, test=test)
         if visit.stack.arranges or not visit.sites:
             continue
         choice.sites |= visit.sites

@@ -51,6 +51,9 @@ def declare_settings(parser: pytest.Parser) -> None:
         "More files of test code, as patterns of .gitignore. !PATTERN makes files code under test.",
         type="args",
     )
+    parser.addini(
+        "dynamodb_deployment", "The templates that chaos checks requests against, or none.", type="args"
+    )
     parser.addini("trinamo", "Run as with --trinamo.", type="bool", default=False)
 
 

@@ -41,7 +41,15 @@ def _located(lines: tuple[Location, ...], sources: Sources) -> tuple[Location, .
 def sender_of(caller: Caller, sources: Sources) -> Sender:
     lines = _located(caller.lines, sources)
     accepted = frozenset(sources.accepted(caller.lines)).union(*map(event_names, caller.accepted))
-    return Sender(lines, caller.role, accepted, caller.retries_off, caller.waited_s, caller.test_code)
+    return Sender(
+        lines,
+        caller.role,
+        accepted,
+        caller.retries_off,
+        caller.waited_s,
+        caller.test_code,
+        variables=caller.variables,
+    )
 
 
 def only_creates(write: Entry) -> bool:

@@ -36,6 +36,12 @@ _OPTIONS: Final = (
         metavar="SECONDS",
         help="Stop an extra execution after this time. [default: three times the first execution, plus 30]",
     ),
+    click.option(
+        "--deployment",
+        multiple=True,
+        metavar="PATH",
+        help="A template that --chaos checks requests against, or none. May be repeated. [default: those of the project]",
+    ),
 )
 _UNRESTORABLE: Final = ("data", "upstream", "compare")
 
@@ -49,6 +55,8 @@ def chaos_options(command: _F) -> _F:
 def read_chaos_options(values: dict[str, Any]) -> dict[str, Any]:
     """Return the values of all flags, with the kinds of findings as `chaos_only`. Raises `click.UsageError`."""
     if not (values["chaos"] or values["chaos_only"] or values["chaos_test"]):
+        if values["deployment"]:
+            raise click.UsageError("--deployment needs --chaos")
         return values
     from trinamo.chaos.rules import KINDS
     from trinamo.findings.names import event_names

@@ -16,6 +16,7 @@ import attrs
 import click
 import trio
 
+from trinamo.chaos.deployment.audit import EXPLANATIONS
 from trinamo.chaos.rules import KINDS
 from trinamo.chaos.suite import Suite
 from trinamo.cli.run.chaos import summary as texts
@@ -33,6 +34,7 @@ from trinamo.server.layers.chain import Place
 from trinamo.server.layers.chaos import reruns
 from trinamo.server.layers.chaos.traces import Target, Trace
 from trinamo.server.layers.sources import Sources
+from trinamo.templates.deployment import read_deployment
 
 TIMEOUT_FACTOR: Final = 3  # times the first execution
 TIMEOUT_EXTRA_S: Final = 30.0  # for backoff, and for the timeouts of tests
@@ -69,6 +71,10 @@ class Search:
         self._sources = Sources(Path.cwd(), wishes.test_files)
         self._kinds = frozenset(wishes.chaos_only or KINDS)
         self._jobs: dict[TestId, _Job] = {}
+        if self._kinds & EXPLANATIONS.keys():
+            deployment = read_deployment(Path.cwd(), wishes.deployment, wishes.template_parameters)
+            self._suite.deploy(deployment, self._kinds, command.environment)
+            command.environment["TRINAMO_TABLE_VARIABLES"] = " ".join(deployment.table_variables)
 
     async def run(self) -> int:
         """Add the findings to the summary, and return the status of the first execution. Raises `CannotExecute`."""
@@ -94,7 +100,7 @@ class Search:
             if trace.sites and (not names or trace.name in names):
                 tests[test] = trace
             for call in trace.calls.values():
-                suite.observe(call.requests, arranges=test not in tests)
+                suite.observe(call.requests, arranges=test not in tests, test=trace.name)
         repeating = recorder.repeating_tests & {each.name for each in tests.values()}
         of_pytest = await self._hand_over({each.name for each in tests.values() if is_of_pytest(each.name)})
         unrepeated = await self._repeat_calls(first, repeating)

@@ -1,0 +1,163 @@
+"""Finds the differences between a table of the tests and the deployed table that matter to one valid request."""
+
+from collections.abc import Iterable, Iterator
+
+import attrs
+
+from trinamo.access.accesses import Access, Action
+from trinamo.access.schemas import IndexSchema, TableSchema
+from trinamo.access.statements import attributes_of
+from trinamo.chaos.deployment.matching import LocalTable, index_name
+from trinamo.chaos.deployment.model import DeployedTable, Deployment, Mismatch
+from trinamo.chaos.deployment.names import has_unknown
+from trinamo.expressions import syntax
+from trinamo.expressions.parser import parse_condition_text, parse_projection_text, parse_update_text
+
+
+@attrs.frozen
+class TablePair:
+    """`schema` is that of the deployed table."""
+
+    deployment: Deployment
+    local: LocalTable
+    table: DeployedTable
+    schema: TableSchema
+
+    def differences(self, part: Access) -> Iterator[Mismatch]:
+        if part.index is None:
+            yield from self._of_key(
+                part, self.schema.key, self.local.schema.key if self.local.schema else None
+            )
+        else:
+            yield from self._of_index(part, part.index)
+        yield from self._of_types(part)
+        yield from self._of_expiry(part)
+
+    def narrower_projection(self, name: str) -> frozenset[str] | None:
+        """Return the attributes of a deployed index, if that of the tests has more."""
+        index = self.schema.indexes.get(index_name(self.deployment, self.table, self.local, name) or "")
+        deployed = index and _projected(self.schema, index)
+        if deployed is None or self.local.schema is None or name not in self.local.schema.indexes:
+            return deployed
+        own = _projected(self.local.schema, self.local.schema.indexes[name])
+        return deployed if own is None or own - deployed else None
+
+    def _mismatch(self, text: str, fix: str, *, is_certain: bool) -> Mismatch:
+        return Mismatch(
+            f"the deployed table {self.table.label} {text}",
+            fix,
+            self.table.place,
+            is_certain and self.table.is_certain,
+        )
+
+    def _of_index(self, part: Access, name: str) -> Iterator[Mismatch]:
+        deployed_name = index_name(self.deployment, self.table, self.local, name)
+        if deployed_name is None:
+            return
+        own = self.local.schema.indexes.get(name) if self.local.schema else None
+        index = self.schema.indexes.get(deployed_name)
+        if index is None:
+            alike = [each.name for each in self.schema.indexes.values() if own and each.key == own.key]
+            fix = (
+                f"Use the index {alike[0]}, which has the same key."
+                if alike
+                else "Add the index to the template."
+            )
+            yield self._mismatch(f"has no index {name}", fix, is_certain=not alike)
+            return
+        yield from self._of_key(part, index.key, own.key if own else None)
+        if not index.is_global:  # an LSI fetches other attributes from its table
+            return
+        if part.members.get("ConsistentRead"):
+            yield self._mismatch(
+                f"has {name} as a GSI, which rejects ConsistentRead",
+                "Remove ConsistentRead.",
+                is_certain=True,
+            )
+        if projected := self.narrower_projection(name):
+            missing = _named(part, "ProjectionExpression", "FilterExpression") - projected
+            if missing or part.members.get("Select") == "ALL_ATTRIBUTES":
+                text = (
+                    f"does not project {_listed(sorted(missing)) or 'all attributes'} into the index {name}"
+                )
+                yield self._mismatch(
+                    text, "Widen the projection, or read the items from the table.", is_certain=True
+                )
+
+    def _of_key(self, part: Access, key: tuple[str, ...], own: tuple[str, ...] | None) -> Iterator[Mismatch]:
+        new = set(key) - set(own or ())
+        if key == own or any(has_unknown(each) or self.deployment.is_configurable(each) for each in new):
+            return
+        if part.action is Action.SELECT:
+            used = _named(part, "KeyConditionExpression") | set(part.members.get("KeyConditions") or ())
+            is_rejected = key[0] not in used or not used <= set(key)
+        else:
+            used = set(attributes_of(part))
+            may_have_more = part.action is Action.PUT or part.statement is not None
+            is_rejected = not set(key) <= used if may_have_more else used != set(key)
+        text = f"has the key ({_listed(key)})" + (f" in the index {part.index}" if part.index else "")
+        fix = "Use the same key in the template, the tests and the code."
+        if used and is_rejected:
+            yield self._mismatch(f"{text}, so it rejects this request", fix, is_certain=True)
+        elif used and own:
+            effect = "replaces other items" if part.writes else "returns other items, or another order"
+            yield self._mismatch(
+                f"{text}, and not ({_listed(own)}), so this request {effect}", fix, is_certain=False
+            )
+
+    def _of_types(self, part: Access) -> Iterator[Mismatch]:
+        """The type of a value may come from the test, so this is never certain."""
+        for name, value in attributes_of(part).items():
+            wanted = self.schema.types.get(name)
+            if wanted in ("S", "N", "B") and wanted not in value:
+                text = f"has {name} as a key attribute of type {wanted}, but this request sends type {_listed(value)}"
+                yield self._mismatch(
+                    text, "Use the same type in the template and the code.", is_certain=False
+                )
+
+    def _of_expiry(self, part: Access) -> Iterator[Mismatch]:
+        """A project may keep its items on purpose, so this is never certain."""
+        name, deployed = self.local.expiry or self.table.disabled_expiry, self.table.expiry
+        if name is None or name == deployed or has_unknown(deployed):
+            return
+        written = _written(part)
+        if name in written and deployed not in written:
+            text = f"does not have TTL enabled for {name}, so the items of this request never expire"
+            yield self._mismatch(text, f"Enable TTL for {name} in the template.", is_certain=False)
+
+
+def _projected(schema: TableSchema, index: IndexSchema) -> frozenset[str] | None:
+    names = [*schema.key, *index.key, *index.included]
+    return (
+        frozenset(names) if index.projection in ("KEYS_ONLY", "INCLUDE") and not has_unknown(names) else None
+    )
+
+
+def _named(part: Access, *members: str) -> set[str]:
+    found: set[str] = set()
+    for member in members:
+        if text := part.members.get(member):
+            tree = (
+                parse_projection_text(text)
+                if member == "ProjectionExpression"
+                else parse_condition_text(text)
+            )
+            found |= _heads(part, (each for each in syntax.nodes(tree) if isinstance(each, syntax.Path)))
+    return found
+
+
+def _written(part: Access) -> set[str]:
+    if part.action is Action.PUT:
+        return set(attributes_of(part))
+    if text := part.members.get("UpdateExpression"):
+        return _heads(part, (each.path for each in parse_update_text(text).actions if each.section == "SET"))
+    return set()
+
+
+def _heads(part: Access, paths: Iterable[syntax.Path]) -> set[str]:
+    names = part.members.get("ExpressionAttributeNames") or {}
+    return {names.get(each.elements[0], each.elements[0]) for each in paths}
+
+
+def _listed(names: Iterable[str]) -> str:
+    return ", ".join(names)

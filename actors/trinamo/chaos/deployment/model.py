@@ -1,0 +1,158 @@
+"""What a project deploys. Paths are written as in the stacks of requests.
+
+A part `is_certain` if no parameter can change it. Only certain parts lead to confirmed findings.
+"""
+
+from collections.abc import Callable, Mapping, Sequence
+from enum import Enum, auto
+from pathlib import PurePath
+from typing import NamedTuple
+
+import attrs
+
+from trinamo.access.schemas import TableSchema
+from trinamo.findings.model import Location
+
+Place = Callable[[], Location]
+"""Finding a line takes longer than reading its template, so only a finding asks for it."""
+
+
+@attrs.frozen(eq=False)
+class Grant:
+    """A statement of a policy. `actions` are patterns in lower case. `resources` are patterns such as `table/orders/index/*`."""
+
+    actions: tuple[str, ...]
+    resources: tuple[str, ...]
+    place: Place
+    denies: bool = False
+    not_action: bool = False
+
+
+@attrs.frozen(eq=False)
+class Role:
+    name: str
+    place: Place
+    grants: Sequence[Grant] = ()
+    boundary: Sequence[Grant] | None = None
+    is_certain: bool = True
+    gap: str = ""
+    """Why it may have further permissions."""
+    is_loose: bool = False
+    """Whether it is only a policy, for which the templates show no role."""
+
+
+@attrs.frozen(eq=False)
+class DeployedTable:
+    """`label` is its logical ID. It has no `schema` if a function names it, but no template declares it."""
+
+    name: str
+    label: str
+    place: Place
+    template: str
+    schema: TableSchema | None = None
+    expiry: str | None = None
+    disabled_expiry: str | None = None
+    grants: Sequence[Grant] = ()
+    """Those of its resource-based policy."""
+    reference: str = ""
+    """How its own template writes its ARN."""
+    is_certain: bool = True
+
+
+@attrs.frozen
+class EntryPoint:
+    """The code of a handler: its functions by path and name, and the `lines` of `path` that wrap them."""
+
+    path: str
+    functions: frozenset[tuple[str, str]]
+    lines: range = range(0)
+    is_certain: bool = True
+
+    def has(self, line: Location) -> bool:
+        name = line.function
+        if not line.path.endswith(".py"):  # V8 adds the receiver, as in `Module.handler`
+            name = name.removeprefix("Module.").removeprefix("Object.").removeprefix("exports.")
+        return (line.path, name) in self.functions or (line.path == self.path and line.line in self.lines)
+
+
+@attrs.frozen(eq=False)
+class DeployedFunction:
+    """`package` is the directory of its code."""
+
+    name: str
+    template: str
+    role: Role
+    variables: Mapping[str, str]
+    entry: EntryPoint | None = None
+    package: str | None = None
+
+
+class Link(Enum):
+    """What shows that a function sends a request."""
+
+    HANDLER = auto()
+    PACKAGE = auto()
+    NONE = auto()
+
+
+class Runners(NamedTuple):
+    link: Link
+    functions: tuple[DeployedFunction, ...] = ()
+
+
+@attrs.frozen(eq=False)
+class Deployment:
+    """`roles` are those without a function. It `is_chosen` if a setting names its templates."""
+
+    root: str = ""
+    tables: Sequence[DeployedTable] = ()
+    functions: Sequence[DeployedFunction] = ()
+    roles: Sequence[Role] = ()
+    templates: Sequence[str] = ()
+    skipped: Sequence[str] = ()
+    is_chosen: bool = False
+
+    def runners(self, lines: Sequence[Location]) -> Runners:
+        """Return the functions that may run a stack. If one handler calls another, the outer one has the role."""
+        if not lines:
+            return Runners(Link.NONE)
+        entries = {each: each.entry for each in self.functions if each.entry}
+        for line in reversed(lines):
+            if found := tuple(each for each, entry in entries.items() if entry.has(line)):
+                return Runners(Link.HANDLER, found)
+        outermost = lines[-1].path
+        of_file = tuple(each for each, entry in entries.items() if entry.path == outermost)
+        if any(
+            entries[each].lines for each in of_file
+        ):  # an adapter such as Mangum leaves no line on the stack
+            return Runners(Link.PACKAGE, of_file)
+        folders = PurePath(self.root, outermost).parents
+        found = tuple(
+            each for each in self.functions if each.package and PurePath(self.root, each.package) in folders
+        )
+        return Runners(Link.PACKAGE if found else Link.NONE, found)
+
+    @property
+    def table_variables(self) -> list[str]:
+        names = {each.name for each in self.tables}
+        return sorted(
+            {
+                name
+                for each in self.functions
+                for name, value in each.variables.items()
+                if value in names and name.isidentifier()
+            }
+        )
+
+    def is_configurable(self, name: str) -> bool:
+        """Whether a function gets a name in an environment variable, so that tests may use another one."""
+        return any(name in each.variables.values() for each in self.functions)
+
+
+class Mismatch(NamedTuple):
+    """Why a request would go wrong after a deployment."""
+
+    text: str
+    fix: str
+    place: Place
+    is_certain: bool

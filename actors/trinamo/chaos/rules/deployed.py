@@ -1,0 +1,75 @@
+"""Makes the runs that the check against the deployment needs: a handler's error paths, and reads with the deployed projection."""
+
+from collections.abc import Iterator
+from functools import partial
+from typing import Final
+
+import attrs
+
+from trinamo.chaos.deployment.audit import EXPLANATIONS, PERMISSION, TABLE
+from trinamo.chaos.deployment.model import DeployedTable
+from trinamo.chaos.experiments import Call, Check, Experiment, Rule, Verdict
+from trinamo.chaos.plans import FailedCondition, NothingFound, Outage, Perform, Plan, Steps
+from trinamo.chaos.runs import Request, Run, Sender, Site
+from trinamo.model.requests.errors import ApiError
+
+
+@attrs.frozen
+class Projected:
+    """Leaves only some attributes in the items that a site reads."""
+
+    site: Site
+    names: frozenset[str]
+
+    def respond(self, request: Request, run: Run) -> Steps:
+        answer = yield Perform()
+        if request.site != self.site or isinstance(answer, ApiError) or "Items" not in answer:
+            return answer
+        return answer | {
+            "Items": [{name: item[name] for name in item if name in self.names} for item in answer["Items"]]
+        }
+
+
+def checks(call: Call) -> Iterator[Check]:
+    audit = call.suite.audit
+    for request in call.first_requests() if audit.kinds else ():
+        if call.knows_results and audit.runners(request.site.lines).functions:
+            yield Check(PERMISSION, request, partial(_take_error_paths, call, request))
+        index = request.accesses[0].index
+        names_attributes = (
+            request.parameters.get("ProjectionExpression")
+            or request.parameters.get("Select") == "ALL_ATTRIBUTES"
+        )
+        if index and not names_attributes and (found := audit.pair_of(request)):
+            pair, is_certain = found
+            names = pair.narrower_projection(index)
+            if names and any(item.keys() - names for item in request.found):
+                yield Check(TABLE, request, partial(_project, call, request, names, pair.table, is_certain))
+
+
+def _take_error_paths(call: Call, request: Request) -> Experiment:
+    """The suite checks the requests of every run, so this needs no verdict."""
+    yield from call.run(Plan(Outage(request.site)))
+    if request.is_read and request.found:
+        yield from call.run(Plan(NothingFound(request.site)))
+    if any(part.members.get("ConditionExpression") for part in request.accesses):
+        yield from call.run(Plan(FailedCondition(request.site)))
+    return None
+
+
+def _project(
+    call: Call, read: Request, names: frozenset[str], table: DeployedTable, is_certain: bool
+) -> Experiment:
+    plan = Plan(Projected(read.site, names))
+    if not (yield from call.compare(plan)):
+        return None
+    run = yield from call.run(plan)
+    missing = ", ".join(sorted({name for item in read.found for name in item} - names))
+    text = f"the deployed table {table.label} does not project {missing} into the index {read.accesses[0].index} ({table.place()})"
+    # A call that only returns the items may have callers that need no more.
+    return Verdict(
+        read, text, is_certain and call.crashes(run), (call.usual, run), related=[Sender((table.place(),))]
+    )
+
+
+RULE: Final = Rule(checks, EXPLANATIONS)

@@ -1,0 +1,124 @@
+"""The same handlers under pytest, Vitest and Jest. Each has a twin that gets no finding."""
+
+import json
+
+import pytest
+
+from chaos.corpus.running import SARIF, _finish, _run_javascript, _start_pytest
+from chaos.deployment.deploying import allow, function, indexed, table
+from javascript.conftest import workspace  # noqa: F401 - a fixture
+from templates.declaring import Project
+
+pytestmark = pytest.mark.slow
+
+PYTHON = """\
+import os, boto3
+def handler(event):
+    books = boto3.resource("dynamodb").Table(os.environ["BOOKS"])
+    try:
+        books.put_item(Item={"isbn": "1", "author": "a", "title": "t"})
+    except Exception:
+        books.delete_item(Key={"isbn": "1"})
+        raise
+    found = books.query(IndexName="by-author", KeyConditionExpression="author = :a", ExpressionAttributeValues={":a": "a"})
+    return [each["FIELD"] for each in found["Items"]]
+def count():
+    return boto3.resource("dynamodb").Table(os.environ["BOOKS"]).scan()["Count"]
+"""
+PYTEST = """
+import os, pytest
+from unittest.mock import patch
+from src import faulty, right
+pytestmark = [pytest.mark.dynamodb(tables=["tables.json"]), pytest.mark.parametrize("app", [faulty, right])]
+@patch.dict(os.environ, BOOKS="local")
+def test_handler(app, dynamodb_url):
+    assert app.handler({})
+@pytest.mark.flaky
+@patch.dict(os.environ, BOOKS="local")
+def test_that_chaos_does_not_repeat(app, dynamodb_url):
+    assert app.count() == 0
+"""
+JAVASCRIPT = """\
+IMPORT
+const db = new DynamoDB({}), traced = (inner) => (event) => inner(event);
+EXPORT handler = traced(async (event) => {
+  const TableName = process.env.BOOKS, Key = { isbn: { S: "1" } };
+  try { await db.putItem({ TableName, Item: { ...Key, author: { S: "a" }, title: { S: "t" } } }); }
+  catch (error) {
+    await db.deleteItem({ TableName, Key });
+    throw error; }
+  const found = await db.query({ TableName, IndexName: "by-author", KeyConditionExpression: "author = :a", ExpressionAttributeValues: { ":a": { S: "a" } } });
+  return found.Items.map((each) => each.FIELD.S); });
+async function scan() {
+  return (await db.scan({ TableName: process.env.BOOKS })).Count; }
+EXPORT count = traced(scan);
+"""
+JAVASCRIPT_TEST = """
+process.env.BOOKS = "local";
+for (const [name, app] of Object.entries({ faulty, right })) {
+  test(`handler ${name}`, async () => { expect(await app.handler({})).toHaveLength(1); });
+  test(`count ${name}`, async () => { expect(await app.count()).toBe(0); });
+}
+"""
+
+
+def write(folder, suffix, code, files):
+    resources = {"Books": table(TableName=None, **indexed(projection="KEYS_ONLY"))}
+    for name, actions, field in ("faulty", "PutItem Query", "title"), ("right", "*", "isbn"):
+        files[f"src/{name}.{suffix}"] = code.replace("FIELD", field)
+        for handler in "handler", "count":
+            resources[name + handler] = function(allow(actions, "*"), Handler=f"{name}.{handler}")
+    shared = {"Function": {"Environment": {"Variables": {"BOOKS": {"Ref": "Books"}}}}}
+    Project(
+        folder,
+        files
+        | {
+            "template.json": {"Globals": shared, "Resources": resources},
+            "tables.json": {"TableName": "local"} | indexed(),
+        },
+    )
+
+
+def assert_findings(folder, suffix, output):
+    found = set()
+    for each in json.loads((folder / SARIF).read_text())["runs"][0]["results"]:
+        place = each["locations"][0]["physicalLocation"]
+        if each["ruleId"] in ("missing_permission", "table_mismatch"):
+            found.add(
+                (
+                    each["ruleId"],
+                    each["level"],
+                    place["artifactLocation"]["uri"],
+                    place["region"]["startLine"],
+                )
+            )
+    lines = {7: "missing_permission", 9: "table_mismatch", 12: "missing_permission"}
+    assert found == {(kind, "error", f"src/faulty.{suffix}", line) for line, kind in lines.items()}, output
+    assert "deployment: used template.json\n" in output
+
+
+def test_pytest_checks_error_paths_projections_and_calls_that_are_not_repeated(tmp_path):
+    write(tmp_path, "py", PYTHON, {"pytest.ini": "[pytest]\n", "test_app.py": PYTEST})
+    _, output = _finish(_start_pytest(tmp_path, chaos=True))
+    assert_findings(tmp_path, "py", output)
+
+
+@pytest.mark.parametrize("runner", ["vitest", "jest"])
+def test_javascript_gets_the_same_findings(tmp_path, workspace, runner):  # noqa: F811 - the fixture
+    load = 'import {} from "{}";' if runner == "vitest" else 'const {} = require("{}");'
+    export, whole = ("export const ", "* as ") if runner == "vitest" else ("exports.", "")
+    code = JAVASCRIPT.replace("IMPORT", load.format("{ DynamoDB }", "@aws-sdk/client-dynamodb")).replace(
+        "EXPORT ", export
+    )
+    files = {
+        "package.json": {
+            "trinamo": {"init": "tables.json"},
+            "jest": {"setupFilesAfterEnv": ["trinamo/jest"]},
+        },
+        "vitest.config.mjs": 'export default { test: { globals: true, setupFiles: ["trinamo/vitest"] } };',
+        "app.test.js": "".join(load.format(whole + each, f"./src/{each}.js") for each in ("faulty", "right"))
+        + JAVASCRIPT_TEST,
+    }
+    write(tmp_path, "js", code, files)
+    _, output = _run_javascript(tmp_path, runner, workspace, chaos=True)
+    assert_findings(tmp_path, "js", output)

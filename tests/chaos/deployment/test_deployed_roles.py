@@ -1,0 +1,324 @@
+import pytest
+
+from chaos.deployment.deploying import CODE, KEY, QUERY, allow, check, function, level, sam, table
+
+READS = allow("GetItem")
+BOOKS = {"TableName": {"Ref": "Books"}}
+PREFIX = "arn:aws:dynamodb:eu-west-1:999999999999:table"
+
+
+def of_type(kind, **properties):
+    return {"Type": f"AWS::{kind}", "Properties": properties}
+
+
+def inline(action):
+    return sam(function(allow(action)))
+
+
+def policy_template(action):
+    return sam(function({"DynamoDBCrudPolicy" if action == "DeleteItem" else "DynamoDBWritePolicy": BOOKS}))
+
+
+def connector(action):
+    permissions = ["Write" if action == "DeleteItem" else "Read"]
+    return sam(
+        function(),
+        Link=of_type(
+            "Serverless::Connector",
+            Source={"Id": "Lend"},
+            Destination={"Id": "Books"},
+            Permissions=permissions,
+        ),
+    )
+
+
+def managed_by_aws(action):
+    access = "Full" if action == "DeleteItem" else "ReadOnly"
+    return sam(function("AWSLambdaBasicExecutionRole", f"AmazonDynamoDB{access}Access"))
+
+
+def boundary(action):
+    return sam(
+        function(allow("*"), PermissionsBoundary={"Ref": "Limit"}),
+        Limit=of_type("IAM::ManagedPolicy", PolicyDocument=allow(action)),
+    )
+
+
+def nested_stack(action):
+    """The child has another role with the same logical ID."""
+    child = {
+        "Lend": function(Role={"Ref": "Given"}, CodeUri="../src"),
+        "Role": of_type("IAM::Role", ManagedPolicyArns=["AdministratorAccess"]),
+    }
+    stack = of_type(
+        "CloudFormation::Stack",
+        TemplateURL="api/stack.json",
+        Parameters={"Given": {"Fn::GetAtt": "Role.Arn"}},
+    )
+    files = sam(
+        stack,
+        Role=of_type("IAM::Role"),
+        Policy=of_type("IAM::Policy", Roles=[{"Ref": "Role"}], PolicyDocument=allow(action)),
+    )
+    return files | {"api/stack.json": {"Parameters": {"Given": {"Type": "String"}}, "Resources": child}}
+
+
+def exported_policy(action):
+    shared = {
+        "Resources": {"Use": of_type("IAM::ManagedPolicy", PolicyDocument=allow(action, f"{PREFIX}/books"))},
+        "Outputs": {"Use": {"Value": {"Ref": "Use"}, "Export": {"Name": "use"}}},
+    }
+    return sam(function({"Fn::ImportValue": "use"})) | {"shared/iam.json": shared}
+
+
+def serverless(action):
+    service = {
+        "service": "library",
+        "provider": {
+            "environment": {"SECRET": "${ssm:/secret}"},
+            "iam": {"role": {"statements": allow(action)["Statement"]}},
+        },
+        "functions": {"lend": {"handler": "src/loans.lend"}},
+        "resources": "${file(tables.json)}",
+    }
+    return {"serverless.yml": service, "tables.json": {"Resources": {"Books": table()}}}
+
+
+TABLE = 'variable "stage" {}\nresource "aws_dynamodb_table" "books" {\nname = "books-${var.stage}"\nKEYS\n}\n'
+
+
+def terraform(action, more=""):
+    main = """
+        data "aws_iam_policy_document" "use" {
+          statement {
+            actions   = ["dynamodb:ACTION"]
+            resources = [aws_dynamodb_table.books.arn]
+          }
+        }
+        resource "aws_iam_policy" "use" { policy = data.aws_iam_policy_document.use.json }
+        module "lend" {
+          source   = "./function"
+          name     = substr("${var.stage}-lend", 0, 8)
+          policies = [aws_iam_policy.use.arn]
+        }
+    """
+    module = """
+        resource "aws_iam_role" "this" { name = var.name }
+        resource "aws_iam_role_policy_attachment" "this" {
+          count      = length(var.policies)
+          role       = aws_iam_role.this.name
+          policy_arn = var.policies[count.index]
+        }
+        data "archive_file" "code" {
+          source_dir  = "${path.module}/../../src"
+          output_path = "code.zip"
+        }
+        resource "aws_lambda_function" "this" {
+          function_name = var.name
+          role          = aws_iam_role.this.arn
+          filename      = data.archive_file.code.output_path
+          handler       = "loans.lend"
+        }
+        output "role" { value = aws_iam_role.this.name }
+    """
+    return {
+        "infra/table.tf": TABLE,
+        "infra/main.tf": main.replace("ACTION", action) + more,
+        "infra/function/main.tf": module,
+    }
+
+
+def registry_module(action):
+    call = """
+        module "lend" {
+          source                   = "terraform-aws-modules/lambda/aws"
+          handler                  = "loans.lend"
+          source_path              = "./src"
+          attach_policy_statements = true
+          policy_statements        = { use = { actions = ["dynamodb:ACTION"], resources = [aws_dynamodb_table.books.arn] } }
+        }
+    """
+    return {"table.tf": TABLE, "main.tf": call.replace("ACTION", action)}
+
+
+@pytest.mark.parametrize(
+    "shape",
+    [
+        inline,
+        policy_template,
+        connector,
+        managed_by_aws,
+        boundary,
+        nested_stack,
+        exported_policy,
+        serverless,
+        terraform,
+        registry_module,
+    ],
+)
+def test_a_missing_action_is_confirmed_and_its_twin_is_not_reported(tmp_path, shape):
+    assert level(tmp_path, shape("GetItem")) == "confirmed"
+    assert level(tmp_path, shape("DeleteItem")) == ""
+
+
+def test_an_index_needs_its_own_arn(tmp_path):
+    [finding] = check(tmp_path, inline("Query"), QUERY).findings()
+    assert finding.fix.endswith(
+        '"Action": "dynamodb:Query", "Resource": {"Fn::Sub": "${Books.Arn}/index/by-author"}}'
+    )
+    assert '"Effect"' in (tmp_path / "template.json").read_text().splitlines()[finding.related[0].line]
+    assert (
+        level(tmp_path, sam(function(allow("Query", {"Fn::Sub": "${Books.Arn}/index/by-author"}))), QUERY)
+        == ""
+    )
+
+
+@pytest.mark.parametrize(
+    ("sent", "action"),
+    [
+        (
+            (
+                "TransactWriteItems",
+                {"TransactItems": [{"ConditionCheck": {"TableName": "books", "Key": KEY}}]},
+            ),
+            "ConditionCheckItem",
+        ),
+        (("ExecuteStatement", {"Statement": "DELETE FROM books WHERE isbn = '1'"}), "PartiQLDelete"),
+        (("BatchGetItem", {"RequestItems": {"books": {"Keys": [KEY]}}}), "BatchGetItem"),
+    ],
+)
+def test_a_request_needs_the_action_that_iam_asks_for(tmp_path, sent, action):
+    assert level(tmp_path, inline("GetItem DeleteItem TransactWriteItems"), sent) == "confirmed"
+    assert level(tmp_path, inline(action), sent) == ""
+
+
+@pytest.mark.parametrize(
+    ("policy", "expected"),
+    [
+        ({"Ref": "Open"}, ""),
+        ("CompanyPolicy", ""),
+        ("AWSLambdaFullAccess", ""),
+        (allow("sts:AssumeRole", "*"), ""),
+        (allow("DeleteItem", {"Ref": "Open"}), ""),
+        (allow("DeleteItem", {"Fn::Sub": PREFIX + "/${Open}"}), ""),
+        (allow("DeleteItem", Condition={"StringEquals": {"aws:SourceVpc": "a"}}), ""),
+        ({"Fn::If": ["IsProd", allow("DeleteItem"), {"Ref": "AWS::NoValue"}]}, "advice"),
+        (allow("DeleteItem", {"Fn::Sub": PREFIX + "/${Open}-members"}), "confirmed"),
+    ],
+)
+def test_only_what_no_parameter_can_change_is_confirmed(tmp_path, policy, expected):
+    assert level(tmp_path, sam(function(READS, policy))) == expected
+
+
+@pytest.mark.parametrize(
+    ("lines", "expected"),
+    [
+        ('role = module.lend.role\ncount = var.stage == "prod" ? 1 : 0', ""),
+        ('role = module.lend.role\ncount = contains(["prod"], var.stage) ? 1 : 0', ""),
+        ("role = module.lend.role\ncount = var.off ? 1 : 0", ""),
+        ("role = module.lend.role\nfor_each = var.none", ""),
+        ("role = var.stage", "advice"),
+        ("role = module.lend.role\ncount = 0", "confirmed"),
+    ],
+)
+def test_an_attachment_that_depends_on_a_variable_may_exist(tmp_path, lines, expected):
+    more = f"""
+        variable "off" {{ default = false }}
+        variable "none" {{ default = {{}} }}
+        resource "aws_iam_role_policy_attachment" "more" {{
+          policy_arn = "arn:aws:iam::aws:policy/AmazonDynamoDBFullAccess"
+          {lines}
+        }}
+    """
+    assert level(tmp_path, terraform("GetItem", more)) == expected
+
+
+def test_a_stack_that_cannot_be_read_may_attach_a_policy(tmp_path):
+    assert (
+        level(tmp_path, sam(function(READS), More=of_type("CloudFormation::Stack", TemplateURL="gone.json")))
+        == "advice"
+    )
+
+
+def test_a_deny_and_the_policy_of_the_table_count(tmp_path):
+    assert level(tmp_path, sam(function(allow("*"), allow("DeleteItem", Effect="Deny")))) == "advice"
+    own = {"PolicyDocument": allow("DeleteItem", "*", Principal={"AWS": {"Ref": "Open"}})}
+    assert level(tmp_path, sam(function(READS), Books=table(ResourcePolicy=own))) == ""
+
+
+def test_a_shared_handler_needs_the_action_in_one_role_and_the_outer_handler_decides(tmp_path):
+    assert level(tmp_path, sam(function(READS), Other=function(allow("*")))) == ""
+    files = sam(function(READS), Other=function(allow("*"), Handler="loans.purge"))
+    assert level(tmp_path, files, at="src/loans.py:1:lend src/loans.py:9:purge") == ""
+    assert level(tmp_path, files, at="src/loans.py:9:purge src/loans.py:1:lend") == "confirmed"
+
+
+@pytest.mark.parametrize(
+    ("name", "code", "at", "expected"),
+    [
+        ("api.py", "handler = traced(\n    serve,\n)", "src/api.py:9:serve", "confirmed"),
+        ("api.py", "from loans import lend as handler", "src/loans.py:1:lend", "confirmed"),
+        ("api.py", "handler = Mangum(app)", "src/api.py:9:route", "advice"),
+        ("api.py", "handler = Mangum(app)", "src/routes/books.py:9:route", "advice"),
+        (
+            "api.ts",
+            "export const handler: Handler = middy(serve).use(cors());",
+            "src/api.ts:9:serve",
+            "confirmed",
+        ),
+        (
+            "api.js",
+            "exports.handler = middy(async () => {\n\n  await send();\n});",
+            "src/api.js:3:",
+            "confirmed",
+        ),
+        (
+            "api.js",
+            "exports.handler = async () => {\n  run(other);\n};\nlet a;",
+            "src/api.js:9:other",
+            "advice",
+        ),
+    ],
+)
+def test_a_handler_is_found_behind_wrappers(tmp_path, name, code, at, expected):
+    for action, wanted in ("GetItem", expected), ("DeleteItem", ""):
+        files = sam(
+            function(allow(action), Handler="api.handler"), Other=function(allow("*"), CodeUri="jobs")
+        )
+        assert level(tmp_path, files | {f"src/{name}": code, "jobs/loans.py": ""}, at=at) == wanted
+
+
+def test_shared_code_gets_advice_only_if_no_role_allows_it(tmp_path):
+    at = "lib/store.py:4:remove"
+    assert level(tmp_path, inline("GetItem"), at=at) == "advice"
+    task = of_type("IAM::Role", Policies=[{"PolicyDocument": allow("DeleteItem")}])
+    assert level(tmp_path, sam(function(READS), Task=task), at=at) == ""
+
+
+def test_a_policy_for_a_module_that_is_not_installed_gives_advice(tmp_path):
+    for action, expected in ("GetItem", "advice"), ("DeleteItem", ""):
+        main = terraform(action)["infra/main.tf"].replace("./function", "example.com/function")
+        main = main.replace("aws_dynamodb_table.books.arn", f'"{PREFIX}/${{var.table}}"')
+        assert level(tmp_path, {"data/main.tf": TABLE, "api/main.tf": main}) == expected
+
+
+@pytest.mark.parametrize(
+    ("name", "copy", "at"),
+    [
+        ("loans.py", CODE["src/loans.py"], "src/loans.py:1:lend"),
+        ("loans.js", "\n// lib/store.ts\nvar a;\n\n// web/entry.ts\nvar lend;", "web/entry.ts:3:lend"),
+    ],
+)
+def test_an_asset_of_cdk_leads_to_its_source(tmp_path, name, copy, at):
+    lend = of_type(
+        "Lambda::Function", Handler="loans.lend", Code={"S3Key": "ab.zip"}, Role={"Fn::GetAtt": "Role.Arn"}
+    )
+    [stack] = sam(lend, Role=of_type("IAM::Role", Policies=[{"PolicyDocument": READS}])).values()
+    files = {
+        "cdk.out/App.template.json": stack,
+        "cdk.out/manifest.json": {},
+        f"cdk.out/asset.ab/{name}": copy,
+        "web/entry.ts": "",
+    }
+    assert level(tmp_path, files, at=at) == "advice"
+    assert level(tmp_path, files, at=at, chosen=["cdk.out"]) == "confirmed"

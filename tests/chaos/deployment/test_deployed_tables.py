@@ -1,0 +1,95 @@
+import os
+
+import pytest
+
+from chaos.deployment.deploying import DELETE, KEY, QUERY, allow, check, function, indexed, level, sam, table
+from trinamo.templates.deployment import read_deployment
+
+ALL = function(allow("*", "*"))
+PUT = "PutItem", {"TableName": "books", "Item": KEY | {"due": {"N": "1"}}}
+SORTED = [{"AttributeName": "isbn", "KeyType": "HASH"}, {"AttributeName": "author", "KeyType": "RANGE"}]
+
+
+@pytest.mark.parametrize(
+    ("changes", "sent", "expected"),
+    [
+        ({"GlobalSecondaryIndexes": []}, QUERY, "confirmed"),
+        ({"GlobalSecondaryIndexes": []}, DELETE, ""),
+        (
+            {"GlobalSecondaryIndexes": {"Fn::If": ["IsProd", indexed()["GlobalSecondaryIndexes"], []]}},
+            QUERY,
+            "advice",
+        ),
+        (indexed(name="authors"), QUERY, "advice"),
+        (indexed(name={"Ref": "Open"}), QUERY, ""),
+        (indexed(key="writer"), QUERY, "confirmed"),
+        (
+            indexed(projection="KEYS_ONLY"),
+            ("Query", QUERY[1] | {"FilterExpression": "title = :t"}),
+            "confirmed",
+        ),
+        (
+            indexed(projection="KEYS_ONLY"),
+            ("Query", QUERY[1] | {"ProjectionExpression": "isbn, title"}),
+            "confirmed",
+        ),
+        (indexed(projection="KEYS_ONLY"), ("Query", QUERY[1] | {"ProjectionExpression": "isbn"}), ""),
+        ({"KeySchema": SORTED}, DELETE, "confirmed"),
+        ({"KeySchema": SORTED}, ("Scan", {"TableName": "books"}), ""),
+        (indexed(key="due"), PUT, "advice"),
+        ({"TimeToLiveSpecification": {"AttributeName": "due", "Enabled": False}}, PUT, "advice"),
+        ({"TimeToLiveSpecification": {"AttributeName": "other", "Enabled": False}}, PUT, ""),
+    ],
+)
+def test_a_difference_is_reported_only_if_it_matters_to_the_request(tmp_path, changes, sent, expected):
+    assert level(tmp_path, sam(ALL, Books=table(**changes)), sent) == expected
+    assert level(tmp_path, sam(ALL), sent) == ""
+
+
+def test_a_ttl_that_only_the_tests_enable_is_reported(tmp_path):
+    update = (
+        "UpdateItem",
+        DELETE[1] | {"UpdateExpression": "SET #d = :d", "ExpressionAttributeNames": {"#d": "due"}},
+    )
+    assert level(tmp_path, sam(ALL), update, expiry="due") == "advice"
+    books = table(TimeToLiveSpecification={"AttributeName": "due", "Enabled": True})
+    assert level(tmp_path, sam(ALL, Books=books), update, expiry="due") == ""
+
+
+def test_a_table_is_matched_by_its_variable_or_by_a_key_that_no_other_table_has(tmp_path):
+    lend, unnamed = (
+        function(allow("GetItem"), Environment={"Variables": {"BOOKS": {"Ref": "Books"}}}),
+        table(TableName=None),
+    )
+    assert level(tmp_path, sam(lend, Books=unnamed)) == "advice"
+    two = sam(lend, Books=unnamed, Drafts=unnamed)
+    assert level(tmp_path, two, environment={"BOOKS": "books"}) == "confirmed"
+    suite = check(tmp_path, two)
+    assert not suite.findings()
+    assert (
+        "  deployment: used template.json; skipped the table books (it matches no single deployed table)"
+        in suite.coverage.lines()
+    )
+
+
+def test_discovery_skips_what_is_not_deployed_and_lists_what_is_broken(tmp_path):
+    [template] = sam(ALL).values()
+    files = {f"{folder}/stack.json": template for folder in ("infra", "tests", "node_modules/a", ".aws-sam")}
+    os.mkfifo(tmp_path / "pipe.yaml")
+    (tmp_path / "loop").symlink_to(tmp_path)
+    coverage = check(
+        tmp_path, files | {"bad.yaml": "Type: AWS::DynamoDB::Table\n{{", ".git/HEAD": ""}
+    ).coverage
+    assert coverage.templates == {"infra/stack.json"}
+    assert any(each.startswith("bad.yaml (") for each in coverage.unresolved)
+    assert read_deployment(tmp_path / "src").templates == ["../infra/stack.json"]
+    assert read_deployment(tmp_path, ["tests"]).templates == ["tests/stack.json"]
+    assert not read_deployment(tmp_path, ["none"]).templates
+    with pytest.raises(ValueError, match="gone does not exist"):
+        read_deployment(tmp_path, ["gone"])
+
+
+def test_discovery_gives_up_at_its_limit(tmp_path, monkeypatch):
+    monkeypatch.setattr("trinamo.templates.deployment.SECONDS_MAX", -1)
+    [reason] = check(tmp_path, sam(ALL)).coverage.unresolved
+    assert "takes more than" in reason

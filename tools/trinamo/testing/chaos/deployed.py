@@ -1,0 +1,52 @@
+"""Gives the check against the deployment its templates, and the tables of the ordinary run."""
+
+import os
+from collections.abc import Collection
+from contextlib import suppress
+
+import pytest
+
+from trinamo.access.accesses import tables_of
+from trinamo.access.operations import changes_tables
+from trinamo.chaos.deployment.audit import EXPLANATIONS, Audit
+from trinamo.chaos.suite import Suite
+from trinamo.gateway.http.protocol import ApiRequest, Handle
+from trinamo.model.requests.errors import ApiError
+from trinamo.server.layers.chaos.journal import Journal
+from trinamo.templates.deployment import read_deployment
+from trinamo.testing.pytest_hooks.settings import read_settings
+
+
+def deploy(suite: Suite, config: pytest.Config, kinds: Collection[str]) -> None:
+    """Read the templates before a test can mock the file system. Raises `pytest.UsageError`."""
+    if EXPLANATIONS.keys().isdisjoint(kinds):
+        return
+    try:
+        deployment = read_deployment(
+            config.rootpath, config.getini("dynamodb_deployment"), read_settings(config).defaults.parameters
+        )
+    except (TypeError, ValueError) as error:
+        raise pytest.UsageError(f"dynamodb_deployment: {error}") from None
+    suite.deploy(deployment, kinds, os.environ)
+
+
+class LocalTables:
+    """Describes the tables of one test to the audit. Its requests are not counted, but they would use up a fault."""
+
+    def __init__(self) -> None:
+        self._schemas = Journal(float)
+
+    async def answer(
+        self, audit: Audit, engine: Handle, handle: Handle, sent: ApiRequest
+    ) -> bytes | ApiError:
+        tables = tables_of(sent.accesses).values()
+        answer = await handle(sent)
+        if changes_tables(sent.operation):
+            self._schemas = Journal(float)
+            return answer
+        schemas = self._schemas
+        schemas.engine = engine
+        for table in tables:
+            with suppress(ApiError):
+                audit.meet(table.name, await schemas.schema_of(table), await schemas.expiry_of(table))
+        return answer
