@@ -301,8 +301,7 @@ def test_what_plugins_of_serverless_would_create_is_named(tmp_path):
         "resources": stack(Books=resource("books")),
     }
     assert [note.partition("; ")[2] for note in Project(tmp_path, {"s.json": service}).read().notes] == [
-        "serverless-dynamodb-autoscaling is left out",
-        "the table loans is left out",
+        "serverless-dynamodb-autoscaling, the table loans are left out (likewise at s.json:9)"
     ]
 
 
@@ -322,7 +321,7 @@ def test_each_file_of_a_directory_is_read_or_named_unless_it_is_about_something_
     assert [table.name for table in initial.tables] == ["maps"]
     assert [note.partition(": ")[2] for note in initial.notes] == [
         "books.csv.gz is left out: `trinamo import` reads such items",
-        "prod.tfvars is left out: give such values with --parameter",
+        "prod.tfvars is left out: name such a file too, to have its values used",
         "loans/db/template.yaml is left out: name such a file, or its directory, to have it read",
     ]
 

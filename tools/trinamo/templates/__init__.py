@@ -28,6 +28,7 @@ from trinamo.templates.reading import (
     Given,
     Reading,
 )
+from trinamo.templates.terraform.files import has_values, is_for_module, values_in
 from trinamo.templates.unread_files import unread_files
 
 Declared = Mapping[str, Any] | str | PathLike[str]
@@ -50,6 +51,9 @@ def read_declaration(declared: Declared, given: Given) -> Declaration:
     name = "the declaration" if isinstance(declared, Mapping) else str(declared)
     if isinstance(declared, Mapping):  # operations change their requests
         guarded(name, lambda: read_tree(reading, Source(name), deepcopy(dict(declared))))
+    elif is_for_module(Path(declared), given.paths):
+        values_in(Path(declared))  # a mistake in it is an error, even if no table needs a variable
+        return reading.found
     elif Path(declared).is_dir():
         guarded(name, lambda: _read_directory(reading, Path(declared)))
     else:
@@ -78,7 +82,11 @@ def guarded(name: str, read: Callable[[], None]) -> None:
 
 def _read_directory(whole: Reading, directory: Path) -> None:
     """Read each part by itself. A file that another one includes only counts there, where it gets its parameters."""
-    parts = parts_of(directory)
+    parts = [
+        each
+        for each in parts_of(directory)
+        if not (has_values(each[0]) and each[0].resolve() in whole.given.paths)
+    ]
     results = [_read_part(Reading(whole.given), part) for part in parts]
     exports = _exports(directory, [reading for reading, _ in results])
     outcomes: list[tuple[Path, Declaration | ValueError]] = []

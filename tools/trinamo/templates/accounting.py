@@ -19,6 +19,11 @@ from trinamo.server.init.source import Source
 Path = tuple[str | int, ...]
 
 _NAMES_SHOWN_MAX: Final = 6
+_NOTE: Final = re.compile(
+    r"(?:(?P<place>.+?:\d+): )?(?P<cause>.*?)(?:; (?P<subject>[^;]+) (?:is|are) (?P<effect>left out|used instead))?",
+    re.DOTALL,
+)
+_MODULE: Final = re.compile(r"(?<=^the module )\S+(?= is not installed)")
 _OF_TABLE: Final = re.compile(r"(.+) of table ([\w.-]+) ((?:is|are) left out)")
 _UNSET: Final = (None, False, "", "false", "0")
 
@@ -180,10 +185,35 @@ def merged(notes: Iterable[str]) -> list[str]:
             tables.setdefault((found[1], found[3]), []).append(found[2])
         else:
             tables[note, ""] = []
-    return [
+    return _by_cause(
         f"{start} of table{'s' * (len(names) > 1)} {shortened(names)} {end}" if names else start
         for (start, end), names in tables.items()
-    ]
+    )
+
+
+def _by_cause(notes: Iterable[str]) -> list[str]:
+    """Make one line of the notes that have the same cause at different places."""
+    groups: dict[object, list[re.Match[str]]] = {}
+    for note in notes:
+        found = _NOTE.fullmatch(note)
+        assert found is not None
+        groups.setdefault(_cause_of(found), []).append(found)
+    return [_one_line(each) if each[1:] else each[0][0] for each in groups.values()]
+
+
+def _cause_of(note: re.Match[str]) -> object:
+    if note["place"] is None or note["cause"].startswith("this "):  # it is about its own place
+        return note[0]
+    return _MODULE.sub("", note["cause"]), note["effect"]
+
+
+def _one_line(notes: list[re.Match[str]]) -> str:
+    first = notes[0]
+    places, subjects = (list(dict.fromkeys(each[name] for each in notes)) for name in ("place", "subject"))
+    text = first[0]
+    if subjects[1:]:
+        text = f"{first['place']}: {first['cause']}; {shortened(subjects)} are {first['effect']}"
+    return f"{text} (likewise at {shortened(places[1:])})" if places[1:] else text
 
 
 def shortened(names: Sequence[str]) -> str:

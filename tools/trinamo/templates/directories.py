@@ -5,11 +5,11 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
-from trinamo.server.init.source import Source
-from trinamo.templates import cdk, terraform
+from trinamo.server.init.source import Source, UnknownFormat
+from trinamo.templates import amplify, cdk, terraform
 from trinamo.templates.api_files import add_items
 from trinamo.templates.documents import parse, read_source
-from trinamo.templates.formats import read_file
+from trinamo.templates.formats import TERRAGRUNT, read_file
 from trinamo.templates.reading import Reading, members
 from trinamo.templates.terraform.files import configuration_paths, is_configuration
 from trinamo.templates.unread_files import unread_files
@@ -27,6 +27,8 @@ def parts_of(directory: Path) -> list[Part]:
         return [(directory, partial(_read_dump, directory=directory))]
     if cdk.is_assembly(directory):
         return [(stack.path, partial(_read_stack, stack=stack)) for stack in cdk.stacks_of(directory)]
+    if templates := amplify.templates_in(directory):
+        return [(path, partial(read_file, path=path)) for path in templates]
     entries = sorted(directory.iterdir())
     paths = [path for path in entries if path.suffix.lower() in _SUFFIXES and path.is_file()]
     parts: list[Part] = [
@@ -39,6 +41,9 @@ def parts_of(directory: Path) -> list[Part]:
     for path in entries:
         if _is_dump(path) or (path.name == "cdk.out" and path.is_dir()):
             parts += parts_of(path)
+    units = (each for depth in range(3) for each in directory.glob("*/" * depth + "terragrunt.hcl"))
+    if not configuration_paths(directory) and (unit := next(units, None)):
+        parts.insert(0, (unit, partial(_reject_unit, unit=unit)))
     if not parts:
         below = "".join(f"; {each.removeprefix(f'{directory}: ')}" for each in unread_files(directory, ()))
         raise ValueError(f"{directory}: no file {', '.join(_SUFFIXES)}, .tf in this directory{below}")
@@ -48,6 +53,10 @@ def parts_of(directory: Path) -> list[Part]:
 def is_of_tool(path: Path) -> bool:
     """Return whether a part is a module or the output of a tool. Other parts may have the same tables, and come first."""
     return path.is_dir() or path.name.endswith((".template", ".template.json", ".tfstate"))
+
+
+def _reject_unit(_: Reading, unit: Path) -> None:
+    raise UnknownFormat(f"{unit}: Trinamo does not evaluate this file: {TERRAGRUNT}")
 
 
 def _is_dump(directory: Path) -> bool:

@@ -6,10 +6,10 @@ from pathlib import Path
 from typing import Any, Final
 
 from trinamo.server.init.source import Source, UnknownFormat
-from trinamo.templates import api_files, terraform, workbench
+from trinamo.templates import amplify, api_files, terraform, workbench
 from trinamo.templates.cloudformation import Template, read_stack
 from trinamo.templates.documents import parse, read_source
-from trinamo.templates.reading import Reading, Request, members
+from trinamo.templates.reading import Reading, Request
 from trinamo.templates.repeated_keys import repeated_keys
 from trinamo.templates.serverless import read_service
 from trinamo.templates.terraform.files import is_hcl
@@ -18,6 +18,7 @@ from trinamo.templates.terraform.syntax import blocks_of_json, parse_blocks
 
 _OF_SERVERLESS: Final = re.compile(r"\$\{(?:(?:self|opt|env|sls|param|aws):|file\()")
 _ITEMS: Final = "this file contains items, but no table: `trinamo import` reads it"
+TERRAGRUNT: Final = "for Terragrunt, give the output of `terragrunt show -json`, or the directory in `source` with the inputs as parameters"
 _UNNAMED: Final = "this table has no TableName"
 _IN_LIST: Final = {
     "Resources": "this is a list of templates: give each in a file of its own",
@@ -26,8 +27,8 @@ _IN_LIST: Final = {
 }
 _BY_SUFFIX: Final = {
     **dict.fromkeys((".csv", ".tsv", ".jsonl", ".ndjson", ".ion"), _ITEMS),
-    ".tfvars": "this file contains Terraform variable values: give its directory, where terraform.tfvars is read",
-    ".hcl": "this is not a Terraform module: for Terragrunt, give the output of `terragrunt show -json`",
+    ".tfvars": "this file contains Terraform variable values: give the directory of its module too",
+    ".hcl": f"this is not a Terraform module: {TERRAGRUNT}",
     ".toml": "this file contains settings, but no table: give the template",
 }
 _BY_MEMBER: Final = {
@@ -131,20 +132,8 @@ def _read_template(reading: Reading, source: Source, tree: Request, region: str 
     if _OF_SERVERLESS.search(source.text) and not tree.keys() & {"AWSTemplateFormatVersion", "Transform"}:
         read_service(reading, source, {}, tree)
     else:
-        values = _amplify_parameters(reading, Path(source.name))
+        values = amplify.parameters_of(reading, Path(source.name))
         read_stack(Template(reading, source, tree, reading.region(region), values=values))
-
-
-def _amplify_parameters(reading: Reading, template: Path) -> Request:
-    """Return the values that Amplify keeps beside a template. It replaces the objects among them when it deploys."""
-    path = (
-        template.with_name("parameters.json") if template.stem.endswith("cloudformation-template") else None
-    )
-    if path is not None and path.is_file():
-        with reading.optional("this file"):
-            source, tree = reading.include(path)
-            return {name: each for name, each in members(tree, source).items() if not isinstance(each, dict)}
-    return {}
 
 
 def _is_resource(value: Any) -> bool:

@@ -178,6 +178,21 @@ class Reading:
     matching_seconds: float = 0
     """The CPU time that regular expressions of the user have taken."""
     has_skipped_files: bool = False
+    _is_lenient: bool = False
+
+    @property
+    def has_stand_ins(self) -> bool:
+        return self.is_survey or self._is_lenient
+
+    @contextmanager
+    def lenient(self) -> Iterator[None]:
+        """Require no parameter, and note nothing: for a value of which only a part matters."""
+        before, self._is_lenient, notes = self._is_lenient, True, len(self.found.notes)
+        try:
+            yield
+        finally:
+            self._is_lenient = before
+            del self.found.notes[notes:]
 
     @property
     def is_survey(self) -> bool:
@@ -228,7 +243,7 @@ class Reading:
     def require(self, name: str, source: Source, reason: str) -> str:
         """Return the parameter that stands for a value which is not known here. Raises `Unresolved`."""
         if name not in self.given.parameters:
-            if self.is_survey:
+            if self.has_stand_ins:
                 return stand_in(name)
             raise Unresolved(f"{source}: {reason}: {advice(name)}")
         return self.given.parameters[name]

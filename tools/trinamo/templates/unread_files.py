@@ -13,7 +13,15 @@ from trinamo.templates.accounting import shortened
 
 _FILES_MAX: Final = 2_000  # the directory may be the root of a large repository
 _BYTES_MAX: Final = 256 << 10
-_OF_TOOLS: Final = ("node_modules", "venv", "vendor", "site-packages", "__pycache__", "cdk.out")
+_OF_TOOLS: Final = (
+    "node_modules",
+    "venv",
+    "vendor",
+    "site-packages",
+    "__pycache__",
+    "cdk.out",
+    "#current-cloud-backend",
+)
 _OF_ITEMS: Final = (".csv", ".tsv", ".jsonl", ".ndjson", ".ion")
 _OF_TABLES: Final = (".json", ".yaml", ".yml", ".template", ".tf", ".tofu", ".tfstate", ".config")
 _TABLE: Final = re.compile(
@@ -43,6 +51,8 @@ def unread_files(directory: Path, read: Collection[Path]) -> Iterator[str]:
     items = set(filter(_has_items, below))
     yield from note([path for path in below if path in items], "`trinamo import` reads such items")
     yield from note(list(filter(_has_parameters, beside)), "give such values with --parameter")
+    if not any(path.suffix == ".tfvars" for path in read):  # else the others are for other environments
+        yield from note(list(filter(_has_variables, beside)), "name such a file too, to have its values used")
     tables = [path for path in below if path not in items and _has_table(path)]
     yield from note(tables, "name such a file, or its directory, to have it read")
 
@@ -61,9 +71,15 @@ def _has_items(path: Path) -> bool:
     return bare.endswith(_OF_ITEMS)
 
 
+def _has_variables(path: Path) -> bool:
+    return (
+        path.suffix == ".tfvars"
+        and path.name != "terraform.tfvars"
+        and not path.name.endswith(".auto.tfvars")
+    )
+
+
 def _has_parameters(path: Path) -> bool:
-    if path.suffix == ".tfvars":
-        return path.name != "terraform.tfvars" and not path.name.endswith(".auto.tfvars")
     return path.name == "samconfig.toml" and b"parameter_overrides" in _beginning(path)
 
 

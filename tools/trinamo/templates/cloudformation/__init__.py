@@ -42,6 +42,9 @@ _EVALUATED_MACROS: Final = ("AWS::Serverless", "AWS::LanguageExtensions", "AWS::
 _MAY_MAKE_TABLES: Final = re.compile(
     r".*::MODULE|Custom::.*DynamoDBTable|(?i:AWS::DynamoDB::.*)|\{.*", re.DOTALL
 )  # the last: a function
+_MAY_MATTER: Final = re.compile(
+    r"DynamoDB|SimpleTable|::Stack\b|::Application|::MODULE|::Include|EventSourceMapping"
+)
 _PIPE: Final = "AWS::Pipes::Pipe"
 _SECTIONS: Final = (
     *("AWSTemplateFormatVersion", "Description", "Metadata", "Parameters", "Rules", "Mappings", "Conditions"),
@@ -188,8 +191,15 @@ def _read_table(logical_id: str, kind: str, resource: Node) -> None:
 
 
 def _read_nested(logical_id: str, resource: Node) -> None:
-    if not _exists(resource):
-        return
+    try:
+        if not _exists(resource):
+            return
+    except Unresolved:
+        with suppress(ValueError):
+            text = resource.template.nested(logical_id).source.text
+            if not resource.template.reading.given.wants_roles and not _MAY_MATTER.search(text):
+                return
+        raise
     nested = resource.template.nested(logical_id)
     outer: Template | None = resource.template
     while outer is not None:

@@ -7,14 +7,15 @@ may be one of the Serverless Framework, whose objects and lists are resolved whe
 import base64
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from functools import cached_property
+from pathlib import Path
 from typing import Any, Final
 
 import attrs
 import orjson
 
-from trinamo.chaos.deployment.names import has_unknown, is_unknown, stand_in
+from trinamo.chaos.deployment.names import STAND_IN, has_unknown, is_unknown, stand_in
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.http.protocol import DEFAULT_REGION
 from trinamo.model.requests.arns import aws_domain, aws_partition, make_arn
@@ -42,6 +43,7 @@ OF_EVERY_RESOURCE: Final = (
 
 _STACK_NAME: Final = "stack"
 _STEPS_OF_AN_ITERATION: Final = 10  # it takes as long as so many values
+_FOLDERS_MAX: Final = 16
 _LOOP: Final = "Fn::ForEach::"
 _PLACEHOLDER: Final = re.compile(r"\$\{(!?)([^{}]+)\}")
 _DYNAMIC_REFERENCE: Final = re.compile(r"\{\{resolve:[\w-]+:([^{}]+)\}\}")
@@ -232,7 +234,7 @@ class Node:
             self.template.reading.spend_text(self.source, len(written))
             spelled = next((each for each in written if text_of(each, node.source) == key), key)
             node = node.chosen()[spelled]
-        if self.template.reading.is_survey and has_unknown([name, *keys]):
+        if self.template.reading.has_stand_ins and has_unknown([name, *keys]):
             return stand_in((name, keys))
         if node.value is not None:
             if not isinstance(node.value, str):
@@ -344,18 +346,32 @@ class Template:
         return found
 
     def include(self, location: Node) -> tuple[Source, Any]:
-        """Return the file at a location. For a URL, that is a file of the same name beside the template."""
+        """Return the file at a location. For a URL, that is the local file that matches the longest end of its path."""
         written = location.value
         if isinstance(written, Mapping) and "ApplicationId" in written:
             raise Unresolved(f"{location.source}: this application is in AWS's repository, and is not read")
-        text = location.text()
-        remote = "://" in text
-        path = location.source.directory / (text.rpartition("/")[2] if remote else text)
-        if not path.is_file():
-            raise Unresolved(f"{location.source}: {text} is not read: there is no file {path}")
-        if remote:
-            self.reading.note(f"{location.source}: {path} is used in place of {text}")
+        path, text = None, ""
+        with suppress(Unresolved), self.reading.lenient():  # the bucket does not matter
+            path = self._local_file(location, text := location.text())
+        if path is None and (path := self._local_file(location, text := location.text())) is None:
+            missing = location.source.directory / (text.rpartition("/")[2] if "://" in text else text)
+            raise Unresolved(f"{location.source}: {text} is not read: there is no file {missing}")
+        if "://" in text or has_unknown(text):
+            self.reading.note(f"{location.source}: a URL is not fetched; {path} is used instead")
         return self.reading.include(path)
+
+    def _local_file(self, location: Node, text: str) -> Path | None:
+        """Projects upload their folder of templates as it is, so a path may begin at any outer template."""
+        if "://" not in text and not STAND_IN.match(text):
+            return path if (path := location.source.directory / text).is_file() else None
+        folders, outer = [location.source.directory], self
+        while outer.resource is not None:
+            outer = outer.resource.template
+            folders.append(outer.source.directory)
+        # A prefix often ends with a slash, as in `${Prefix}data/tables.yaml`.
+        steps = STAND_IN.split(text.partition("?")[0])[-1].split("/")[-_FOLDERS_MAX:]
+        ends = (steps[at:] for at in range(len(steps)) if ".." not in steps[at:])
+        return next(filter(Path.is_file, (each.joinpath(*end) for end in ends for each in folders)), None)
 
     def nested(self, logical_id: str) -> "Template":
         """Return the stack that a resource creates."""
@@ -535,7 +551,7 @@ class Template:
 def _compared(node: Node) -> Any:
     """Return an operand of `Fn::Equals`, which compares scalars as texts."""
     value = node.evaluate()
-    if node.template.reading.is_survey and has_unknown(value):
+    if node.template.reading.has_stand_ins and has_unknown(value):
         raise Unresolved(f"{node.source}: this condition needs a parameter")
     return value if isinstance(value, list | dict) else text_of("" if value is None else value, node.source)
 

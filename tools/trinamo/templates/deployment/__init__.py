@@ -31,7 +31,7 @@ from trinamo.templates.initial_data import apply_additions
 from trinamo.templates.reading import DeclaredTable, Given, Reading
 from trinamo.templates.settings import TIME_TO_LIVE
 from trinamo.templates.survey import GAP, SOURCE, UNREADABLE, Holder, OutOfTime, Survey
-from trinamo.templates.terraform.files import configuration_paths
+from trinamo.templates.terraform.files import configuration_paths, has_values
 
 OFF: Final = "none"
 SECONDS_MAX: Final = 10  # of CPU time
@@ -96,6 +96,8 @@ class _Surveyor:
         for path, holder in sorted(holders, key=lambda each: (each[1].code is None, each[1].is_policy)):
             readings[path].renew_steps()
             role = self._role(path, holder)
+            if readings[path].found.stacks and readings[path].found.skipped:  # that part may attach a policy
+                role = attrs.evolve(role, is_certain=False)
             if role.grants:
                 used.add(self._name(path))
             if holder.code is not None:
@@ -119,7 +121,7 @@ class _Surveyor:
         readings: dict[Path, Reading] = {}
         included: set[Path] = set()
         for path in (each for given in paths for each in self._parts(given)):
-            if path.resolve() in included:
+            if path.resolve() in included or has_values(path):
                 continue
             reading, read = Reading(self._given), terraform.read_directory if path.is_dir() else read_file
             with self._skipping(path):
@@ -166,7 +168,7 @@ class _Surveyor:
             .replace(f"{self._repository.root}{os.sep}", "")
             .replace(f"{self._repository.top}{os.sep}", "")
         )
-        return STAND_IN.sub("…", text.partition(": give ")[0])
+        return STAND_IN.sub("…", text.partition(": give ")[0].partition(", and may have")[0])
 
     def _is_current(self, path: Path) -> bool:
         """The output of `cdk synth` may be older than the app."""

@@ -15,7 +15,9 @@ ENTRIES_MAX: Final = 50_000
 BYTES_MAX: Final = 2 << 20  # CloudFormation takes 1 MB
 ASSEMBLY: Final = "cdk.out"
 
-_OF_TOOLS: Final = frozenset({"node_modules", "vendor", "site-packages", "__pycache__"})
+_OF_TOOLS: Final = frozenset(
+    {"node_modules", "vendor", "site-packages", "__pycache__", "#current-cloud-backend"}
+)
 _NOT_DEPLOYED: Final = re.compile(
     r"_*(tests?|fixtures?|testdata|snapshots|examples?|samples?|docs?|dist|build)_*"
 )

@@ -220,8 +220,26 @@ def _resources_of_roles(module: Module) -> Iterator[Resource]:
                     yield from _resources_of_roles(child)
 
 
+def _may_have_tables(module: Module, call: Block) -> bool:
+    """Tell it without the variables that decide how many instances a module has."""
+    source = reference(call.arguments.get("source")) or ""
+    if not source.startswith("."):
+        return not _OF_OTHER_SERVICE.match(source) or "event_source_mapping" in call.arguments
+    blocks = read_module(module.reading, module.files.directory / source).named.values()
+    return any(
+        each.kind == "module" or is_of_dynamodb(_kind(each)) or _kind(each) in (MAPPING, *SCALING)
+        for each in blocks
+    )
+
+
 def _read_call(module: Module, block: Block) -> None:
-    for call in module.instances(block).values():
+    try:
+        calls = module.instances(block).values()
+    except Unresolved:
+        if module.reading.given.wants_roles or _may_have_tables(module, block):
+            raise
+        return
+    for call in calls:
         child = module.child(call)
         if child is not None:
             _read_blocks(child, list(child.files.named.values()))

@@ -101,20 +101,31 @@ def read_module(reading: Reading, directory: Path, paths: Iterable[Path] | None 
     return files
 
 
-def read_values(directory: Path) -> dict[str, Expression]:
-    """Return the values of variables in the files that Terraform reads by itself. Raises `ValueError`."""
-    found: dict[str, Expression] = {}
+def has_values(path: Path) -> bool:
+    return path.name.endswith((".tfvars", ".tfvars.json"))
+
+
+def is_for_module(path: Path, given: Iterable[Path]) -> bool:
+    """Whether a file has the values of variables, and is given together with a module."""
+    return has_values(path) and any(
+        configuration_paths(each) if each.is_dir() else is_configuration(each) for each in given
+    )
+
+
+def read_values(directory: Path, given: Iterable[Path]) -> dict[str, Expression]:
+    """Return the values of variables in the files that Terraform reads by itself, and then in the given ones. Raises `ValueError`."""
     patterns = ("terraform.tfvars", "terraform.tfvars.json", "*.auto.tfvars", "*.auto.tfvars.json")
-    for path in (path for pattern in patterns for path in sorted(directory.glob(pattern))):
-        source = read_source(path)
-        if path.suffix == ".json":
-            found |= {
-                name: Expression(each, source.at(name))
-                for name, each in members(parse(source), source).items()
-            }
-        else:
-            found |= parse_hcl(source).arguments
-    return found
+    usual = (path for pattern in patterns for path in sorted(directory.glob(pattern)))
+    return {
+        name: each for path in (*usual, *filter(has_values, given)) for name, each in values_in(path).items()
+    }
+
+
+def values_in(path: Path) -> dict[str, Expression]:
+    source = read_source(path)
+    if path.suffix != ".json":
+        return parse_hcl(source).arguments
+    return {name: Expression(each, source.at(name)) for name, each in members(parse(source), source).items()}
 
 
 def module_directory(root: Path, caller: Path, names: list[str], written: str) -> Path | None:

@@ -204,7 +204,10 @@ class Module:
         written = given.parameters.get(name)
         if written is None:
             values = self._once(
-                ("values",), source, "a file of values", lambda: read_values(self.files.directory)
+                ("values",),
+                source,
+                "a file of values",
+                lambda: read_values(self.files.directory, given.paths),
             )
             if name in values:
                 return self.scope(source).evaluate(values[name]), True
