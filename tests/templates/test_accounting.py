@@ -301,7 +301,7 @@ def test_what_plugins_of_serverless_would_create_is_named(tmp_path):
         "resources": stack(Books=resource("books")),
     }
     assert [note.partition("; ")[2] for note in Project(tmp_path, {"s.json": service}).read().notes] == [
-        "serverless-dynamodb-autoscaling, the table loans are left out (likewise at s.json:9)"
+        "serverless-dynamodb-autoscaling, the table loans are left out"
     ]
 
 

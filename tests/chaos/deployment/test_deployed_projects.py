@@ -1,6 +1,9 @@
 """The same handlers under pytest, Vitest and Jest. Each has a twin that gets no finding."""
 
 import json
+import subprocess
+import sys
+from pathlib import Path
 
 import pytest
 
@@ -101,6 +104,35 @@ def test_pytest_checks_error_paths_projections_and_calls_that_are_not_repeated(t
     write(tmp_path, "py", PYTHON, {"pytest.ini": "[pytest]\n", "test_app.py": PYTEST})
     _, output = _finish(_start_pytest(tmp_path, chaos=True))
     assert_findings(tmp_path, "py", output)
+
+
+def test_trinamo_run_passes_the_chosen_template_on_to_pytest(tmp_path):
+    write(
+        tmp_path,
+        "py",
+        PYTHON,
+        {"pytest.ini": "[pytest]\ndynamodb_deployment = none\n", "test_app.py": PYTEST},
+    )
+    flags = [
+        "--chaos-only",
+        "missing_permission,table_mismatch",
+        "--deployment",
+        "template.json",
+        "--sarif",
+        SARIF,
+    ]
+    command = [
+        Path(sys.executable).with_name("trinamo"),
+        "run",
+        *flags,
+        "--",
+        sys.executable,
+        "-m",
+        "pytest",
+        "-q",
+    ]
+    done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
+    assert_findings(tmp_path, "py", done.stdout + done.stderr)
 
 
 @pytest.mark.parametrize("runner", ["vitest", "jest"])

@@ -202,18 +202,25 @@ def _by_cause(notes: Iterable[str]) -> list[str]:
 
 
 def _cause_of(note: re.Match[str]) -> object:
-    if note["place"] is None or note["cause"].startswith("this "):  # it is about its own place
+    if note["place"] is None:
         return note[0]
-    return _MODULE.sub("", note["cause"]), note["effect"]
+    subject = (
+        note["subject"] if note["cause"].startswith("this ") else None
+    )  # such a cause is about its subject
+    return _MODULE.sub("", note["cause"]), subject, note["effect"]
 
 
 def _one_line(notes: list[re.Match[str]]) -> str:
     first = notes[0]
+    if first["place"] is None:
+        return first[0]
     places, subjects = (list(dict.fromkeys(each[name] for each in notes)) for name in ("place", "subject"))
     text = first[0]
     if subjects[1:]:
         text = f"{first['place']}: {first['cause']}; {shortened(subjects)} are {first['effect']}"
-    return f"{text} (likewise at {shortened(places[1:])})" if places[1:] else text
+    if len({each["cause"] for each in notes}) > 1:
+        text = re.sub(r"the module \S+ is not", "these modules are not", text, count=1)
+    return shortened(places) + text.removeprefix(first["place"])
 
 
 def shortened(names: Sequence[str]) -> str:

@@ -56,8 +56,8 @@ class Audit:
         self._environment = environment
         self._variables = {name for each in deployment.functions for name in each.variables}
         self._tables: dict[str, LocalTable] = {}
-        coverage.templates.update(deployment.templates)
-        coverage.unresolved.update(deployment.skipped)
+        coverage.templates = set(deployment.templates)
+        coverage.unresolved = set(deployment.skipped)
 
     def meet(self, name: str, schema: TableSchema | None, expiry: str | None) -> None:
         """Learn about a table of the tests, while the environment is as the test has set it."""

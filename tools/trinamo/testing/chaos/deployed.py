@@ -14,7 +14,6 @@ from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.chaos.journal import Journal
 from trinamo.templates.deployment import read_deployment
-from trinamo.testing.pytest_hooks.settings import read_settings
 
 
 def deploy(suite: Suite, config: pytest.Config, kinds: Collection[str]) -> None:
@@ -22,9 +21,9 @@ def deploy(suite: Suite, config: pytest.Config, kinds: Collection[str]) -> None:
     if EXPLANATIONS.keys().isdisjoint(kinds):
         return
     try:
-        deployment = read_deployment(
-            config.rootpath, config.getini("dynamodb_deployment"), read_settings(config).defaults.parameters
-        )
+        pairs = (each.partition("=") for each in config.getini("dynamodb_parameters"))
+        parameters = {name.strip(): value.strip() for name, _, value in pairs}
+        deployment = read_deployment(config.rootpath, config.getini("dynamodb_deployment"), parameters)
     except (TypeError, ValueError) as error:
         raise pytest.UsageError(f"dynamodb_deployment: {error}") from None
     suite.deploy(deployment, kinds, os.environ)

@@ -27,6 +27,9 @@ async def hand_over(command: Command, wishes: Wishes, coverage: Coverage, timeou
     options = [f"--dynamodb-chaos-only={only}" if only else "--dynamodb-chaos"]
     if wishes.test_code:
         options += ["-o", "dynamodb_test_code=" + "\n".join(wishes.test_code)]
+    if wishes.deployment:
+        paths = (each if each == "none" else os.path.join(os.getcwd(), each) for each in wishes.deployment)
+        options += ["-o", f"dynamodb_deployment={shlex.join(paths)}"]
     findings: list[Finding] = []
     with tempfile.TemporaryDirectory() as folder:
         await trio.Path(folder, "tests").write_text(json.dumps(wishes.chaos_test))

@@ -17,6 +17,7 @@ import click
 import trio
 
 from trinamo.chaos.deployment.audit import EXPLANATIONS
+from trinamo.chaos.deployment.model import Deployment
 from trinamo.chaos.rules import KINDS
 from trinamo.chaos.suite import Suite
 from trinamo.cli.run.chaos import summary as texts
@@ -95,6 +96,9 @@ class Search:
     async def _examine(self, first: Execution, recorder: Recorder) -> None:
         suite, names = self._suite, self._wishes.chaos_test
         tests = {}
+        named = [each.name for each in recorder.traces.values() if each.name]
+        if named and all(map(is_of_pytest, named)) and self._cluster.config.mode == "settled":
+            suite.deploy(Deployment(), (), {})  # pytest checks it, with its own settings and markers
         for test, trace in recorder.traces.items():
             trace.passed = _has_passed(trace, first)
             if trace.sites and (not names or trace.name in names):
