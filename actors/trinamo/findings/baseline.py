@@ -81,7 +81,7 @@ class Baseline:
 
 def _entry(fields: dict[str, Any]) -> Identity:
     entry = Identity(**fields)
-    if not (isinstance(entry.path, str) and isinstance(entry.caller, str)):
+    if not all(isinstance(fields[name], str) for name in ("path", "caller")):
         raise TypeError
     return entry
 

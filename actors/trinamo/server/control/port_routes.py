@@ -15,7 +15,6 @@ from trinamo.gateway.http.responses import Answer
 from trinamo.gateway.large_requests import run_in_turn
 from trinamo.gateway.metrics import CONTENT_TYPE, render_metrics
 from trinamo.server.control.merged_requests import MergedRequests
-from trinamo.server.layers.callers import read_caller
 from trinamo.server.rpc import Processes
 
 _NUMBER: Final = re.compile(r"[0-9]{1,18}")
@@ -63,14 +62,17 @@ async def _as_metrics(_: ControlRequest, figures: Tree) -> Answer:
     return Answer(200, await run_in_turn(lambda: render_metrics(**figures)), CONTENT_TYPE)
 
 
-def request_log_routes(log: RequestLog | None, processes: Processes | None = None) -> list[Route]:
+def request_log_routes(
+    log: RequestLog | None, processes: Processes | None = None, complete: Callable[[Tree], Tree] = dict
+) -> list[Route]:
+    """`complete` adds to a listing what only the layers can read."""
     merged = None if log is None or processes is None else MergedRequests(log, processes)
 
     async def show(request: ControlRequest) -> Tree:
         after = _number(request.parameters.get("after", ""))
         if merged is not None:
-            return _with_callers(await merged.show(after, request.account))
-        return {} if log is None else _with_callers(log.show(after, request.account))
+            return complete(await merged.show(after, request.account))
+        return {} if log is None else complete(log.show(after, request.account))
 
     async def show_one(request: ControlRequest) -> Tree:
         number = _number(request.path["id"])
@@ -84,17 +86,6 @@ def request_log_routes(log: RequestLog | None, processes: Processes | None = Non
         Route("GET", "requests", show, Scope.OWN_ACCOUNT, respond=no_log),
         Route("GET", "requests/{id}", show_one, Scope.OWN_ACCOUNT, respond=not_kept),
     ]
-
-
-def _with_callers(shown: Tree) -> Tree:
-    """Replace the caller header of each request with its test and its lines."""
-    for entry in shown["requests"]:
-        caller = read_caller(entry.pop("caller_header", "").encode("latin-1"), entry.get("test"))
-        if caller.test:
-            entry["test"] = caller.test
-        if caller.lines:
-            entry["lines"] = list(map(str, caller.lines))
-    return shown
 
 
 def _number(text: object) -> int:

@@ -5,7 +5,7 @@ The header never fails a request. A field that is malformed is ignored, and the 
 
 import functools
 import re
-from typing import Final
+from typing import Any, Final
 from urllib.parse import parse_qsl, urlencode
 
 import attrs
@@ -81,6 +81,17 @@ def declared_caller(request: ApiRequest) -> Caller:
 
 def read_caller(header: bytes, sandbox_name: str | None) -> Caller:
     return _read(header[: HEADER_SIZE_MAX + 1], sandbox_name or "") if header or sandbox_name else UNKNOWN
+
+
+def with_callers(shown: dict[str, Any]) -> dict[str, Any]:
+    """Replace the caller header of each request of the log with its test and its lines."""
+    for entry in shown["requests"]:
+        caller = read_caller(entry.pop("caller_header", "").encode("latin-1"), entry.get("test"))
+        if caller.test:
+            entry["test"] = caller.test
+        if caller.lines:
+            entry["lines"] = list(map(str, caller.lines))
+    return shown
 
 
 @functools.lru_cache(64)  # each layer asks, and a loop sends the same header again

@@ -18,6 +18,7 @@ from trinamo.server.control.transactions_in_doubt import transaction_routes
 from trinamo.server.control.usage_routes import usage_routes
 from trinamo.server.control.wall_clock import clock_routes
 from trinamo.server.layers.authorization.routes import authorize, permission_routes
+from trinamo.server.layers.callers import with_callers
 from trinamo.server.layers.chaos.routes import chaos_routes
 from trinamo.server.rpc import CONTROL, Processes
 from trinamo.server.sandboxes.routes import sandbox_routes
@@ -65,7 +66,7 @@ def make_router(
     processes, routes = cluster.processes, routes_of(cluster)
     routes.add(
         *statistics_routes(routes, statistics, request_log, processes),
-        *request_log_routes(request_log, processes),
+        *request_log_routes(request_log, processes, with_callers),
     )
     if processes is None:
         return ControlRouter(routes, policy)

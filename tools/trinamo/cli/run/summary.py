@@ -135,7 +135,7 @@ class Summary:
         if wishes.html is not None:
             self._write(wishes.html, html_text(self._report, self._last_lines(), problems), "the HTML report")
         if wishes.sarif is not None:
-            files = *wishes.templates, *wishes.command[1:]
+            files = *map(str, wishes.templates), *wishes.command[1:]
             self._write(wishes.sarif, sarif_text(self._report, problems, files), "the SARIF report")
         if wishes.baseline is not None and wishes.update_baseline:
             self._replace(wishes.baseline, self._report.as_baseline().dump(), "the baseline", status)
