@@ -21,6 +21,12 @@ def split_batch(parameters: Tree, is_held: Callable[[str, int], bool]) -> tuple[
     return {**parameters, "RequestItems": sent}, left
 
 
+def length_of(parameters: Tree) -> int:
+    """Count the parts of a batch or a transaction, even if there are more than DynamoDB accepts."""
+    tables = filter(_has_parts, (parameters.get("RequestItems") or {}).values())
+    return sum(len(each) for each in (*map(_parts, tables), *parameters.values()) if isinstance(each, list))
+
+
 def has_tables(parameters: Tree) -> bool:
     """Whether anything is left of a batch that was split."""
     return bool(parameters["RequestItems"])

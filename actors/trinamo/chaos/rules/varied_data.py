@@ -5,6 +5,7 @@ from contextlib import suppress
 from functools import partial
 from typing import Final
 
+from trinamo.access.batches import length_of
 from trinamo.access.operations import Trait, row_of
 from trinamo.chaos.arguments import scalars
 from trinamo.chaos.behaviours import GROWING_ITEM, REJECTED_REQUEST
@@ -43,18 +44,15 @@ def _batch(call: Call, read: Request, batch: Request) -> Experiment:
     count = min(read.parameters.get("Limit") or most + 1, most + 1)
     with suppress(Abandoned):  # it sends a request for each item
         run = yield from call.run(_with_fillers(read, count))
-        if any(each.site == batch.site and each.error and _length(each) > most for each in run.requests):
+        if any(
+            each.site == batch.site and each.error and length_of(each.parameters) > most
+            for each in run.requests
+        ):
             text = f"the {read.operation} returned {count} items, and the {batch.operation} then exceeded its limit of {most}"
             return Verdict(batch, text, confirmed=False, related=[read.sender])
     harm = rejection((yield from call.run(Plan(NothingFound(read.site)))), batch.site)
     text = f"the {read.operation} returned no item, and {harm}"
     return Verdict(batch, text, confirmed=False, related=[read.sender]) if harm else None
-
-
-def _length(batch: Request) -> int:
-    tables = (batch.parameters.get("RequestItems") or {}).values()
-    lists = [each["Keys"] if isinstance(each, dict) else each for each in tables]
-    return sum(len(each) for each in (*lists, *batch.parameters.values()) if isinstance(each, list))
 
 
 def _size(write: Request | None) -> int:
