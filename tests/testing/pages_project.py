@@ -165,6 +165,10 @@ def correct_check_of_the_ttl():
     return item["keeper"] if item["ends"] > time.time() else None
 
 
+def correct_addition():
+    table.put_item(Item={"pk": "box", "sk": "file#f1", "id": "f1", "kind": "sealed", "size": 3})
+
+
 def correct_loop():
     found, cursor = one_page(**SEALED)
     pages = 1

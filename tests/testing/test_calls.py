@@ -37,7 +37,7 @@ def test_only_tests_with_a_confirmed_finding_fail_and_each_test_is_reported_once
 def test_a_race_shows_both_callers_and_the_state(hotel):
     text = next(each.text for each in hotel.findings if each.function == "count_a_stay")
     assert len(re.findall(r"GetItem at store.py:\d+ *(?:\||$)", text, re.MULTILINE)) == 2
-    assert re.search(r"expected: +A returns 2\s+B returns 3\s+hotel: .*'stays': 3", text)
+    assert re.search(r"expected: +A returns 3\s+B returns 2\s+hotel: .*'stays': 3", text)
     assert re.search(r"actual: +A returns 2\s+B returns 2\s+hotel: .*'stays': 2", text)
 
 
