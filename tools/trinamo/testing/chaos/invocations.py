@@ -60,6 +60,20 @@ def can_be_invoked(code: CodeType) -> bool:
     return is_function and not code.co_flags & inspect.CO_ASYNC_GENERATOR
 
 
+@contextmanager
+def untraced() -> Iterator[None]:
+    """Pause a `Tracer`, which slows down every function call. Debuggers and coverage go on."""
+    trace = sys.gettrace()
+    is_ours = isinstance(getattr(trace, "__self__", None), Tracer)
+    if is_ours:
+        sys.settrace(None)
+    try:
+        yield
+    finally:
+        if is_ours:
+            sys.settrace(trace)
+
+
 class Tracer:
     """Calls `on_entry` before the first line of the functions that it is `watching`."""
 

@@ -16,6 +16,7 @@ from typing import Any, Final
 from weakref import WeakSet
 
 from trinamo.testing.causes import current_caller
+from trinamo.testing.chaos.invocations import untraced
 from trinamo.testing.chaos.objects import Snapshot
 from trinamo.testing.chaos.outcomes import plain
 from trinamo.testing.routing.router import active_moto
@@ -137,7 +138,8 @@ def _patch_client(client_class: Any) -> None:
     def make_api_call(client: Any, operation_name: str, api_params: Any) -> Any:
         __tracebackhide__ = True
         _note(client, operation_name, api_params)
-        return call(client, operation_name, api_params)
+        with untraced():
+            return call(client, operation_name, api_params)
 
     @replace(client_class, "_make_request")
     def make_request(client: Any, model: Any, *more: Any, **named: Any) -> Any:

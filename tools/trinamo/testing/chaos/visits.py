@@ -75,7 +75,7 @@ class Visits:
         return answer
 
     def _begin(self, entry: FrameType, stack: Stack) -> Visit:
-        name, stage = self.next_name(stack), self._journal and Stage(self._journal)
+        name, stage = self.next_name(stack), None if self._journal is None else Stage(self._journal)
         self._counts[name[0]] += 1
         self.by_entry[entry] = Visit(name, entry.f_code, stack, stage, stage.run.requests if stage else [])
         return self.by_entry[entry]
