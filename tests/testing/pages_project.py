@@ -23,7 +23,7 @@ def parsed(item):
 
 
 def one_page(cursor=None, **request):
-    page = table.query(**BOX, **request, **({"ExclusiveStartKey": cursor} if cursor else {}))  # short_pages
+    page = table.query(**BOX, **request, **({"ExclusiveStartKey": cursor} if cursor else {}))
     return page["Items"], page.get("LastEvaluatedKey")
 
 
@@ -72,7 +72,7 @@ def faulty_statement():
 
 
 def faulty_caller_of_a_helper():
-    return len(one_page()[0])
+    return len(one_page()[0])  # short_pages
 
 
 def faulty_limit_with_a_filter():
