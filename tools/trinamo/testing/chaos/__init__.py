@@ -7,6 +7,8 @@
     arguments, outcomes         the arguments and the result of a call, as JSON
     objects, services           restore Python objects and other AWS services after a repeat
     reruns                      runs a whole test again, if its calls cannot be repeated
+    mock_patches, mock_values   recognize requests for mocks; copy them as JSON
+    mock_visits, mock_repeats   record the calls behind mocks; repeat them
     numbered                    disturbs one place in the ordinary run, for a debugger
     waiting                     the sleeps of a test, of which back-off is skipped
     report, summary             findings and counts for the report

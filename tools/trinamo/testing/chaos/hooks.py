@@ -29,12 +29,16 @@ from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.chain import Place
 from trinamo.server.layers.chaos import reruns
 from trinamo.server.layers.chaos.journal import Journal
+from trinamo.server.layers.chaos.mocked.suite import MockedSuite
 from trinamo.server.layers.chaos.traces import Target, Trace
 from trinamo.server.service.cluster import Cluster
 from trinamo.testing.chaos.attempts import TIMEOUT, Attempts, Outcome, check_pytest
 from trinamo.testing.chaos.deployed import LocalTables, deploy
 from trinamo.testing.chaos.examination import Examination, Process
 from trinamo.testing.chaos.invocations import Tracer
+from trinamo.testing.chaos.mock_patches import watch_mocks
+from trinamo.testing.chaos.mock_repeats import MockRepeats
+from trinamo.testing.chaos.mock_visits import MockedCall, MockVisits, watched_by
 from trinamo.testing.chaos.numbered import Numbered
 from trinamo.testing.chaos.report import finding_of
 from trinamo.testing.chaos.reruns import Rerun, definition_of
@@ -67,6 +71,7 @@ class _Test:
     held: list[Outcome] = attrs.Factory(list)
     note: dict[str, Any] = attrs.Factory(dict)
     choice: Choice = attrs.Factory(Choice)
+    mocked: list[MockedCall] = attrs.Factory(list)
     blocks: tuple[bool, int] | None = None
     """The blocks of the shared cluster when the test's own fixtures began."""
     tables: LocalTables = attrs.Factory(LocalTables)
@@ -89,6 +94,7 @@ class ChaosHooks:
         self.suite = Suite()
         deploy(self.suite, config, self._kinds)
         self._process = Process(self.suite, calls, self._wait)
+        self._mocked = MockedSuite(self.suite)
         self._tracer = Tracer()
         self._rerun_sites: set[Site] = set()
         self._arranged: set[Site] = set()
@@ -100,6 +106,7 @@ class ChaosHooks:
         self._examination: Examination | None = None
         self._cluster: Cluster | None = None
         watch_services()
+        watch_mocks()
         shared.on_start.append(self._attach)
 
     # -- in the cluster's thread ------------------------------------------------------------------------------
@@ -162,6 +169,7 @@ class ChaosHooks:
             for test in self._waiting:  # the run was stopped
                 self.suite.coverage.skip(test.choice.sites, "stopped")
                 self._publish(test, stopped=True)
+            self._mocked.close()
             tested = {site.lines[0] for site in self._tested}
             self.suite.coverage.skip(
                 (each for each in self._arranged if each.lines[0] not in tested), "fixture"
@@ -225,15 +233,18 @@ class ChaosHooks:
         test.held.append(attempts.set_up())
         if test.held[0].reports[-1].passed:
             self._begin()
-            test.held.append(self._call_first(test))
+            with watched_by(mocks := MockVisits(self._mocked, self._calls.sources)):
+                test.held.append(self._call_first(test))
+            if mocks and not _reason_to_skip(test, test.held[-1]):
+                self._choose_mocked(test, mocks)
             setattr(test.held[-1].reports[-1], _NOTE, test.note)
         has_findings = self._own(test.item) and not _is_urgent(test.held[-1], test.item)
-        if not (test.choice.sites or test.choice or has_findings):
+        if not (test.choice.sites or test.choice or test.mocked or has_findings):
             _release(test)  # while the fixtures are alive, as --pdb needs
         teardown = attempts.tear_down(nextitem)
         test.held.append(teardown)
         if _is_urgent(teardown, test.item) or len(test.held) == 1:
-            test.choice = Choice()
+            test.choice, test.mocked = Choice(), []
             _release(test)
         if test.held or (test.shares_data and test.writes and test.kinds):
             self._waiting.append(test)
@@ -260,6 +271,11 @@ class ChaosHooks:
         if not choice.sites and not choice:
             test.note["reason"] = "no lines" if test.note["unknown"] else "no requests"
         return outcome
+
+    def _choose_mocked(self, test: _Test, mocks: MockVisits) -> None:
+        test.mocked = mocks.check(Subject(test.item.nodeid, "", test.kinds), has_tables=bool(test.choice))
+        if not test.choice.sites:
+            test.note |= {"examined": True, "reason": None}
 
     def _own(self, item: pytest.Item) -> list[Finding]:
         return [each for each in self.suite.findings() if each.test == item.nodeid]
@@ -321,6 +337,9 @@ class ChaosHooks:
     def _run_again(self, test: _Test, nextitem: pytest.Item | None) -> None:
         """Only findings leave this run. A test may well fail in it, for example if it counts the messages in a queue."""
         try:
+            if test.mocked:
+                MockRepeats(self._mocked, self._calls, test.mocked, test.attempts).run(self._tracer)
+                return
             outcome = self._examine(test)
             if test.choice and (reason := self._search(test, outcome)) and not test.note["examined"]:
                 test.note["reason"] = reason
@@ -472,7 +491,7 @@ def _to_run_again(tests: list[_Test]) -> list[_Test]:
     return [
         test
         for index, test in enumerate(tests)
-        if test.choice or (index < last and test.shares_data and test.writes)
+        if test.choice or test.mocked or (index < last and test.shares_data and test.writes)
     ]
 
 

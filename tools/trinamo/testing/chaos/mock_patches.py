@@ -1,0 +1,122 @@
+"""Recognizes requests for DynamoDB among the calls of `unittest.mock`, and of clients with an active `Stubber`.
+
+A mock has no type, so the name of the method and its keywords decide. The patches stay for the life of the process.
+"""
+
+import functools
+from collections.abc import Callable
+from typing import Any, Final, NamedTuple, Protocol
+from weakref import WeakSet
+
+from trinamo.testing.routing.support import patch_when_imported
+from trinamo.testing.senders import replace
+
+_METHODS: Final = {
+    "batch_get_item": ("BatchGetItem", "RequestItems"),
+    "batch_write_item": ("BatchWriteItem", "RequestItems"),
+    "delete_item": ("DeleteItem", "Key"),
+    "get_item": ("GetItem", "Key"),
+    "put_item": ("PutItem", "Item"),
+    "query": ("Query", "KeyConditionExpression"),
+    "scan": ("Scan", None),
+    "transact_write_items": ("TransactWriteItems", "TransactItems"),
+    "update_item": ("UpdateItem", "Key"),
+}
+"""The operation of each method, and a keyword that it needs."""
+_OPERATIONS: Final = {operation for operation, _ in _METHODS.values()}
+
+
+class MockCall(NamedTuple):
+    operation: str
+    parameters: dict[str, Any]
+    proceed: Callable[[], Any]
+    is_async: bool = False
+
+
+class Watcher(Protocol):
+    def on_request(self, call: MockCall) -> Any: ...
+    def on_other_call(self, method: str, arguments: Any) -> None: ...
+
+
+watchers: list[Watcher] = []
+"""Only the last one is called."""
+
+
+@functools.cache
+def watch_mocks() -> None:
+    effect = "chaos cannot examine the code behind its mocks"
+    for name in "unittest.mock", "mock.mock":
+        patch_when_imported(name, _patch_mock, effect)
+    patch_when_imported("botocore.stub", _patch_stubber, effect)
+
+
+def _patch_mock(module: Any) -> None:
+    original, asynchronous = module.CallableMixin.__call__, getattr(module, "AsyncMockMixin", ())
+
+    @replace(module.CallableMixin, "__call__")
+    def call(mock: Any, /, *arguments: Any, **named: Any) -> Any:
+        __tracebackhide__ = True
+        for watcher in watchers[-1:]:
+            method = _name_of(mock)
+            if not arguments and _is_request(mock, method, named):
+                proceed = functools.partial(original, mock, **named)
+                is_async = issubclass(type(mock), asynchronous)
+                return watcher.on_request(
+                    MockCall(_METHODS[method][0], _table_of(mock) | named, proceed, is_async)
+                )
+            watcher.on_other_call(method, [arguments, named])
+        return original(mock, *arguments, **named)
+
+
+def _name_of(mock: Any) -> str:
+    name = vars(mock).get("_mock_new_name") or vars(mock).get("_mock_name")
+    return name if type(name) is str else ""
+
+
+def _owners(mock: Any) -> list[Any]:
+    """Return the mocks of which this one is an attribute or a result, the nearest first."""
+    owner = vars(mock).get("_mock_new_parent")
+    return [] if owner is None else [owner, *_owners(owner)]
+
+
+def _is_request(mock: Any, method: str, named: dict[str, Any]) -> bool:
+    if method not in _METHODS or _METHODS[method][1] not in (None, *named):
+        return False
+    return all(name[:1].isupper() for name in named) and "batch_writer" not in map(_name_of, _owners(mock))
+
+
+def _table_of(method: Any) -> dict[str, str]:
+    """A mocked resource returns the same table for every name, so the name is known only if there was just one."""
+    for maker in _owners(method)[1:2]:
+        calls = maker.call_args_list if _name_of(maker) == "Table" else ()
+        names = [name for arguments, named in calls for name in (*arguments, *named.values())]
+        if names and all(type(each) is str and each == names[0] for each in names):
+            return {"TableName": names[0]}
+    return {}
+
+
+def _patch_stubber(module: Any) -> None:
+    from botocore.client import BaseClient
+
+    client_class: Any = BaseClient
+    start, stop, send = module.Stubber.activate, module.Stubber.deactivate, client_class._make_api_call
+    stubbed: WeakSet[Any] = WeakSet()
+
+    @replace(module.Stubber, "activate")
+    def activate(stubber: Any) -> None:
+        start(stubber)
+        if stubber.client.meta.service_model.service_name == "dynamodb":
+            stubbed.add(stubber.client)
+
+    @replace(module.Stubber, "deactivate")
+    def deactivate(stubber: Any) -> None:
+        stop(stubber)
+        stubbed.discard(stubber.client)
+
+    @replace(client_class, "_make_api_call")
+    def make_api_call(client: Any, operation_name: str, api_params: Any) -> Any:
+        __tracebackhide__ = True
+        proceed = functools.partial(send, client, operation_name, api_params)
+        if watchers and client in stubbed and operation_name in _OPERATIONS:
+            return watchers[-1].on_request(MockCall(operation_name, api_params, proceed))
+        return proceed()

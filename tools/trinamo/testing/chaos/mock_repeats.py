@@ -1,0 +1,153 @@
+"""Repeats the mocked calls of a test at their entries, while that test runs again. It needs no cluster."""
+
+import queue
+import threading
+from collections.abc import Awaitable, Callable, Iterator
+from contextlib import closing, contextmanager
+from functools import partial
+from types import FrameType
+from typing import Any, Final
+
+import trio
+
+from trinamo.chaos.results import Result
+from trinamo.chaos.runs import Abandoned
+from trinamo.server.layers.chaos.mocked.exchanges import Exchange
+from trinamo.server.layers.chaos.mocked.replay import Replay
+from trinamo.server.layers.chaos.mocked.suite import MockedSuite
+from trinamo.server.layers.chaos.sessions import Order
+from trinamo.testing.causes import current_caller
+from trinamo.testing.chaos.attempts import Attempts
+from trinamo.testing.chaos.callers import Caller
+from trinamo.testing.chaos.examination import TRIES_MAX
+from trinamo.testing.chaos.invocations import Invocation, Tracer
+from trinamo.testing.chaos.mock_patches import MockCall
+from trinamo.testing.chaos.mock_visits import MockedCall, watched_by
+from trinamo.testing.chaos.outcomes import plain
+from trinamo.testing.chaos.services import Services
+from trinamo.testing.chaos.visits import sender_of
+from trinamo.testing.chaos.waiting import Waiting
+from trinamo.testing.locations import locations
+from trinamo.testing.senders import Call, Calls
+from trinamo.testing.stacks import Stack
+
+_LOGGING: Final = frozenset({"debug", "info", "warning", "error", "exception", "log", "print"})
+
+
+class _MockedCaller(Caller):
+    def before_request(self, stack: Stack) -> Stack:
+        """Nothing would undo a request for a real table."""
+        self.abandoned = "partly mocked"
+        raise Abandoned(self.abandoned)
+
+
+class MockRepeats:
+    """The `Watcher` of a test's second run."""
+
+    def __init__(
+        self, suite: MockedSuite, calls: Calls, chosen: list[MockedCall], attempts: Attempts
+    ) -> None:
+        self._suite = suite
+        self._calls = calls
+        self._chosen = chosen
+        self._attempts = attempts
+        self._tries_left = TRIES_MAX * len(chosen)
+        self._lock = threading.Lock()
+        self._wait: Callable[..., Any]
+        self._present: tuple[MockedCall, Replay]
+
+    def run(self, tracer: Tracer) -> None:
+        waiting = Waiting(self._calls.sources, skips_back_off=False)
+
+        @contextmanager
+        def examining() -> Iterator[None]:
+            with (
+                watched_by(self),
+                waiting.watching([module for each in self._chosen for module in each.modules]),
+                tracer.watching({each.function for each in self._chosen}, self._on_entry),
+            ):
+                yield
+
+        with _event_loop() as self._wait:
+            if self._attempts.set_up().passed:
+                self._attempts.call(examining(), is_shown=False)
+
+    def on_other_call(self, method: str, arguments: Any) -> None:
+        """The code may hand its items or its cursor to another mock."""
+        caller = current_caller.get()
+        if caller is not None and method not in _LOGGING and not method.startswith("__"):
+            caller.messages.append({"service": "mock", "operation": method, "parameters": plain(arguments)})
+
+    def on_request(self, call: MockCall) -> Any:
+        if (caller := current_caller.get()) is None:
+            return call.proceed()
+        (mocked, replay), stack = self._present, self._calls.sources.stack()
+        was_recorded = any(each.operation == call.operation for each in mocked.exchanges)
+        if stack.entry is None or not (was_recorded or call.parameters):
+            return call.proceed()
+        sender = sender_of(Call(call.operation, {}, Caller.before_request(caller, stack), caller=caller))
+        reply = self._wait(
+            replay.respond, Exchange(call.operation, mocked.values.request(call.parameters), sender)
+        )
+
+        def end() -> Any:
+            if "error" not in reply:
+                return mocked.values.restored(reply["response"])
+            error = mocked.values.restored(reply["error"])
+            raise error if isinstance(error, BaseException) else RuntimeError(error)
+
+        async def end_later() -> Any:
+            return end()
+
+        return end_later() if call.is_async else end()
+
+    def _on_entry(self, frame: FrameType) -> None:
+        stack = self._calls.sources.stack(frame)
+        if stack.entry is not frame or self._tries_left <= 0 or not self._lock.acquire(blocking=False):
+            return
+        try:
+            origin = [line for line in locations(stack.lines) if line.in_test]
+            for call in self._chosen:
+                lines = [line for line in call.exchanges[0].sender.lines if line.in_test]
+                if (call.function, lines) == (frame.f_code, origin):
+                    self._examine(call, Invocation(frame, stack.lines, call.modules, self._calls.sources))
+                    break
+        except Exception as error:  # noqa: BLE001  # it must not look like an error of the code under test
+            self._suite.coverage.errors.add(f"{stack.lines[0]}: {error!r}")
+        finally:
+            self._lock.release()
+
+    def _examine(self, call: MockedCall, invocation: Invocation) -> None:
+        def make_call(order: Order) -> Awaitable[Result]:
+            services.restore()
+            return trio.to_thread.run_sync(_MockedCaller(order, invocation, services, self._calls).run)
+
+        if trio.lowlevel.in_trio_run():
+            self._suite.coverage.skip((each.site for each in call.subject.original or ()), "entry")
+            return
+        self._tries_left -= 1
+        self._attempts.restart_timer()
+        invocation.objects.include_caches()
+        with closing(Services()) as services:
+            replay = Replay(self._suite, call.subject, call.exchanges, make_call)
+            self._present = call, replay
+            if self._wait(replay.session.examine):
+                self._chosen.remove(call)
+
+
+@contextmanager
+def _event_loop() -> Iterator[Callable[..., Any]]:
+    """Yield a function that runs a coroutine function in a thread of its own, and waits for the result."""
+    tokens: queue.SimpleQueue[trio.lowlevel.TrioToken] = queue.SimpleQueue()
+    done = trio.Event()
+
+    async def serve() -> None:
+        tokens.put(trio.lowlevel.current_trio_token())
+        await done.wait()
+
+    threading.Thread(target=trio.run, args=[serve], name="trinamo-mocks", daemon=True).start()
+    token = tokens.get()
+    try:
+        yield partial(trio.from_thread.run, trio_token=token)
+    finally:
+        token.run_sync_soon(done.set)
