@@ -77,6 +77,7 @@ nav:
       - Auto scaling: auto-scaling.md
       - Usage and cost: usage.md
       - Permissions and least privilege: permissions.md
+      - Tests that mock the SDK: mocks.md
       - Checking the deployment: deployment.md
   - Use DynamoDB's features:
       - Tables and their settings: tables.md

@@ -12,17 +12,17 @@ from trinamo.testing.routing.support import patch_when_imported
 from trinamo.testing.senders import replace
 
 _METHODS: Final = {
-    "batch_get_item": ("BatchGetItem", "RequestItems"),
-    "batch_write_item": ("BatchWriteItem", "RequestItems"),
+    "batch_get_item": ("BatchGetItem", None),
+    "batch_write_item": ("BatchWriteItem", None),
     "delete_item": ("DeleteItem", "Key"),
     "get_item": ("GetItem", "Key"),
     "put_item": ("PutItem", "Item"),
     "query": ("Query", "KeyConditionExpression"),
     "scan": ("Scan", None),
-    "transact_write_items": ("TransactWriteItems", "TransactItems"),
+    "transact_write_items": ("TransactWriteItems", None),
     "update_item": ("UpdateItem", "Key"),
 }
-"""The operation of each method, and a keyword that it needs."""
+"""The operation of each method, and a keyword that tells it from other methods of that name."""
 _OPERATIONS: Final = {operation for operation, _ in _METHODS.values()}
 
 

@@ -2,4 +2,6 @@
 
 `exchanges` translates what a mock has got and returned, `validation` checks the requests, `replay` stands in for the mock in
 repeats, and `suite` turns the verdicts of the usual rules into advice.
+
+Of its sibling packages it may import none.
 """
