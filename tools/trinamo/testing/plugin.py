@@ -30,6 +30,7 @@ from trinamo.testing.pytest_hooks.repeated import Options, warn_of_repeated
 from trinamo.testing.pytest_hooks.settings import (
     asks_for_switch,
     declare_settings,
+    is_set,
     read_remote,
     read_settings,
     server_of_run,
@@ -126,6 +127,8 @@ def pytest_configure(config: pytest.Config) -> None:
     warn_of_repeated(config)
     if asks_for_switch(config):  # a plugin that conftest.py loads has missed the first hook
         _switch(config)
+    if wants_chaos(config.option):
+        _share_models(config)
     if config.getoption("--dynamodb-usage", default=False):
         from trinamo.testing.pytest_hooks.expensive_tests import ExpensiveTests
 
@@ -208,6 +211,14 @@ def _switch(config: pytest.Config) -> None:
         hooks = SwitchHooks(config, _run_of(config).shared, has_nodes=has_nodes)
         config.add_cleanup(hooks.close)
         config.pluginmanager.register(hooks, "trinamo-switch")
+        _share_models(config)
+
+
+def _share_models(config: pytest.Config) -> None:
+    from trinamo.testing.routing.model_cache import share_models
+
+    if is_set(config, "dynamodb_share_models"):
+        share_models()
 
 
 def calls_of(config: pytest.Config) -> "Calls":

@@ -6,6 +6,7 @@
    tests again, examines their calls, and publishes the held reports with the findings.
 """
 
+import gc
 import warnings
 from collections.abc import Awaitable, Callable, Generator, Iterable, Iterator
 from contextlib import contextmanager, nullcontext, suppress
@@ -42,7 +43,6 @@ from trinamo.testing.chaos.mock_visits import MockedCall, MockVisits, watched_by
 from trinamo.testing.chaos.numbered import Numbered
 from trinamo.testing.chaos.report import finding_of
 from trinamo.testing.chaos.reruns import Rerun, definition_of
-from trinamo.testing.chaos.sdk_models import shared_models
 from trinamo.testing.chaos.selection import Choice, choose
 from trinamo.testing.chaos.services import watch_services
 from trinamo.testing.chaos.visits import Visits
@@ -320,8 +320,9 @@ class ChaosHooks:
         following = dict(zip(runs, [*(test.item for test in runs[1:]), None], strict=False))
         self._calls.repeating, self._visits = True, None
         with_findings: list[_Test] = []
+        gc.freeze()  # each full collection would visit the objects of the first pass
         try:
-            with self._tracer.in_new_threads(), shared_models():
+            with self._tracer.in_new_threads():
                 while self._waiting and not (session.shouldfail or session.shouldstop):
                     test = self._waiting[0]
                     if test in following:
@@ -330,6 +331,7 @@ class ChaosHooks:
                     waits = self.suite.findings(test.choice.sites) and not session.config.getoption("maxfail")
                     (with_findings.append if waits else self._publish)(self._waiting.pop(0))
         finally:
+            gc.unfreeze()
             self._calls.repeating = False
             for test in with_findings:
                 self._publish(test)

@@ -55,14 +55,24 @@ def declare_settings(parser: pytest.Parser) -> None:
         "dynamodb_deployment", "The templates that chaos checks requests against, or none.", type="args"
     )
     parser.addini("trinamo", "Run as with --trinamo.", type="bool", default=False)
+    parser.addini(
+        "dynamodb_share_models",
+        "With --trinamo or chaos: read botocore's models once, and not for each session.",
+        type="bool",
+        default=True,
+    )
+
+
+def is_set(config: pytest.Config, name: str) -> bool:
+    try:
+        return bool(config.getini(name))
+    except (TypeError, ValueError):
+        raise pytest.UsageError(f"the setting {name} must be true or false") from None
 
 
 def asks_for_switch(config: pytest.Config) -> bool:
     """Whether `--trinamo` or its setting is given. Works before the command line is parsed in full."""
-    try:
-        setting = config.getini("trinamo")
-    except (TypeError, ValueError):
-        raise pytest.UsageError("the setting trinamo must be true or false") from None
+    setting = is_set(config, "trinamo")
     return bool(
         setting or config.getoption("trinamo", None) or getattr(config.known_args_namespace, "trinamo", None)
     )

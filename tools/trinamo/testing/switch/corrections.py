@@ -62,6 +62,9 @@ def _attribute_types(request: _Request) -> Iterator[str]:
         if (meant := _KEY_TYPES.get(given.upper(), given)) != given:
             definition["AttributeType"] = meant
             yield f"Write the AttributeType of {name} as {meant}, not {given}."
+        elif given not in _KEY_TYPES and given.upper() not in _OTHER_TYPES:
+            definition["AttributeType"] = "S"
+            yield f"Write the AttributeType of {name} as S, N or B, not {given}. S was used."
         elif given.upper() in _OTHER_TYPES and name not in _keys(request):
             for index in (each for each in _indexes(request) if name in _keys(each)):
                 _remove_index(request, index)

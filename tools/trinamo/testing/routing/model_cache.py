@@ -1,0 +1,32 @@
+"""Lets botocore's sessions share the models that they read from JSON files.
+
+moto gives each test a new session, and reading the models again takes longer than most tests. Only the models that ship with the
+SDK are shared, because a test may change other files. If botocore drops its private `_cache`, this has no effect.
+"""
+
+import functools
+import os
+from typing import Any, Final
+
+from trinamo.testing.routing.import_hooks import when_imported
+
+_SDK_FOLDERS: Final = tuple(os.sep.join(("", name, "data")) for name in ("botocore", "boto3"))
+
+
+@functools.cache
+def share_models() -> None:
+    """The patch stays for the life of the process."""
+    when_imported("botocore.loaders", _share_caches)
+
+
+def _share_caches(module: Any) -> None:
+    caches: dict[tuple[str, ...], dict[Any, Any]] = {}
+
+    def cache_of(loader: Any) -> Any:
+        folders = dict.fromkeys(map(str, filter(os.path.isdir, loader.search_paths)))
+        is_standard = type(loader) is module.Loader and type(loader.file_loader) is module.JSONFileLoader
+        if is_standard and all(folder.endswith(_SDK_FOLDERS) for folder in folders):
+            return caches.setdefault((*folders, *loader.extras_types), {})
+        return vars(loader)["_cache"]
+
+    module.Loader._cache = property(cache_of, lambda loader, own: vars(loader).update(_cache=own))
