@@ -42,6 +42,16 @@ def test_the_corpus_passes_without_chaos(request, runner):
     check(request, runner, CASES, renamed=True, chaos=False)
 
 
+@pytest.mark.slow
+def test_without_results_the_verdicts_are_those_of_the_column_command(request):
+    check(
+        request,
+        "python",
+        selected(["races", "stale_reads", "pages", "batches", "retries", "errors"]),
+        reruns=True,
+    )
+
+
 @pytest.mark.parametrize("family", CASES)
 def test_every_function_has_one_row_and_exists_in_both_languages(family):
     def defined(runner, file):

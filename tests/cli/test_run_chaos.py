@@ -97,7 +97,7 @@ def test_the_fixed_twin_has_no_confirmed_finding(project):
     assert (result.returncode, reported(result)) == (0, set()), result.stderr
     # Its test of a session asserts nothing, so the check of the time stays unseen.
     assert {kind for place, kind in reported(result, "advice") if "shop" in place} == {"expired_item"}
-    assert "did not " not in result.stderr
+    assert "trinamo:   did not " not in result.stderr
 
 
 def test_the_command_of_a_finding_repeats_only_that_finding(project):

@@ -72,6 +72,8 @@ def _examine(call: Call, plan: Plan, kind: Behaviour) -> Experiment:
     if isinstance(read.missed, Request) and (call.knows_results or not read.address.ordinal):
         writer = read.missed.sender
         harm = ("that was the call's own write", True) if (yield from call.compare(plan)) else None
+        if harm is None and not call.knows_results and len(run.requests) == len(call.usual.requests):
+            harm = "that was the call's own write; it did not read again", False
     else:
         writer = read.missed.sender if isinstance(read.missed, Request) else read.missed
         acts = bool(later) or run.sent > call.usual.sent

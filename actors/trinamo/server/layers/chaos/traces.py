@@ -161,7 +161,7 @@ class Trace:
     async def _call_of(
         self, handle: Handle, sent: ApiRequest, request: Request, name: Hashable
     ) -> TracedCall:
-        if name:
+        if name not in ("", None):
             if name not in self._named:
                 self._named[name] = await self._begin(handle, sent, request)
             return self._named[name]
@@ -197,7 +197,8 @@ class Trace:
 
     def _teach(self, replay: Replay, model: "Trace", first: Request) -> None:
         """Tell caller B the present values of what the test has generated before the call."""
-        replay.learn(*({label: name for name, label in each.labels.items()} for each in (model, self)))
+        old, new = ({label: name for name, label in each.labels.items()} for each in (model, self))
+        replay.learn(old, new)
         replay.learn(model._sent, self._sent)
         if first.is_read:
             replay.learn(replay.requests[0].parameters, first.parameters)
