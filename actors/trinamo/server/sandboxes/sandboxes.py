@@ -65,7 +65,7 @@ class Sandboxes:
     def __repr__(self) -> str:
         return f"<Sandboxes {len(self._sandboxes)}>"
 
-    def __contains__(self, id_: str) -> bool:
+    def __contains__(self, id_: object) -> bool:
         return id_ in self._sandboxes
 
     async def create(
