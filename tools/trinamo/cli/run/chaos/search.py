@@ -83,6 +83,7 @@ class Search:
         first, recorder = await self._record(None)
         self._usual = recorder.traces
         await self._summary.close(first)
+        self._cluster.layers.set(Place.ADVISER, None)  # only the first execution gets advice
         self._timeout_s = self._wishes.chaos_timeout or first.seconds * TIMEOUT_FACTOR + TIMEOUT_EXTRA_S
         if self._command.signal is None:
             try:
