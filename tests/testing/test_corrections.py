@@ -45,6 +45,8 @@ def projecting(**projection):
     return table(GlobalSecondaryIndexes=index(Projection=projection))
 
 
+SIX = [index(IndexName=f"local{n}", KeySchema=keys("id", "owner"))[0] for n in range(6)]
+LIMIT = {"MaxReadRequestUnits": 9}
 CASES = {
     "Add ProvisionedThroughput": (provisioned(GlobalSecondaryIndexes=index()), provisioned()),
     "Remove ProvisionedThroughput": (
@@ -64,6 +66,40 @@ CASES = {
     "without the index by-owner": (
         table(AttributeDefinitions=defined(id="S", born="N", owner="BOOL")),
         table(AttributeDefinitions=defined(id="S", born="N"), GlobalSecondaryIndexes=None),
+    ),
+    "S was used": (table(AttributeDefinitions=defined(id="HASH", born="N", owner="S")), table()),
+    "by-owner only once": (table(GlobalSecondaryIndexes=index(KeySchema=keys("born")) + index()), table()),
+    "List owner only once": (table(GlobalSecondaryIndexes=index(KeySchema=keys("owner", "owner"))), table()),
+    "two HASH keys": (table(KeySchema=keys("id") + keys("born")), table()),
+    "Add a HASH key": (
+        table(GlobalSecondaryIndexes=None, LocalSecondaryIndexes=index(KeySchema=keys("id", "owner")[1:])),
+        table(GlobalSecondaryIndexes=None, LocalSecondaryIndexes=index(KeySchema=keys("id", "owner"))),
+    ),
+    "at most 5 LSIs": (
+        table(GlobalSecondaryIndexes=None, LocalSecondaryIndexes=SIX),
+        table(GlobalSecondaryIndexes=SIX[5:], LocalSecondaryIndexes=SIX[:5]),
+    ),
+    "each attribute only once": (
+        projecting(ProjectionType="INCLUDE", NonKeyAttributes=["a", "a"]),
+        projecting(ProjectionType="INCLUDE", NonKeyAttributes=["a"]),
+    ),
+    "too many": (
+        projecting(ProjectionType="INCLUDE", NonKeyAttributes=[f"a{n}" for n in range(21)]),
+        table(),
+    ),
+    "Remove OnDemandThroughput": (
+        provisioned(GlobalSecondaryIndexes=index(ProvisionedThroughput=UNITS, OnDemandThroughput=LIMIT)),
+        provisioned(),
+    ),
+    "Correct OnDemandThroughput": (provisioned(OnDemandThroughput=LIMIT), provisioned()),
+    "Correct TableClass": (
+        table(TableClass="COLD", OnDemandThroughput=LIMIT),
+        table(OnDemandThroughput=LIMIT),
+    ),
+    "Correct SSESpecification": (table(SSESpecification={"Enabled": True, "SSEType": "AES256"}), table()),
+    "Correct the StreamViewType": (
+        table(StreamSpecification={"StreamEnabled": True, "StreamViewType": "BOTH"}),
+        table(StreamSpecification={"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"}),
     ),
     "HASH key first": (table(KeySchema=keys("id", "born")[::-1]), table()),
     "Move by-owner": (provisioned(GlobalSecondaryIndexes=None, LocalSecondaryIndexes=index()), provisioned()),

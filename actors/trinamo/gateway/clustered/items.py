@@ -16,6 +16,7 @@ from trinamo.base.log import Logger
 from trinamo.cluster import CatalogView, PartitionRecord, Router
 from trinamo.gateway.clustered.errors import index_lags
 from trinamo.gateway.clustered.journals import Journals, write_request
+from trinamo.gateway.clustered.key_order import read_sorted, sorted_segment
 from trinamo.gateway.clustered.routing import least_end, overlaps, retry_after_split, routes_of
 from trinamo.gateway.clustered.vectors import nearest_entries
 from trinamo.gateway.clustered.write_messages import to_message, to_written
@@ -154,7 +155,14 @@ class ClusterItems:
     async def read(self, table: Table, read: RangeRead) -> Slice:
         if table.is_strong and read.consistent:
             table = await self._strong.find(table)
-        return await retry_after_split(lambda: self._read_slice(table, read))
+
+        def read_slice(part: RangeRead) -> Awaitable[Slice]:
+            return retry_after_split(lambda: self._read_slice(table, part))
+
+        segment = sorted_segment.get()
+        if segment is not None and read.keys.end == segment.end:  # a SELECT by key has another end
+            return await read_sorted(read_slice, segment, read)
+        return await read_slice(read)
 
     async def _read_slice(self, table: Table, read: RangeRead) -> Slice:
         record = routes_of(table, self._view).record

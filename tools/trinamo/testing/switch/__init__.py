@@ -5,6 +5,8 @@
     moto_patches   tells `lifetime` what moto does
     corrections    the CreateTable requests that only moto accepts, and how each is corrected
     correctable    whose requests are corrected
+    engine         gives Scans the order of moto
+    untyped_indexes   emulates indexes with keys such as BOOL
 
 Of its sibling packages it may import `routing`.
 """

@@ -12,17 +12,37 @@ _Request = dict[str, Any]
 _GLOBAL: Final = "GlobalSecondaryIndexes"
 _LOCAL: Final = "LocalSecondaryIndexes"
 _THROUGHPUT: Final = "ProvisionedThroughput"
-_KEY_TYPES: Final = {"S": "S", "N": "N", "B": "B", "STRING": "S", "NUMBER": "N", "BINARY": "B"}
-_OTHER_TYPES: Final = frozenset({"BOOL", "BOOLEAN", "NULL", "L", "M", "SS", "NS", "BS"})
+_KEY_TYPES: Final = {
+    **dict.fromkeys(("S", "STRING"), "S"),
+    **dict.fromkeys(("N", "NUMBER", "NUM", "INT", "INTEGER", "FLOAT", "DECIMAL"), "N"),
+    **dict.fromkeys(("B", "BINARY", "BYTES"), "B"),
+}
+_OTHER_TYPES: Final = frozenset({"BOOL", "BOOLEAN", "NULL", "L", "LIST", "M", "MAP", "SS", "NS", "BS"})
 _PROJECTIONS: Final = ("ALL", "KEYS_ONLY", "INCLUDE")
+_STREAM_VIEWS: Final = ("KEYS_ONLY", "NEW_IMAGE", "OLD_IMAGE", "NEW_AND_OLD_IMAGES")
+_SETTINGS: Final = (
+    "SSESpecification", "TableClass", "OnDemandThroughput", "WarmThroughput", "ResourcePolicy", "Tags"
+)  # fmt: skip
+_LOCAL_INDEXES_MAX: Final = 5
+_PROJECTED_MAX: Final = 20
+_PROJECTED_IN_TABLE_MAX: Final = 100
+
+PLACEHOLDER: Final = ", declared as "
+"""Joins the name and the type of a key that `untyped_indexes` emulates."""
 
 
-def corrected(parameters: Mapping[str, Any]) -> tuple[_Request, list[str]]:
+def corrected(parameters: Mapping[str, Any], *, emulates_indexes: bool = False) -> tuple[_Request, list[str]]:
     """Return a corrected copy of a request, and the fixes that its author should make."""
     request = _copy(parameters)
+    rules = (_placeholders, *_RULES) if emulates_indexes else _RULES
     try:
-        return request, [fix for rule in _RULES for fix in rule(request)]
-    except (KeyError, TypeError, AttributeError):  # the client has turned off botocore's validation
+        return request, [fix for rule in rules for fix in rule(request)]
+    except (
+        KeyError,
+        IndexError,
+        TypeError,
+        AttributeError,
+    ):  # the client has turned off botocore's validation
         return dict(parameters), []
 
 
@@ -48,11 +68,50 @@ def _remove_index(request: _Request, index: _Request) -> None:
         del request[kind]
 
 
+def _index_names(request: _Request) -> Iterator[str]:
+    """moto reads the last index of a name, and counts LSIs last."""
+    indexes = [*request.get(_GLOBAL, ()), *request.get(_LOCAL, ())]
+    last = {index["IndexName"]: index for index in indexes}
+    for index in indexes:
+        if index is not last[index["IndexName"]]:
+            _remove_index(request, index)
+            yield f"Declare the index {index['IndexName']} only once. The last one was used."
+
+
 def _key_order(request: _Request) -> Iterator[str]:
     for owner in request, *_indexes(request):
-        if [key["KeyType"] for key in owner["KeySchema"]] == ["RANGE", "HASH"]:
-            owner["KeySchema"].reverse()
+        ordered = sorted(owner["KeySchema"], key=lambda key: key["KeyType"] == "RANGE")
+        if ordered != owner["KeySchema"]:
+            owner["KeySchema"] = ordered
             yield f"Put the HASH key first in the KeySchema of {owner.get('IndexName', 'the table')}."
+
+
+def _key_roles(request: _Request) -> Iterator[str]:
+    for owner in request, *_indexes(request):
+        schema, name = owner["KeySchema"], owner.get("IndexName", "the table")
+        is_global = owner in request.get(_GLOBAL, ())
+        roles = [key["KeyType"] for key in schema]
+        if len(schema) == 2 and len(set(_keys(owner))) == 1:
+            yield f"List {schema.pop()['AttributeName']} only once in the KeySchema of {name}."
+        elif roles == ["HASH", "HASH"] and not is_global:
+            schema[1]["KeyType"] = "RANGE"
+            yield f"Make {schema[1]['AttributeName']} the RANGE key of {name}: it has two HASH keys."
+        elif roles == ["RANGE"] and owner is not request and _keys(owner)[0] != _keys(request)[0]:
+            schema.insert(0, dict(request["KeySchema"][0]))
+            yield f"Add a HASH key to {name}. That of the table was used."
+
+
+def _placeholders(request: _Request) -> Iterator[str]:
+    for definition in request["AttributeDefinitions"]:
+        name, given = definition["AttributeName"], definition["AttributeType"]
+        uses = [
+            key for index in _indexes(request) for key in index["KeySchema"] if key["AttributeName"] == name
+        ]
+        if uses and given.upper() in _OTHER_TYPES and name not in _keys(request):
+            definition["AttributeType"] = "S"
+            for each in definition, *uses:
+                each["AttributeName"] = name + PLACEHOLDER + given
+            yield f"Store {name} as S, N or B: a key cannot be {given}. Its index is emulated."
 
 
 def _attribute_types(request: _Request) -> Iterator[str]:
@@ -101,6 +160,10 @@ def _local_indexes(request: _Request) -> Iterator[str]:
                 f"Move {index['IndexName']} to {_GLOBAL}: an LSI needs the table's partition key,"
                 " and both the table and the LSI need a sort key."
             )
+    for index in request.get(_LOCAL, [])[_LOCAL_INDEXES_MAX:]:
+        _remove_index(request, index)
+        request.setdefault(_GLOBAL, []).append(index)
+        yield f"Move {index['IndexName']} to {_GLOBAL}: a table has at most {_LOCAL_INDEXES_MAX} LSIs."
 
 
 def _throughput(request: _Request) -> Iterator[str]:
@@ -115,6 +178,8 @@ def _throughput(request: _Request) -> Iterator[str]:
         elif mode != "PAY_PER_REQUEST" and _THROUGHPUT in request and _THROUGHPUT not in index:
             index[_THROUGHPUT] = request[_THROUGHPUT]
             yield f"Add {_THROUGHPUT} to the GSI {index['IndexName']}: the table is provisioned."
+        if mode != "PAY_PER_REQUEST" and index.pop("OnDemandThroughput", None) is not None:
+            yield f"Remove OnDemandThroughput from the GSI {index['IndexName']}: the table is provisioned."
 
 
 def _projections(request: _Request) -> Iterator[str]:
@@ -132,6 +197,20 @@ def _projections(request: _Request) -> Iterator[str]:
             yield f"Remove NonKeyAttributes from the {given} projection of {name}."
 
 
+def _projected_names(request: _Request) -> Iterator[str]:
+    total = 0
+    for index in _indexes(request):
+        name, given = index["IndexName"], index["Projection"].get("NonKeyAttributes", [])
+        if (names := list(dict.fromkeys(given))) != given:
+            index["Projection"]["NonKeyAttributes"] = names
+            yield f"List each attribute only once in the projection of {name}."
+        if len(names) > _PROJECTED_MAX or total + len(names) > _PROJECTED_IN_TABLE_MAX:
+            index["Projection"] = {"ProjectionType": "ALL"}
+            yield f"Project ALL into {name}: it has too many NonKeyAttributes."
+        else:
+            total += len(names)
+
+
 def _stream(request: _Request) -> Iterator[str]:
     stream = request.get("StreamSpecification", {})
     if stream.get("StreamEnabled") is False and "StreamViewType" in stream:
@@ -140,15 +219,45 @@ def _stream(request: _Request) -> Iterator[str]:
     elif stream.get("StreamEnabled") and "StreamViewType" not in stream:
         stream["StreamViewType"] = "NEW_AND_OLD_IMAGES"
         yield "Add a StreamViewType to the stream. NEW_AND_OLD_IMAGES was used."
+    elif stream.get("StreamEnabled") and (given := stream["StreamViewType"]) not in _STREAM_VIEWS:
+        stream["StreamViewType"] = "NEW_AND_OLD_IMAGES"
+        yield f"Correct the StreamViewType {given}. NEW_AND_OLD_IMAGES was used."
+
+
+def _settings(request: _Request) -> Iterator[str]:
+    """moto does not check these, and no item depends on them."""
+    plain = {name: value for name, value in request.items() if name not in _SETTINGS}
+    if len(plain) == len(request) or _rejection(plain):
+        return
+    for name in _SETTINGS:
+        if name in request and (reason := _rejection(plain | {name: request[name]})):
+            del request[name]
+            yield f"Correct {name}, which was left out: {reason}"
+
+
+def _rejection(request: _Request) -> str | None:
+    from trinamo.model.requests.errors import ApiError
+    from trinamo.model.requests.shapes import read_request
+    from trinamo.model.tables.create_table import CREATE_TABLE, table_spec
+
+    try:
+        table_spec(read_request(CREATE_TABLE, _copy(request)))
+    except ApiError as error:
+        return error.message or error.code
+    return None
 
 
 _RULES: Final[tuple[Callable[[_Request], Iterator[str]], ...]] = (
+    _index_names,
     _key_order,
+    _key_roles,
     _attribute_types,
     _definitions,
     _local_indexes,
     _throughput,
     _projections,
+    _projected_names,
     _stream,
+    _settings,
 )
 """In this order, since a rule may remove an index or make it global."""

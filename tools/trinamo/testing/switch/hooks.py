@@ -5,16 +5,20 @@ import re
 import warnings
 from collections.abc import Mapping
 from contextlib import ExitStack
-from typing import Any, Final
+from functools import partial
+from typing import TYPE_CHECKING, Any, Final
 
 import pytest
 
 from trinamo.testing.options import Options
 from trinamo.testing.shared_cluster import SharedCluster, WrongOptions
 from trinamo.testing.switch.correctable import is_correctable
-from trinamo.testing.switch.corrections import corrected
+from trinamo.testing.switch.corrections import PLACEHOLDER, corrected
 from trinamo.testing.switch.lifetime import MotoLifetime
 from trinamo.testing.switch.moto_patches import followed_by
+
+if TYPE_CHECKING:
+    from trinamo.server.service.cluster import Cluster
 
 _MOTO_ACCOUNT: Final = "123456789012"
 
@@ -29,6 +33,8 @@ class SwitchHooks:
     def __init__(self, config: pytest.Config, shared: SharedCluster, *, has_nodes: bool) -> None:
         self._config = config
         self._shared = shared
+        self._has_nodes = has_nodes
+        self._has_placeholders = False
         self._warned: set[tuple[str, int, tuple[str, ...]]] = set()
         self._lifetime = MotoLifetime(shared, _like_moto(shared.defaults, has_nodes=has_nodes))
         self._resources = ExitStack()
@@ -37,6 +43,14 @@ class SwitchHooks:
         shared.router.takes_all = self._lifetime.on_request
         shared.router.correct_table = self._correct
         shared.update_guard()
+        if has_nodes:
+            shared.on_start.append(self._adapt_engine)
+
+    def _adapt_engine(self, cluster: "Cluster") -> None:
+        from trinamo.testing.switch.engine import answer_like_moto
+
+        layers = cluster.layers
+        layers.set_engine(partial(answer_like_moto, layers.engine, lambda: self._has_placeholders))
 
     def close(self) -> None:
         self._resources.close()
@@ -55,7 +69,7 @@ class SwitchHooks:
 
     def _correct(self, parameters: Mapping[str, Any]) -> Mapping[str, Any]:
         """Return the CreateTable request to send. That of the code under test would fail on AWS, so it must fail here."""
-        request, fixes = corrected(parameters)
+        request, fixes = corrected(parameters, emulates_indexes=self._has_nodes)
         if not fixes:
             return parameters
         from trinamo.testing.stacks import Sources
@@ -69,6 +83,7 @@ class SwitchHooks:
         if not is_correctable(lines):
             return parameters
         self._warn(lines[0].code.co_filename, lines[0].number, tuple(fixes))
+        self._has_placeholders |= PLACEHOLDER in str(request["AttributeDefinitions"])
         return request
 
     def _warn(self, filename: str, number: int, fixes: tuple[str, ...]) -> None:
