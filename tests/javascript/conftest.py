@@ -4,6 +4,8 @@ import shutil
 
 import pytest
 
+from dynamodb.support.server import serving
+from javascript.recorder import recording
 from javascript.workspace import EXAMPLE, PROJECT, Project, install
 
 
@@ -29,3 +31,17 @@ def project(workspace):
 @pytest.fixture
 def example(workspace):
     return Project(workspace, EXAMPLE)
+
+
+@pytest.fixture(scope="module")
+def server():
+    with serving("--init", str(PROJECT / "tables.json")) as running:
+        yield running
+
+
+@pytest.fixture
+def recorder(server):
+    server.change("reset")  # a failed test may have left sandboxes
+    with recording(server.url) as running:
+        yield running
+    assert server.view("sandboxes") == {"sandboxes": []}

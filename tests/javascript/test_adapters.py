@@ -5,8 +5,6 @@ import re
 
 import pytest
 
-from dynamodb.support.server import serving
-from javascript.recorder import recording
 from javascript.workspace import PROJECT
 from toolchains import needs
 
@@ -23,20 +21,6 @@ LINES = {
     if (marker := re.search(r"// @([\w-]+)$", line))
 }
 MARKERS = {line: marker for marker, line in LINES.items()}
-
-
-@pytest.fixture(scope="module")
-def server():
-    with serving("--init", str(PROJECT / "tables.json")) as running:
-        yield running
-
-
-@pytest.fixture
-def recorder(server):
-    server.change("reset")  # a failed test may have left sandboxes
-    with recording(server.url) as running:
-        yield running
-    assert server.view("sandboxes") == {"sandboxes": []}
 
 
 @pytest.mark.parametrize(
@@ -130,7 +114,7 @@ def test_outcomes_are_reported_and_failures_leave_nothing_behind(project, record
 
 @pytest.mark.parametrize("runner", RUNNERS)
 def test_an_expected_failure_has_passed_and_a_retry_starts_clean(project, recorder, runner):
-    project.run(*RUNNERS[runner], "verdicts", TRINAMO_URL=recorder.url)
+    project.run(*RUNNERS[runner], "verdicts", TRINAMO_URL=recorder.url, TRINAMO_CALLERS="1")
     assert [outcome for _, outcome in recorder.outcomes] == ["passed", "failed", "passed"]
 
 

@@ -39,6 +39,8 @@ def install(folder, *pins):
         f"./source/{packed['filename']}",
         *TRANSFORMERS,
         "@aws-sdk/client-sqs@3",
+        "mocha@11",
+        "ava@6",
         *pins,
     )
 

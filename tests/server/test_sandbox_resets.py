@@ -276,3 +276,14 @@ async def test_the_next_test_has_the_capacity_that_the_last_one_has_spent(autoju
             await box.PutItem(**large)
             assert await code_of(box.PutItem(**large)) == "ProvisionedThroughputExceededException"
             await box.do("reset")
+
+
+async def test_a_reset_may_keep_the_items_and_still_ends_the_faults(autojump_clock):
+    async with database() as db:
+        box = await sandbox_of(db, "a")
+        await box.PutItem(**TABLE, Item=post("b"))
+        await box.control("POST", "faults", verb="throttle", sandbox=box.id)
+        assert (await box.do("reset", keep=True))["requests"] == 1
+        assert await posts_of(box) == ["ag", "bg"]
+        await box.do("reset")
+        assert await posts_of(box) == ["ag"]

@@ -3,6 +3,7 @@
  *
  * 1. The setup of a suite gets a checkpoint when its first test or inner suite begins. Each test ends with a reset to it.
  * 2. A suite's checkpoint is dropped when something outside it begins, so its `afterAll` still sees its data.
+ * 3. If the tests of a file share their data, a reset ends only the test's faults and usage.
  */
 
 import type { Suite, Test } from "./plan.js";
@@ -13,8 +14,20 @@ export class Isolation {
   readonly #entered: { suite: Suite; before: number }[] = [];
   #checkpoint = 0;
   #hasNewSetup = false;
+  #file: string | undefined;
 
-  constructor(private readonly sandbox: Sandbox) {}
+  constructor(
+    private readonly sandbox: Sandbox,
+    readonly sharesData: boolean,
+  ) {}
+
+  /** For a runner that has several files in one sandbox. Each begins with the data from before the first. */
+  async switchTo(file: string): Promise<void> {
+    if (!this.sharesData || file === this.#file) return;
+    if (this.#file === undefined) this.#checkpoint = await this.sandbox.checkpoint();
+    this.#file = file;
+    await this.sandbox.reset(this.#checkpoint);
+  }
 
   /** Call this before the `beforeAll` hooks of a suite that has hooks for all its tests. */
   async enter(suite: Suite): Promise<void> {
@@ -28,14 +41,20 @@ export class Isolation {
     await this.sandbox.open();
     const index = this.#entered.findIndex((each) => !path.includes(each.suite));
     const [left] = index < 0 ? [] : this.#entered.splice(index);
-    if (left || this.#hasNewSetup) {
-      this.#checkpoint = left ? left.before : await this.sandbox.checkpoint();
-      this.#hasNewSetup = false;
-      await this.sandbox.reset(this.#checkpoint); // this also keeps the setup out of the next test's usage
-    }
+    if (!left && !this.#hasNewSetup) return;
+    this.#hasNewSetup = false;
+    const dropsCheckpoint = left && left.before !== this.#checkpoint;
+    if (!dropsCheckpoint && !this.sandbox.needsReset()) return;
+    if (this.sharesData) await this.sandbox.awaitSetup();
+    else this.#checkpoint = left ? left.before : await this.sandbox.checkpoint();
+    await this.sandbox.reset(this.#target()); // this also keeps the setup out of the next test's usage
   }
 
-  end(test: Test, outcome: Outcome): Promise<void> {
-    return this.sandbox.reset(this.#checkpoint, { test: test.name, outcome });
+  async end(test: Test, outcome: Outcome): Promise<void> {
+    if (this.sandbox.needsReset()) await this.sandbox.reset(this.#target(), { test: test.name, outcome });
+  }
+
+  #target(): number | "keep" {
+    return this.sharesData ? "keep" : this.#checkpoint;
   }
 }

@@ -6,7 +6,7 @@
  */
 
 import { checkRunner, extendJestTimeout } from "./chaos/runners.js";
-import { readSelection, type Suite, type Test } from "./plan.js";
+import type { Suite, Test } from "./plan.js";
 import { TIMEOUT_MS } from "./server/control.js";
 import { TestFile } from "./test-file.js";
 
@@ -43,7 +43,6 @@ const isWorker = /jest-worker[\\/].*processChild/.test(process.argv[1] ?? "");
 const file = new TestFile(expect.getState().testPath, isWorker ? process.ppid : process.pid);
 checkRunner(file, expect.getState().testPath, "jest", { timeout: circus.testTimeout });
 const tests = new Map<Entry, Test>();
-const isSelected = readSelection();
 const root = circus.rootDescribeBlock;
 let isInBody = false;
 
@@ -99,7 +98,7 @@ function plan(block: Block, suite: Suite): void {
     }
     const test = suite.test(child.name);
     tests.set(child, test);
-    if (child.mode !== "todo" && !isSelected(test)) child.mode = "skip";
+    if (child.mode !== "todo" && !file.isSelected(test)) child.mode = "skip";
     if (file.repeater) extendJestTimeout(file.repeater, child, circus.testTimeout);
     child.concurrent = false; // the tests of a file take turns with its sandbox
   }

@@ -11,6 +11,7 @@ export class Suite {
   constructor(
     readonly name: string,
     readonly parent?: Suite,
+    readonly file = name,
   ) {}
 
   /** The suites from the file down to this one. */
@@ -19,7 +20,7 @@ export class Suite {
   }
 
   suite(title: string): Suite {
-    return new Suite(`${this.name} > ${title}`, this);
+    return new Suite(`${this.name} > ${title}`, this, this.file);
   }
 
   /** Call this in the order of the source, which gives tests with the same title their numbers. */
@@ -31,7 +32,7 @@ export class Suite {
       .replace(/\p{Cc}|\p{Cs}/gu, " ");
     const count = (file.#counts.get(name) ?? 0) + 1;
     file.#counts.set(name, count);
-    return { name: count === 1 ? name : `${name} (${count})`, suite: this };
+    return { name: count === 1 ? name : `${name} (${count})`, suite: this, file: this.file };
   }
 }
 
@@ -39,12 +40,14 @@ export interface Test {
   /** The same in every run. */
   name: string;
   suite: Suite;
+  file: string;
 }
 
-/** Returns a function that says whether a test is to run. */
-export function readSelection(): (test: Test) => boolean {
+/** Returns a function that says whether a test is to run. Call that in the order in which the tests run. */
+export function readSelection(needsEarlierTests: boolean): (test: Test) => boolean {
   const path = process.env.TRINAMO_TESTS;
   if (!path) return () => true;
   const names = new Set<string>(JSON.parse(readFileSync(path, "utf8")));
-  return (test) => names.has(test.name);
+  if (!needsEarlierTests) return (test) => names.has(test.name);
+  return (test) => names.delete(test.name) || [...names].some((later) => later.startsWith(`${test.file} > `));
 }

@@ -5,6 +5,9 @@ import timers from "node:timers/promises";
 import { control } from "./server/control.js";
 import { setVariables } from "./server/start.js";
 
+export const KEY_PREFIX = "TRINAMOBOX";
+
+const IDLE_MAX_S = 60; // a sandbox without requests expires
 const SETUP_WAIT_S = 30; // setup code may poll without an end
 const POLL_MS = 5;
 const pause = timers.setTimeout; // fake timers replace it later
@@ -25,6 +28,10 @@ export interface Keys {
 export class Sandbox {
   /** Undefined until the sandbox is open. */
   keys: Keys | undefined;
+  /** Whether a request may have reached it since its last reset. */
+  isUsed = false;
+  resetsAlways = false;
+  #resetAt = uptime();
   #opening: Promise<Keys> | undefined;
   #setupRequests = 0;
 
@@ -36,7 +43,7 @@ export class Sandbox {
   /** Creates the sandbox on first use. A file whose tests are all skipped runs no hooks, and could not delete it. */
   open(): Promise<Keys> {
     const body = { ...this.options, advice: false }; // `trinamo run --advice` has its own adviser
-    this.#opening ??= control<Keys>(this.server, "POST", "sandboxes", body).then((keys) => {
+    this.#opening ??= this.#control<Keys>("POST", "sandboxes", body).then((keys) => {
       setVariables({ AWS_ACCESS_KEY_ID: keys.AccessKeyId, AWS_SECRET_ACCESS_KEY: keys.SecretAccessKey });
       this.keys = keys;
       return keys;
@@ -50,14 +57,25 @@ export class Sandbox {
     return response.finally(() => this.#setupRequests--);
   }
 
-  async checkpoint(): Promise<number> {
+  async awaitSetup(): Promise<void> {
     const deadline = uptime() + SETUP_WAIT_S;
     while (this.#setupRequests && uptime() < deadline) await pause(POLL_MS);
+  }
+
+  async checkpoint(): Promise<number> {
+    await this.awaitSetup();
     return (await this.#send<{ checkpoint: number }>("POST", "/checkpoint", {})).checkpoint;
   }
 
-  async reset(checkpoint: number, ending?: Ending): Promise<void> {
-    await this.#send("POST", "/reset", { checkpoint, ...ending });
+  needsReset(): boolean {
+    return this.isUsed || this.resetsAlways || uptime() > this.#resetAt + IDLE_MAX_S;
+  }
+
+  /** With "keep", the tables stay as they are. */
+  async reset(checkpoint: number | "keep", ending?: Ending): Promise<void> {
+    this.isUsed = false;
+    this.#resetAt = uptime();
+    await this.#send("POST", "/reset", { ...(checkpoint === "keep" ? { keep: true } : { checkpoint }), ...ending });
   }
 
   report<T>(): Promise<T> {
@@ -69,6 +87,13 @@ export class Sandbox {
   }
 
   async #send<T>(method: string, path: string, body?: object): Promise<T> {
-    return control(this.server, method, `sandboxes/${(await this.open()).id}${path}`, body);
+    return this.#control(method, `sandboxes/${(await this.open()).id}${path}`, body);
+  }
+
+  #control<T>(method: string, path: string, body?: object): Promise<T> {
+    const { isUsed } = this;
+    const response = control<T>(this.server, method, path, body);
+    this.isUsed = isUsed; // any other connection counts as a use
+    return response;
   }
 }

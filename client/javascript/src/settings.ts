@@ -10,6 +10,7 @@ export interface Settings {
   parameters?: Record<string, string>;
   flags?: string[];
   from?: string;
+  isolation?: "test" | "file";
   regions?: boolean;
   passThrough?: string[];
 }
@@ -23,6 +24,7 @@ const FIELDS = new Map<string, [isValid: (value: unknown) => boolean, expected: 
   ["parameters", [(value) => isObject(value) && isStrings(Object.values(value)), "an object with strings"]],
   ["flags", [isStrings, "a list of strings"]],
   ["from", [isString, "a string"]],
+  ["isolation", [(value) => value === "test" || value === "file", '"test" or "file"']],
   ["regions", [(value) => typeof value === "boolean", "true or false"]],
   ["passThrough", [isStrings, "a list of host names"]],
 ]);

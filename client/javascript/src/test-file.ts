@@ -4,16 +4,17 @@ import { Calls } from "./callers/calls.js";
 import { projectPath, Stacks } from "./callers/frames.js";
 import { CALLER_HEADER, callerHeader, completed } from "./callers/header.js";
 import type { Repeater } from "./chaos/repeater.js";
+import { ResetHint } from "./hint.js";
 import { Isolation } from "./isolation.js";
-import { Suite, type Test } from "./plan.js";
+import { readSelection, Suite, type Test } from "./plan.js";
 import { patchNetwork } from "./routing/network.js";
 import { patchSdk } from "./routing/sdk.js";
 import { shared } from "./routing/shared.js";
-import { type Outcome, Sandbox } from "./sandbox.js";
+import { KEY_PREFIX, type Outcome, Sandbox } from "./sandbox.js";
 import { setVariables, useServer } from "./server/start.js";
 import { readSettings, type Settings } from "./settings.js";
 
-const NO_SANDBOX = "TRINAMOBOXNOTOPENYET"; // the server rejects it, like the key of a sandbox that has ended
+const NO_SANDBOX = `${KEY_PREFIX}NOTOPENYET`; // the server rejects it, like the key of a sandbox that has ended
 
 export class TestFile {
   readonly settings: Settings;
@@ -21,6 +22,8 @@ export class TestFile {
   readonly sandbox: Sandbox;
   readonly isolation: Isolation;
   readonly suite: Suite;
+  readonly isSelected: (test: Test) => boolean;
+  readonly hint: ResetHint | undefined;
   /** The test that is running, from its first `beforeEach` to its last `afterEach`. */
   running: { test: Test; calls: Calls; isInBody: () => boolean } | undefined;
   readonly stacks: Stacks | undefined;
@@ -49,7 +52,11 @@ export class TestFile {
     this.stacks = process.env.TRINAMO_CALLERS === "1" ? new Stacks(path) : undefined;
     this.suite = new Suite(projectPath(path));
     this.sandbox = new Sandbox(this.server, { name: this.suite.name, region: this.#region });
-    this.isolation = new Isolation(this.sandbox);
+    this.sandbox.resetsAlways = !!this.stacks; // chaos needs the outcome of every test
+    this.isolation = new Isolation(this.sandbox, this.settings.isolation === "file");
+    this.isSelected = readSelection(this.isolation.sharesData);
+    this.hint = this.settings.isolation ? undefined : new ResetHint();
+    shared.token = process.env.TRINAMO_CONTROL_TOKEN;
     shared.file = this;
     patchNetwork();
     patchSdk(path);
@@ -65,6 +72,8 @@ export class TestFile {
   async end(test: Test, outcome: Outcome): Promise<void> {
     this.running = undefined;
     await this.repeater?.finish();
+    const hint = outcome === "failed" && this.hint?.explain(test);
+    if (hint) process.stderr.write(hint);
     return this.isolation.end(test, outcome);
   }
 

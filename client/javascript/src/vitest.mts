@@ -4,7 +4,7 @@ import { isMainThread } from "node:worker_threads";
 import type { GetHooks, Hook, Task } from "vitest";
 import * as vitest from "vitest";
 import { prepareVitest } from "./chaos/runners.js";
-import { readSelection, type Suite, type Test } from "./plan.js";
+import type { Suite, Test } from "./plan.js";
 import type { Outcome } from "./sandbox.js";
 import { TIMEOUT_MS } from "./server/control.js";
 import { TestFile } from "./test-file.js";
@@ -16,7 +16,6 @@ const getHooks: GetHooks = vitest.TestRunner?.getSuiteHooks ?? (await import(/* 
 const file = new TestFile(vitest.expect.getState().testPath, isMainThread ? process.ppid : process.pid);
 prepareVitest(file, vitest.expect.getState().testPath);
 const tests = new Map<Task, Test>();
-const isSelected = readSelection();
 let root: Task | undefined;
 let hasReachedBeforeEach = false;
 
@@ -96,7 +95,7 @@ function plan(parent: Task, suite: Suite): void {
     } else {
       const test = suite.test(task.name);
       tests.set(task, test);
-      if (task.mode === "run" && !isSelected(test)) task.mode = "skip";
+      if (task.mode === "run" && !file.isSelected(test)) task.mode = "skip";
     }
   }
 }

@@ -32,6 +32,7 @@ _MEMBERS: Final[dict[str, tuple[Callable[[Any], bool], str]]] = {
         f"a number of seconds above 0, and at most {TTL_MAX_S:,}",
     ),
     "advice": (lambda value: isinstance(value, bool), "true or false"),
+    "keep": (lambda value: isinstance(value, bool), "true or false"),
     "region": (lambda value: isinstance(value, str) and caller_of("", value) is not None, "a Region"),
     "checkpoint": (lambda value: type(value) is int and value >= 0, "an integer of at least 0"),
 }
@@ -58,7 +59,7 @@ def sandbox_routes(sandboxes: Sandboxes) -> list[Route]:
         return {"checkpoint": await sandboxes.checkpoint(request.path["id"])}
 
     async def reset(request: ControlRequest) -> Tree:
-        body = _checked("the reset of a sandbox", request, "checkpoint", "name", "outcome", "test")
+        body = _checked("the reset of a sandbox", request, "checkpoint", "name", "outcome", "test", "keep")
         return await sandboxes.reset(request.path["id"], **body)
 
     async def initial_tables(_: ControlRequest) -> Tree:

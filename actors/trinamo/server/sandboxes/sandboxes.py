@@ -111,7 +111,13 @@ class Sandboxes:
         return list(found.values())
 
     async def report(
-        self, id_: str, *, is_final: bool = False, outcome: str | None = None, test: str | None = None
+        self,
+        id_: str,
+        *,
+        is_final: bool = False,
+        outcome: str | None = None,
+        test: str | None = None,
+        keep: bool = False,
     ) -> Tree:
         """Return what has happened since the last reset. In a final report, follow-ups that are still missing are findings.
 
@@ -121,6 +127,8 @@ class Sandboxes:
         parts = list(filter(None, await self._everywhere("report", id_=id_, is_final=is_final)))
         report = {"id": id_, "name": name, "test": test or name, "outcome": outcome}
         report |= await report_of(id_, parts, self._cluster.usage)
+        if keep:
+            report["keep"] = True
         if is_final:
             self._cluster.advising.end_tests(id_)
             for callback in self.on_report:
@@ -143,8 +151,15 @@ class Sandboxes:
         name: str | None = None,
         outcome: str | None = None,
         test: str | None = None,
+        *,
+        keep: bool = False,
     ) -> Tree:
-        """Return to a checkpoint, by default the last one. Returns the report. Faults, usage and findings begin again."""
+        """Return to a checkpoint, by default the last one. Returns the report. Faults, usage and findings begin again.
+
+        With `keep`, the tables stay as they are.
+        """
+        if keep and checkpoint is not None:
+            raise BadControlRequest("a reset takes either keep or checkpoint, not both")
         async with self._held(id_, "reset") as contents:
             last = self._find(id_).spec.checkpoint
             number = last if checkpoint is None else checkpoint
@@ -154,11 +169,12 @@ class Sandboxes:
                 )
             if number and contents.last != last:
                 raise _lost()
-            report = await self.report(id_, is_final=True, outcome=outcome, test=test)
+            report = await self.report(id_, is_final=True, outcome=outcome, test=test, keep=keep)
             if contents.last != last or self._leaves_traces():
                 contents.mark_changed()
             await self._clear(id_)
-            await contents.return_to(number)
+            if not keep:
+                await contents.return_to(number)
             resets = self._find(id_).spec.resets + 1
             await self._everywhere("release", id_=id_, checkpoint=number, name=name, resets=resets)
             return report

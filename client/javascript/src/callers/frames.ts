@@ -43,13 +43,15 @@ type Format = typeof Error.prepareStackTrace;
 
 /** Reads the stacks of one test file. */
 export class Stacks {
+  /** Mocha has all files in one process. */
+  readonly otherTestFiles = new Set<string>();
   /** The positions in the source, by those in the compiled code. */
   readonly #positions = new Map<string, { line: number; column: number; file: string }>();
 
   constructor(private readonly testFile: string) {}
 
   isTestCode(file: string): boolean {
-    return file === this.testFile || isTestPath(projectPath(file));
+    return file === this.testFile || this.otherTestFiles.has(file) || isTestPath(projectPath(file));
   }
 
   /** Returns the project's frames, the innermost first. They include those that await the running function. */

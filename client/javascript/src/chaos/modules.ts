@@ -18,7 +18,7 @@ interface Loaded {
 const DECLARATION = /(?:^|[;{}]) ?(?:export (?:default )?)?(?:const|let|var|class|(?:async )?function) +([\w$]+)/gm;
 const LIBRARY_IMPORT = /\b(?:const|let|var) ([\w$]+) = [^;\n{]*\brequire\(["'][^.]/g;
 const TEST_RUNNER =
-  /\b(?:from |require\(|__vite_ssr_import__\()["'](?:[^"']*node_modules\/)?(?:vitest|@jest\/globals)["'/]/;
+  /\b(?:from |require\(|__vite_ssr_import__\()["'](?:[^"']*node_modules\/)?(?:vitest|mocha|ava|node:test|@jest\/globals)["'/]/;
 
 /** The top-level variables of each module, by its path in the project. */
 export const variables = new Map<string, Variable[]>();

@@ -6,6 +6,7 @@ import { syncBuiltinESMExports } from "node:module";
 import net from "node:net";
 import { CALLER_HEADER } from "../callers/header.js";
 import { patch, shared } from "./shared.js";
+import { watchUnseenClients } from "./unseen.js";
 
 const AWS_HOST = /\.(amazonaws\.com(\.cn)?|amazonaws\.eu|api\.aws|on\.aws|api\.amazonwebservices\.com\.cn)\.?$/i;
 const TARGET = /^DynamoDB(Streams)?_\d+\./;
@@ -14,6 +15,7 @@ export function patchNetwork(): void {
   patch(http, "request", redirected);
   patch(https, "request", redirected);
   patch(net.Socket.prototype, "connect", guarded);
+  watchUnseenClients();
   syncBuiltinESMExports();
 }
 
@@ -25,6 +27,7 @@ function redirected(request: typeof http.request): typeof http.request {
       Object.entries(options?.headers ?? {}).map(([name, value]) => [name.toLowerCase(), String(value)]),
     );
     const { file } = shared;
+    if (file) file.sandbox.isUsed = true;
     const isOurs = TARGET.test(headers["x-amz-target"] ?? "") && !(CALLER_HEADER in headers);
     if (!file || !options || !isOurs || file.passesThrough(options.hostname ?? options.host ?? "", options.port)) {
       return Reflect.apply(request, this, args);
@@ -37,6 +40,7 @@ function redirected(request: typeof http.request): typeof http.request {
 /** All clients end here, also `fetch` and HTTP/2. Libraries that mock HTTP do not, so they keep working. */
 function guarded(connect: net.Socket["connect"]): net.Socket["connect"] {
   return function (this: net.Socket, ...args: unknown[]) {
+    if (shared.file) shared.file.sandbox.isUsed = true;
     const [first, second] = args.flat(); // `net.connect` passes its arguments as one list
     const { host, port } = (typeof first === "object" ? (first ?? {}) : { port: first, host: second }) as {
       host?: unknown;

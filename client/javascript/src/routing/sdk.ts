@@ -8,6 +8,7 @@ interface Request {
   hostname: string;
   port?: number | undefined;
   headers: Record<string, string>;
+  body?: unknown;
 }
 type Handler = (args: { request: Request }) => Promise<unknown>;
 
@@ -32,6 +33,7 @@ const CLIENTS = {
 };
 const MIDDLEWARE = "trinamo";
 const PLACEHOLDER = { accessKeyId: "trinamo", secretAccessKey: "trinamo" };
+const off = async () => false;
 const placeholder = async () => PLACEHOLDER;
 
 /** Patches the SDK that a test file imports. `network.ts` catches the requests of any other copy. */
@@ -56,6 +58,9 @@ function routed(send: Client["send"]): Client["send"] {
     if (!file || !stack || !this.config?.serviceId?.startsWith("DynamoDB")) return send.call(this, command, ...rest);
     // A provider might ask SSO or STS. A client of a host that passes through needs its own keys.
     if (!file.settings.passThrough?.length) this.config.credentials = placeholder;
+    // The SDK rejects these together with an endpoint.
+    Object.assign(this.config, { useFipsEndpoint: off, useDualstackEndpoint: off });
+    file.sandbox.isUsed = true;
     const caller = file.caller();
     const middleware = (next: Handler): Handler => {
       return async (args) => next({ ...args, request: await redirect(args.request, file, caller) });
@@ -77,6 +82,9 @@ function routed(send: Client["send"]): Client["send"] {
 async function redirect(request: Request, file: TestFile, caller: string): Promise<Request> {
   if (file.passesThrough(request.hostname, request.port)) return request;
   await file.sandbox.open();
+  file.sandbox.isUsed = true; // a retry may come after the reset
+  const { "x-amz-target": target = request.headers["X-Amz-Target"] ?? "" } = request.headers;
+  file.hint?.note(file.running?.test, target, request.body);
   const { protocol, hostname, port } = file.server;
   return Object.assign(Object.create(Object.getPrototypeOf(request)), request, {
     protocol,

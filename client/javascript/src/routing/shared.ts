@@ -3,6 +3,7 @@
  * `resetModules`, with new globals. Only Node's own modules stay the same, so the state is kept in one of them.
  */
 
+import type { Channel } from "node:diagnostics_channel";
 import http from "node:http";
 import type { TestFile } from "../test-file.js";
 
@@ -11,6 +12,10 @@ interface Shared {
   file?: TestFile;
   /** The last server that this package has chosen, with the variables from before that. */
   started?: { url: string; folder: string; replaced: Record<string, string | null> };
+  /** TRINAMO_CONTROL_TOKEN. A test may replace `process.env`. */
+  token?: string | undefined;
+  /** Node.js drops a channel that nothing refers to. */
+  channels?: Channel[];
   /** `http.request`, before this package or a mocking library replaced it. */
   request: typeof http.request;
 }

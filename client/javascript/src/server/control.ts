@@ -6,7 +6,7 @@ import { shared } from "../routing/shared.js";
 export const TIMEOUT_MS = 60_000;
 
 export function control<T>(server: URL, method: string, path: string, body?: object, agent?: Agent): Promise<T> {
-  const token = process.env.TRINAMO_CONTROL_TOKEN;
+  const { token } = shared;
   const headers = { "Content-Type": "application/json", ...(token && { Authorization: `Bearer ${token}` }) };
   return new Promise((resolve, reject) => {
     const unreachable = (error: Error) =>

@@ -120,6 +120,7 @@ function startKeeper(order: Order, cwd: string): void {
 
 /** Sets variables of the environment, and removes those whose value is null. */
 export function setVariables(variables: Record<string, string | null>): void {
+  if (!process.env) return; // a test has "restored" it
   for (const [name, value] of Object.entries(variables)) {
     if (value === null) delete process.env[name];
     else process.env[name] = value;

@@ -46,6 +46,7 @@ class _Account:
     labels: dict[str, str] = attrs.Factory(dict)
     idle_since: float | None = None
     paused_s: float = 0.0
+    restores: int = 0
 
 
 class Recorder:
@@ -62,6 +63,8 @@ class Recorder:
         self.marks_test_code = False
         self.repeating_tests: set[str] = set()
         """The tests whose adapter can repeat single calls."""
+        self.chains: dict[TestId, tuple[str, int]] = {}
+        """Tests that build on each other's items have the same value."""
         self._has_warned = targets is not None
         self._cluster = cluster
         self._sources = sources
@@ -107,6 +110,10 @@ class Recorder:
         if (account := self._accounts.get(report["id"])) is None:
             return
         traces = [self.traces[each] for each in account.tests.values()]
+        if report.get("keep"):
+            self.chains |= dict.fromkeys(account.tests.values(), (report["id"], account.restores))
+        else:
+            account.restores += 1
         account.tests, account.idle_since = {}, None
         own = [each for each in traces if each.name == report["test"]] or [
             each for each in traces if each.calls

@@ -66,6 +66,7 @@ class Search:
         self._summary = summary
         self._snapshot = ""
         self._usual: Mapping[TestId, Trace] = {}
+        self._chains: Mapping[TestId, object] = {}
         self._timeout_s = 0.0
         self._executions = self._timeouts = 0
         self._suite = Suite()
@@ -81,7 +82,7 @@ class Search:
         """Add the findings to the summary, and return the status of the first execution. Raises `CannotExecute`."""
         self._snapshot = await self._cluster.snapshots.take()
         first, recorder = await self._record(None)
-        self._usual = recorder.traces
+        self._usual, self._chains = recorder.traces, recorder.chains
         await self._summary.close(first)
         self._cluster.layers.set(Place.ADVISER, None)  # only the first execution gets advice
         self._timeout_s = self._wishes.chaos_timeout or first.seconds * TIMEOUT_FACTOR + TIMEOUT_EXTRA_S
@@ -191,7 +192,7 @@ class Search:
 
     async def _take_turn(self) -> None:
         jobs = self._jobs
-        together = [test for test, job in jobs.items() if not job.is_alone]
+        together = self._independent([test for test, job in jobs.items() if not job.is_alone])
         major = [test for test, job in jobs.items() if job.target and not job.target.is_minor]
         targets = {test: jobs[test].target for test in together or [*major, *jobs][:1]}
         execution, traces = await self._execute(targets)
@@ -207,6 +208,17 @@ class Search:
             click.echo(
                 f"trinamo: the second execution failed:\n{execution.output[-_OUTPUT_SHOWN_MAX:]}", err=True
             )
+
+    def _independent(self, tests: list[TestId]) -> list[TestId]:
+        """Leave out the tests that build on a disturbed one, because they might fail through no fault of their own."""
+        chosen, disturbed = [], set()
+        for test in tests:
+            chain = self._chains.get(test, test)
+            if chain not in disturbed:
+                chosen.append(test)
+            if self._jobs[test].target:
+                disturbed.add(chain)
+        return chosen
 
     def _deliver(self, test: TestId, trace: Trace | None, execution: Execution, *, is_alone: bool) -> None:
         """Give a test its trace, or let it wait for another execution."""

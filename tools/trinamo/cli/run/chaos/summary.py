@@ -38,7 +38,7 @@ def lines_of(coverage: Coverage, tests: Mapping[TestId, Trace], executions: int)
     if not all(site.lines for each in tests.values() for site in each.sites):
         yield f"  without the header {HEADER}, chaos cannot tell test code from other code, and finds fewer bugs"
         if Path("package.json").is_file():
-            yield "  for Vitest and Jest, the npm package trinamo adds sandboxes and the header (docs/javascript.md)"
+            yield "  for Vitest, Jest, Mocha, AVA and node:test, the npm package trinamo adds sandboxes and the header (docs/javascript.md)"
 
 
 def fallback_lines(coverage: Coverage, unrepeated: Mapping[str, str]) -> Iterator[str]:

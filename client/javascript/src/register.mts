@@ -1,0 +1,32 @@
+/** The hook for Mocha, AVA and node:test: `--import trinamo/register`. It does nothing in a process without tests. */
+
+import { existsSync, realpathSync } from "node:fs";
+import { isMainThread } from "node:worker_threads";
+import { adaptAva } from "./runners/ava.js";
+import { prepareLoaders } from "./runners/loaders.js";
+import { adaptMocha } from "./runners/mocha.js";
+import { adaptNodeTest } from "./runners/node-test.js";
+import { KEY_PREFIX } from "./sandbox.js";
+
+const OTHER_RUNNERS = ["jest", "vitest", "jasmine", "tap", "tape", "uvu"];
+
+const [, given = ""] = process.argv;
+const program = existsSync(given) ? realpathSync(given) : given;
+const [, folder = "", library = ""] = /^(.*[\\/]node_modules[\\/]([^\\/]+))/.exec(program) ?? [];
+const isChildOfTest = process.env.AWS_ACCESS_KEY_ID?.startsWith(KEY_PREFIX); // `fork` passes the flag on
+const startsTestFiles = process.execArgv.includes("--test") && !process.env.NODE_TEST_CONTEXT;
+
+if (library === "mocha" && isMainThread) {
+  prepareLoaders();
+  await adaptMocha(folder);
+} else if (library === "ava" && /[\\/]worker[\\/]base\.js$/.test(program)) {
+  prepareLoaders();
+  await adaptAva(folder);
+} else if (OTHER_RUNNERS.includes(library)) {
+  throw new Error(`trinamo: trinamo/register is for Mocha, AVA and node:test, not for ${library} (docs/javascript.md)`);
+} else if (/test-isolation[= ]none/.test(process.execArgv.join(" "))) {
+  throw new Error("trinamo: node:test needs a process for each file, so remove --test-isolation=none");
+} else if (program && !library && isMainThread && !isChildOfTest && !startsTestFiles) {
+  prepareLoaders();
+  await adaptNodeTest(program);
+}

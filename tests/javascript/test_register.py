@@ -1,0 +1,74 @@
+"""What `--import trinamo/register` does for Mocha, AVA and node:test. The tests in `native/` check their own data."""
+
+import json
+import re
+import shutil
+
+import pytest
+
+from javascript.workspace import PROJECT, Project
+from toolchains import needs
+
+pytestmark = [pytest.mark.slow, needs("node")]
+
+HOOK = "--import=trinamo/register"
+RUNNERS = {
+    "mocha": ("mocha", HOOK, "--timeout=60000", "--exit"),
+    "ava": ("ava", f"--node-arguments={HOOK}", "--timeout=2m"),
+    "node:test": ("node", HOOK, "--test"),
+}
+CHAOS = ("trinamo", "run", "--chaos", "--chaos-only", "lost_answer")
+
+
+@pytest.fixture
+def project(workspace):
+    return Project(workspace, PROJECT.with_name("native"))
+
+
+def share_data(project):
+    manifest = {"type": "module", "trinamo": {"init": "tables.json", "isolation": "file"}}
+    (project.folder / "package.json").write_text(json.dumps(manifest))
+
+
+def outcomes(recorder):
+    return [(name.partition(" > ")[2], outcome) for name, outcome in recorder.outcomes]
+
+
+@pytest.mark.parametrize("runner", RUNNERS)
+def test_tests_are_isolated_and_one_that_misses_earlier_data_gets_a_hint(project, recorder, runner):
+    variables = {"RUNNER": runner, "TRINAMO_URL": recorder.url, "TRINAMO_CALLERS": "1"}
+    status = 2 if runner == "mocha" else 1
+    output = project.run(*RUNNERS[runner], "test/isolated.js", status=status, **variables)
+    in_suites = [] if runner == "ava" else [("left > reads", "passed"), ("right > reads", "passed")]
+    failed = [("fails by itself", "failed"), ("needs the first", "failed")]
+    assert outcomes(recorder) == [("writes", "passed"), *failed, *in_suites], output
+    assert "AssertionError" not in output
+    hints = re.findall(r'> ([\w ]+)" failed, and asked for data that ".* > (\w+)" wrote', output)
+    assert hints == [("needs the first", "writes")], output
+    hook, body = recorder.sent_by("test/isolated.js > writes")
+    assert ("test-code" in hook, "test-code" in body) == (True, False)
+    assert body["at"][0] == "src/notes.js:7:add"
+
+
+@pytest.mark.parametrize("runner", RUNNERS)
+def test_chaos_repeats_a_call_that_builds_on_earlier_tests(project, runner):
+    share_data(project)
+    command = (*RUNNERS[runner], "test/steps.js")
+    output = project.run(*CHAOS, "--chaos-runs", "2", "--", *command, RUNNER=runner, status=1)
+    assert re.findall(r"^(\S+): confirmed", output, re.MULTILINE) == ["src/notes.js:12"], output
+    assert "in 1 extra execution" in output
+
+
+def test_files_stay_isolated_and_a_selected_test_gets_the_earlier_ones(project, recorder):
+    share_data(project)
+    shutil.copy(project.folder / "test/steps.js", project.folder / "test/steps2.js")
+    selection = project.folder / "selection.json"
+    selection.write_text(json.dumps(["test/steps.js > creates", "test/steps2.js > changes"]))
+    variables = {"RUNNER": "mocha", "TRINAMO_URL": recorder.url, "TRINAMO_TESTS": str(selection)}
+    project.run(*RUNNERS["mocha"], "test/steps*.js", **variables)
+    assert [title for title, _ in outcomes(recorder)] == ["creates", "creates", "leaves a fault", "changes"]
+
+
+def test_only_a_test_that_may_have_used_dynamodb_gets_a_reset(project, recorder):
+    project.run("node", HOOK, "test/idle.js", RUNNER="node:test", TRINAMO_URL=recorder.url)
+    assert outcomes(recorder) == [("child", "passed"), ("reads", "passed")]
