@@ -80,7 +80,9 @@ export class Stacks {
       iterates = false;
       branch = null;
     }
-    return frames;
+    // Code that has called back into the test is no caller of the test's requests.
+    const test = frames.findIndex((frame) => frame.isTestCode);
+    return test < 0 ? frames : frames.filter((frame, index) => index < test || frame.isTestCode);
   }
 
   /** Only the runner has the source maps. It applies them when it formats a stack. */
