@@ -111,7 +111,7 @@ def test_the_time_of_a_test_suite_is_measured(monkeypatch: pytest.MonkeyPatch) -
     result = CliRunner().invoke(bench, ["testing", "--rounds", "1", "--json"])
     assert result.exit_code == 0, result.output
     found = json.loads(result.stdout)
-    assert [row["system"] for row in found["rows"]] == ["trinamo", "moto"]
+    assert [row["system"] for row in found["rows"]] == ["trinamo", "moto", "--trinamo"]
     assert (
         found["calls"]["trinamo"].keys()
         == found["calls"]["moto"].keys()
@@ -127,7 +127,8 @@ def test_the_time_of_a_test_suite_is_measured(monkeypatch: pytest.MonkeyPatch) -
 def test_the_times_of_tests_are_shown_with_their_ratio_to_each_peer() -> None:
     rows = [
         suites.Row("trinamo", 3000, 10, 900),
-        suites.Row("moto", 12000, 70, 1000),
+        suites.Row("moto", 12000, 70, 1000, 10000),
+        suites.Row("--trinamo", 5000, 20, 1500, 4000),
         suites.Row("dynalite", 6000, 30, 450),
     ]
     calls = {"trinamo": {"GetItem": 1.5}, "moto": {"GetItem": 2.0}}
@@ -137,6 +138,7 @@ def test_the_times_of_tests_are_shown_with_their_ratio_to_each_peer() -> None:
     lines = [" ".join(line.split()) for line in console.export_text().splitlines()]
     assert "GetItem 1.5 2.0 0.75" in lines
     assert "suite of 150 tests 3,000 12,000 0.25 6,000 0.50" in lines
+    assert "CPU time of that suite 4,000 10,000 0.40" in lines
 
 
 def test_every_client_runs_the_same_program() -> None:

@@ -292,10 +292,19 @@ def show_suites(results: suites.Results, console: Console) -> None:
             **results.calls.get(row.system, {}),
             "suite of one test": row.one_test_ms,
             f"suite of {suites.TESTS} tests": row.suite_ms,
+            **({} if row.suite_cpu_ms is None else {"CPU time of that suite": row.suite_cpu_ms}),
         }
         for row in results.rows
     }
+    switched = waits.pop(suites.SWITCH, None)
     console.print(comparison_table("Milliseconds in tests with boto3", waits))
+    if switched is not None:
+        pair = {suites.SWITCH: switched, suites.MOTO: waits[suites.MOTO]}
+        console.print(comparison_table("Milliseconds of an unedited moto suite", pair))
+    for word in results.skipped:
+        console.print(word, markup=False)
+    if results.fixtures is None:
+        return
     starts = {
         source: {"ready": times["ready_ms"], "first item stored": times["first_put_ms"]}
         for source, times in results.dev.items()
@@ -306,8 +315,6 @@ def show_suites(results: suites.Results, console: Console) -> None:
         f"Once it is imported, a cluster starts in {fixtures.start_ms:.1f} ms in the test's event loop, and in "
         f"{fixtures.thread_start_ms:.1f} ms in a thread. A reset of one table takes {fixtures.reset_ms:.1f} ms."
     )
-    for word in results.skipped:
-        console.print(word, markup=False)
 
 
 def comparison_table(title: str, times: Mapping[str, Mapping[str, float]]) -> Table:

@@ -4,6 +4,7 @@ Each test of a suite creates a client and three tables, one of them with an inde
 
     trinamo             the fixture `dynamodb_url` resets the cluster
     moto                `mock_aws` starts again, in the process of the tests
+    --trinamo           the same files as for moto, run with `pytest --trinamo`
     dynalite, dynoxide  the fixture deletes all tables
 
 Every measurement has a process of its own, and the systems take turns. Times are medians, in milliseconds.
@@ -37,6 +38,7 @@ REPETITIONS: Final = 15  # of the calls, in each process
 RUNS_PER_ROUND: Final = 3  # of what takes about a second
 ROUNDS_PER_SUITE: Final = 3  # the whole suite takes long, and varies little
 MOTO: Final = "moto"
+SWITCH: Final = "--trinamo"
 RUN_SECONDS_MAX: Final = 600
 
 S = TypeVar("S")
@@ -51,6 +53,8 @@ class Row:
     suite_ms: float
     test_ms: float
     one_test_ms: float
+    suite_cpu_ms: float | None = None
+    """None for a server in another process."""
 
 
 @attrs.frozen
@@ -70,7 +74,7 @@ class Results:
     """The milliseconds of each call, by system."""
     dev: Mapping[str, Mapping[str, float]]
     """The milliseconds until `trinamo dev` is ready and until it has stored an item, by checkout."""
-    fixtures: Fixtures
+    fixtures: Fixtures | None
     skipped: Sequence[str]
 
 
@@ -160,7 +164,13 @@ _VARIABLES: Final = {
 
 
 def measure(
-    peers: Sequence[str], checkouts: Sequence[Path], directory: Path, rounds: int, progress: Progress
+    peers: Sequence[str],
+    checkouts: Sequence[Path],
+    directory: Path,
+    rounds: int,
+    progress: Progress,
+    *,
+    only_suites: bool = False,
 ) -> Results:
     """Measure Trinamo, moto if it is installed, and these peers. Raises `BenchmarkFailed`."""
     has_moto = importlib.util.find_spec(MOTO) is not None
@@ -173,7 +183,10 @@ def measure(
                 skipped.append(f"{name} is not installed: skipped")
             else:
                 servers[name] = stack.enter_context(systems.peer(name, program))
-        rows = _rows([*mocks, *servers], servers, rounds, progress)
+        names = [*mocks, *servers, SWITCH] if has_moto else [*mocks, *servers]
+        rows = _rows(names, servers, rounds, progress)
+    if only_suites:
+        return Results(rows, {}, {}, None, skipped)
     progress("single calls")
     timed = _in_turn(mocks, rounds, lambda name: _time_calls(name, str(REPETITIONS)))
     progress(f"{TABLES:,} tables")
@@ -198,29 +211,40 @@ def _medians(runs: Sequence[Mapping[str, float]]) -> dict[str, float]:
 
 
 def _rows(names: Sequence[str], servers: Mapping[str, System], rounds: int, progress: Progress) -> list[Row]:
-    def time_suites(tests: int, count: int) -> dict[str, float]:
+    def time_suites(tests: int, count: int) -> dict[str, dict[str, float]]:
         progress(f"suites of {tests}")
         times = _in_turn(names, count, lambda name: _time_suite(name, servers.get(name), tests))
-        return {name: statistics.median(each) for name, each in times.items()}
+        return {name: _medians(each) for name, each in times.items()}
 
     one = time_suites(1, rounds * RUNS_PER_ROUND)
     whole = time_suites(TESTS, math.ceil(rounds / ROUNDS_PER_SUITE))
-    return [Row(name, whole[name], (whole[name] - one[name]) / (TESTS - 1), one[name]) for name in names]
+    rows = []
+    for name in names:
+        suite_ms, one_ms = whole[name]["wall"], one[name]["wall"]
+        cpu_ms = None if name in servers else whole[name]["cpu"]
+        rows.append(Row(name, suite_ms, (suite_ms - one_ms) / (TESTS - 1), one_ms, cpu_ms))
+    return rows
 
 
-def _time_suite(name: str, server: System | None, tests: int) -> float:
+def _time_suite(name: str, server: System | None, tests: int) -> dict[str, float]:
     with tempfile.TemporaryDirectory() as folder:
         Path(folder, "conftest.py").write_text(
-            "import boto3, pytest\n" + _FIXTURES.get(name, _SERVER_FIXTURE)
+            "import boto3, pytest\n" + _FIXTURES.get(MOTO if name == SWITCH else name, _SERVER_FIXTURE)
         )
         Path(folder, "test_orders.py").write_text(f"TESTS = {tests}\n{_SUITE}")
         variables = {} if server is None else {"BENCH_URL": f"http://{server.host}:{server.port}"}
         # Other installed plugins would add their time to each system's, and some import trio for Trinamo.
         variables["PYTEST_DISABLE_PLUGIN_AUTOLOAD"] = "1"
-        plugins = ["-p", "trinamo.testing.plugin"] if name == TRINAMO else []
-        begin = time.perf_counter()
+        plugin = ["-p", "trinamo.testing.plugin"]
+        plugins = {TRINAMO: plugin, SWITCH: [*plugin, SWITCH]}.get(name, [])
+        begin, cpu = time.perf_counter(), _cpu_of_children()
         _run_module(["pytest", "-q", "-p", "no:cacheprovider", *plugins], name, variables, folder)
-        return (time.perf_counter() - begin) * 1000
+        return {"wall": (time.perf_counter() - begin) * 1000, "cpu": (_cpu_of_children() - cpu) * 1000}
+
+
+def _cpu_of_children() -> float:
+    times = os.times()
+    return times.children_user + times.children_system
 
 
 def _time_calls(name: str, *arguments: str) -> dict[str, float]:

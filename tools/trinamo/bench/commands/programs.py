@@ -93,13 +93,21 @@ def workload(name: str, seconds: float, clients: int, as_json: bool) -> None:
 @options.cache
 @options.rounds
 @options.as_json
-def testing(also: tuple[Path, ...], peers: tuple[str, ...], cache: Path, rounds_: int, as_json: bool) -> None:
+@click.option("--only-suites", is_flag=True, help="Measure only the runs of pytest.")
+def testing(
+    also: tuple[Path, ...],
+    peers: tuple[str, ...],
+    cache: Path,
+    rounds_: int,
+    as_json: bool,
+    only_suites: bool,
+) -> None:
     """Measure what tests wait for, beside moto if it is installed: calls of boto3, resets, starts and runs of pytest.
 
     Other peers run only the suites, and of another checkout only the start of `trinamo dev` is measured.
     """
     with measuring() as progress:
-        found = suites.measure(peers, also, cache, rounds_, progress)
+        found = suites.measure(peers, also, cache, rounds_, progress, only_suites=only_suites)
     if as_json:
         click.echo(report.suites_as_json(found))
     else:
