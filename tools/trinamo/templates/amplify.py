@@ -13,7 +13,7 @@ def templates_in(directory: Path) -> list[Path]:
     backend = directory if directory.resolve().name == "backend" else directory / "backend"
     if not (backend / "backend-config.json").is_file():
         return []
-    found = []
+    found: list[Path] = []
     for resource in sorted(backend.glob("storage/*")):
         built, old = (sorted(each.glob(f"*{_TEMPLATE}.json")) for each in (resource / "build", resource))
         found += built or old or resource.glob("cli-inputs.json")  # its reader says how to build it

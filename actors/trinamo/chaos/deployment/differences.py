@@ -36,7 +36,7 @@ class TablePair:
     def narrower_projection(self, name: str) -> frozenset[str] | None:
         """Return the attributes of a deployed index, if that of the tests has more."""
         index = self.schema.indexes.get(index_name(self.deployment, self.table, self.local, name) or "")
-        deployed = index and _projected(self.schema, index)
+        deployed = _projected(self.schema, index) if index else None
         if deployed is None or self.local.schema is None or name not in self.local.schema.indexes:
             return deployed
         own = _projected(self.local.schema, self.local.schema.indexes[name])

@@ -69,7 +69,7 @@ def read_role(logical_id: str, resource: Node) -> Tree:
         documents = [*_of_sam(properties, logical_id), *_of_connectors(template, logical_id)]
         if boundary_of(boundary) is None:
             boundary = template.root["Globals"]["Function"]["PermissionsBoundary"]
-    found: Tree = {"policy": [*documents, *attached(template, role)], "principal": role}
+    found = {"policy": [*documents, *attached(template, role)], "principal": role}
     if template.reading.is_survey:
         found["handle"] = template.handle(role)
     limits = boundary_of(boundary)

@@ -102,7 +102,7 @@ def read_module(reading: Reading, directory: Path, paths: Iterable[Path] | None 
 
 
 def has_values(path: Path) -> bool:
-    return path.name.endswith((".tfvars", ".tfvars.json"))
+    return path.name.lower().endswith((".tfvars", ".tfvars.json"))
 
 
 def is_for_module(path: Path, given: Iterable[Path]) -> bool:
@@ -123,7 +123,7 @@ def read_values(directory: Path, given: Iterable[Path]) -> dict[str, Expression]
 
 def values_in(path: Path) -> dict[str, Expression]:
     source = read_source(path)
-    if path.suffix != ".json":
+    if path.suffix.lower() != ".json":
         return parse_hcl(source).arguments
     return {name: Expression(each, source.at(name)) for name, each in members(parse(source), source).items()}
 
