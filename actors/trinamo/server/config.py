@@ -100,6 +100,8 @@ class Config:
     """The origins whose web pages may use the server, besides those of this machine."""
     allowed_hosts: tuple[str, ...] = ()
     """The names by which browsers may use the server, besides those that no web page can own."""
+    local_probes: bool = attrs.field(default=False, kw_only=True)
+    """Whether health checks get the responses of DynamoDB Local."""
     wording: Wording = "newer"
     """DynamoDB has two generations of some error texts (`trinamo.model.requests.errors`)."""
     memory: int = DEFAULT_SIZE

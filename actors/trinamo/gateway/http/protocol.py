@@ -31,6 +31,7 @@ from trinamo.gateway import large_requests
 from trinamo.gateway.caller import Caller
 from trinamo.gateway.http import compression, sigv4
 from trinamo.gateway.http.keyring import KeyHolder, Keyring, ended_sandbox, unknown_key
+from trinamo.gateway.http.local_probes import answer_probe
 from trinamo.gateway.http.requests import HttpRequest
 from trinamo.gateway.http.responses import Answer
 from trinamo.gateway.http.web_pages import is_own_page
@@ -236,7 +237,16 @@ _JSON_TYPES: Final = {JSON_1_0: JSON_1_0, JSON: JSON}
 class Admission:
     """Checks HTTP requests up to the operation. `region` is for requests that name none."""
 
-    __slots__ = ("_callers", "_clock", "_credentials", "_entrance", "_find_page", "_forms", "_region")
+    __slots__ = (
+        "_callers",
+        "_clock",
+        "_credentials",
+        "_entrance",
+        "_find_page",
+        "_forms",
+        "_local_probes",
+        "_region",
+    )
 
     def __init__(
         self,
@@ -246,7 +256,9 @@ class Admission:
         credentials: sigv4.Credentials | None = None,
         find_page: FindPage = _no_page,
         entrance: Entrance | None = None,
+        local_probes: bool = False,
     ) -> None:
+        self._local_probes = local_probes
         self._entrance = entrance or Entrance()
         self._forms = self._entrance.seen.forms
         self._find_page = find_page
@@ -347,6 +359,8 @@ class Admission:
         origin = request.headers.get(request.layout.origin)
         if request.method == b"OPTIONS" and origin is not None:
             return _preflight(request)
+        if self._local_probes and (probed := answer_probe(request)) is not None:
+            return probed
         if request.method == b"GET" and (page := self._find_page(request)) is not None:
             return page
         if request.method == b"GET" and request.path == b"/":

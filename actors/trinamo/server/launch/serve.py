@@ -172,6 +172,7 @@ async def _run(
         region=config.region,
         credentials=credentials,
         find_page=console_page,
+        local_probes=config.local_probes,
         entrance=entrance,
     )
     if credentials is not None:

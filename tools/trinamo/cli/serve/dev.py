@@ -10,8 +10,8 @@ import click
 
 from trinamo.cli.common.examples import examples
 from trinamo.cli.common.prices import read_price_file
-from trinamo.cli.common.sections import SectionedCommand
 from trinamo.cli.serve.dev_options import CHAOS_RATE, DEV_SECTIONS, dev_options
+from trinamo.cli.serve.dynamodb_local import DevCommand, banner
 from trinamo.cli.serve.remote import read_remote
 from trinamo.cli.serve.server import LossyStderr, report_errors, upgrade_data, write_warnings_to_stderr
 from trinamo.cli.serve.settings import read_config
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 
 @click.command(
-    cls=SectionedCommand,
+    cls=DevCommand,
     sections=DEV_SECTIONS,
     epilog=examples(
         "trinamo dev",
@@ -38,16 +38,24 @@ if TYPE_CHECKING:
     ),
 )
 @dev_options
-def dev(**values: Any) -> None:
+def dev(local: dict[str, str] | None = None, **values: Any) -> None:
     """Run a cluster on this machine until Ctrl-C.
 
     Prints the cluster's URL when it is ready. Data is kept in memory unless you pass --data.
 
     A SIZE is a number of bytes, or has a unit: 64KiB, 256MiB, 8GiB.
+
+    The options of DynamoDB Local work too, such as -sharedDb, -inMemory, -dbPath, -port and -cors.
     """
     gc.disable()  # saves 60 ms while thousands of classes are created; `serve` enables it again
     write_warnings_to_stderr()
-    read_dev_server(**values).run(click.echo)
+    server = read_dev_server(**values, local_probes=bool(local))
+
+    def ready(line: str) -> None:
+        more = [banner(local, server.port, in_memory=server.config.data is None)] if local else []
+        click.echo("\n".join((line, *more)))
+
+    server.run(ready)
 
 
 class DevServer(NamedTuple):
