@@ -39,6 +39,7 @@ def install(folder, *pins):
         f"./source/{packed['filename']}",
         *TRANSFORMERS,
         "@aws-sdk/client-sqs@3",
+        "aws-sdk-client-mock@4",
         "mocha@11",
         "ava@6",
         *pins,

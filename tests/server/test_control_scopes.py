@@ -96,6 +96,7 @@ ROUTES = {
     "DELETE sandboxes/{id}": Entry(WHOLE, "sandboxes/1", status=404),
     "POST chaos/subjects": Entry(WHOLE, "chaos/subjects", status=400),
     "POST chaos/subjects/{id}/next": Entry(WHOLE, "chaos/subjects/1/next", status=400),
+    "POST chaos/subjects/{id}/requests": Entry(WHOLE, "chaos/subjects/1/requests", status=400),
     "POST chaos/subjects/{id}/results": Entry(WHOLE, "chaos/subjects/1/results", status=400),
     "POST reset": Entry(OWN, "reset"),
 }

@@ -4,6 +4,7 @@ import { AsyncLocalStorage, AsyncResource } from "node:async_hooks";
 import timers from "node:timers";
 import type { Frame } from "../callers/frames.js";
 import { type Callable, originalOf } from "./intercept.js";
+import type { Recording } from "./mocks.js";
 import type { Exchange } from "./services.js";
 import type { Snapshot } from "./snapshot.js";
 
@@ -31,6 +32,7 @@ export interface Call extends Invocation {
   before: Snapshot;
   /** The requests of the test's own attempt to other AWS services. */
   exchanges: Exchange[];
+  mocked: Recording;
 }
 
 /** Only a repeat has one. */

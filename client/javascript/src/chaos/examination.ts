@@ -3,6 +3,7 @@
 import { Agent } from "node:http";
 import { control } from "../server/control.js";
 import { Attempt, type Call, context, type Role, within } from "./attempt.js";
+import type { Recording } from "./mocks.js";
 import { guardNetwork } from "./network.js";
 import { endingOf, type Replacement, replaced, withFreshBody } from "./results.js";
 import { skipSleeps } from "./sleeps.js";
@@ -30,12 +31,13 @@ export class Examination {
     private readonly calls: ReadonlyMap<string, Call>,
   ) {}
 
-  async run(offer: object): Promise<void> {
+  async run(offer: object, mocked?: Recording): Promise<void> {
     const { id } = await control<{ id: string | null }>(this.server, "POST", "chaos/subjects", offer);
     if (id === null) return;
     const agent = new Agent({ keepAlive: true });
     const post = <T>(name: string, body: object) =>
       control<T>(this.server, "POST", `chaos/subjects/${id}/${name}`, body, agent);
+    if (mocked) mocked.ask = (request) => post("requests", request);
     const undo = [...skipSleeps(), ...guardNetwork(this.server.hostname, () => this.#abandon("network"))];
     const repeats: Promise<unknown>[] = [];
     try {

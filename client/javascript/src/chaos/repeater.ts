@@ -12,6 +12,7 @@ import type { TestFile } from "../test-file.js";
 import { Attempt, type Call, context, currentAttempt, type Invocation, realTimers, within } from "./attempt.js";
 import { Examination } from "./examination.js";
 import { instrumentLoaders, REGISTER } from "./instrument.js";
+import { Recording, watchMocks } from "./mocks.js";
 import { register, registerExports, sharedSuites, variables } from "./modules.js";
 import { plain, withFreshBody } from "./results.js";
 import { watchServices } from "./services.js";
@@ -111,9 +112,10 @@ export class Repeater {
     const nearest = [entry.split(":")[0], origin[0]?.path].flatMap((path) => variables.get(path ?? "") ?? []);
     const before = new Snapshot([...args, self], nearest, [...variables.values()].reverse().flat());
     const id = `${origin[0]?.path}:${origin[0]?.line}#call${++this.#count}`;
-    const attempt = new Attempt({ ...invocation, args: args.map(withFreshBody), id, origin, before, exchanges: [] });
+    const records = { exchanges: [], mocked: new Recording() };
+    const attempt = new Attempt({ ...invocation, args: args.map(withFreshBody), id, origin, before, ...records });
     const given = plain(args, true);
-    const undo = watchServices(before.clients);
+    const undo = [...watchServices(before.clients), ...watchMocks(this.file, before)];
     const close = () => {
       attempt.end();
       for (const each of undo) each();
@@ -131,13 +133,15 @@ export class Repeater {
   async #offer(attempt: Attempt, returned: Promise<unknown>, given: unknown): Promise<unknown> {
     const { running } = this.file;
     await returned.catch(() => {});
-    if (!attempt.requests) return returned;
+    const mocked = attempt.requests ? undefined : attempt.call.mocked;
+    if (mocked?.exchanges.length === 0) return returned;
     await within(TURN_MS, attempt.drain());
     attempt.end();
     if (this.#examining || this.file.running !== running) return returned;
     const { call } = attempt;
     call.before.narrow();
-    this.#calls.set(call.id, call);
+    const calls = mocked ? new Map<string, Call>() : this.#calls; // a mocked call is no partner
+    calls.set(call.id, call);
     if (this.#calls.size > PARTNERS_MAX) this.#calls.delete(this.#calls.keys().next().value as string);
     const offer = {
       sandbox: this.file.sandbox.keys?.id,
@@ -145,8 +149,9 @@ export class Repeater {
       entry: call.entry,
       arguments: given,
       abandoned: attempt.obstacle,
+      mocked: mocked?.exchanges,
     };
-    this.#examining = new Examination(this.file.server, this.#calls).run(offer);
+    this.#examining = new Examination(this.file.server, calls).run(offer, mocked);
     try {
       await this.#examining;
     } finally {

@@ -15,13 +15,22 @@ export interface Exchange {
 }
 
 const PACKAGE = /@aws-sdk\/client-(?!dynamodb)[a-z\d-]+/g;
+const DYNAMO_PACKAGE = /@aws-sdk\/(?:client|lib)-dynamodb(?!-)/g;
+const DYNAMO_CLIENTS = ["DynamoDB", "DynamoDBClient", "DynamoDBDocument", "DynamoDBDocumentClient"];
 const READ = /^(Batch|Admin)?(Get|List|Describe|Head|Query|Scan|Search|Receive|Lookup|Select|Decrypt|Assume)/;
 
 /** The names of the services, by the prototypes of their clients. */
 const services = new Map<object, string>();
 
+/** The prototypes of DynamoDB's clients. One has its own `send` only if that is a mock. */
+export const dynamoClients = new Set<object>();
+
 /** Notes the clients that a module imports. */
 export function findClients(path: string, source: string): void {
+  for (const name of new Set(source.match(DYNAMO_PACKAGE))) {
+    const prototypes = DYNAMO_CLIENTS.map((key) => tryRead(() => createRequire(path)(name)[key].prototype));
+    for (const each of prototypes.filter(isObject)) dynamoClients.add(each);
+  }
   for (const name of new Set(source.match(PACKAGE))) {
     const exports = tryRead(() => createRequire(path)(name)) ?? {};
     for (const key of Object.keys(exports).filter((each) => /^[A-Z]\w*Client$/.test(each))) {

@@ -51,6 +51,11 @@ export class Snapshot {
     }
   }
 
+  /** Saves one of its objects anew. */
+  update(value: object): void {
+    if (this.#saved.has(value)) this.#saved.set(value, contentsOf(value));
+  }
+
   /** Returns a snapshot of the same objects as they are now. */
   again(): Snapshot {
     const present = new Snapshot();
@@ -81,7 +86,8 @@ export class Snapshot {
       return [];
     }
     if (ArrayBuffer.isView(value)) return [];
-    if (Object.hasOwn(value, "send") && Object.hasOwn(value, "middlewareStack")) this.clients.add(value);
+    const send = Object.getOwnPropertyDescriptor(value, "send")?.value;
+    if (isMock(send) || (send && Object.hasOwn(value, "middlewareStack"))) this.clients.add(value);
     if (!isRestorable(value)) return mocksIn(value);
     const contents = contentsOf(value);
     this.#saved.set(value, contents);

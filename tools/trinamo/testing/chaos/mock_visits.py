@@ -63,7 +63,7 @@ class MockVisits:
     def on_request(self, call: MockCall) -> Any:
         __tracebackhide__ = True
         request = None
-        with self._guarded():
+        with self._suite.guarded(call.operation):
             if (stack := self._sources.stack()).under_test:
                 request = Call(call.operation, self._visit(stack).values.request(call.parameters), stack)
         if request is None:
@@ -78,7 +78,7 @@ class MockVisits:
         """Have the requests validated, and return the calls to repeat. A test that `has_tables` runs again only for those."""
         chosen = []
         for entry, visit in list(self._visits.items()):
-            with self._guarded():
+            with self._suite.guarded(subject.test):
                 exchanges = [
                     Exchange(call.operation, call.parameters, sender_of(call), response, raised)
                     for call, response, raised in visit.endings
@@ -119,12 +119,5 @@ class MockVisits:
             kind = type(responses[0])
             is_of_sdk = kind is not list if request.parameters else kind is dict and "Items" in responses[0]
             if is_of_sdk and not is_spy and len(visit.endings) < EXCHANGES_MAX:
-                with self._guarded():
+                with self._suite.guarded(request.operation):
                     visit.endings.append((request, visit.values.response(responses[0]), raised))
-
-    @contextmanager
-    def _guarded(self) -> Iterator[None]:
-        try:
-            yield
-        except Exception as error:  # noqa: BLE001  # it must not fail the test
-            self._suite.coverage.errors.add(f"a request for a mock: {error!r}")

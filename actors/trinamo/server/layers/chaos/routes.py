@@ -28,6 +28,9 @@ def chaos_routes(layers: Layers) -> list[Route]:
         layer, body = subjects(), request.parameters
         sandbox, call, entry = (_member(body, name, str) for name in ("sandbox", "call", "entry"))
         obstacle = _member(body, "abandoned", str) if "abandoned" in body else ""
+        if "mocked" in body and layer.mocked:
+            exchanges = _member(body, "mocked", list)
+            return {"id": layer.mocked.offer(exchanges, call, entry, body.get("arguments"), obstacle)}
         return {"id": layer.offer(sandbox, call, entry, body.get("arguments"), obstacle)}
 
     async def next_order(request: ControlRequest) -> Tree:
@@ -41,7 +44,13 @@ def chaos_routes(layers: Layers) -> list[Route]:
             raise BadControlRequest(f"no order waits for a result of the caller {caller!r:.64} in run {run}")
         return {}
 
+    async def mocked_request(request: ControlRequest) -> Tree:
+        if (mocked := subjects().mocked) is None:
+            raise BadControlRequest("no mocked call is being repeated")
+        return await mocked.respond(request.path["id"], request.parameters)
+
     return [
+        Route("POST", "chaos/subjects/{id}/requests", mocked_request, Scope.WHOLE_CLUSTER),
         Route("POST", "chaos/subjects", offer, Scope.WHOLE_CLUSTER),
         Route("POST", "chaos/subjects/{id}/next", next_order, Scope.WHOLE_CLUSTER),
         Route("POST", "chaos/subjects/{id}/results", result, Scope.WHOLE_CLUSTER),

@@ -22,6 +22,7 @@ from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError, validation
 from trinamo.server.layers.callers import Caller, declared_caller
 from trinamo.server.layers.chaos.journal import Entry, Journal
+from trinamo.server.layers.chaos.mocked.offers import MockedOffers
 from trinamo.server.layers.chaos.orders import Orders
 from trinamo.server.layers.chaos.recent_writes import LAG_S, WRITES_MAX
 from trinamo.server.layers.chaos.sessions import FIRST_REQUESTS_MAX, Session
@@ -111,6 +112,7 @@ class Subjects:
     _has_faults: Callable[[str], bool]
     orders: dict[str, Orders] = attrs.field(factory=dict, init=False)
     """Those of the examinations in progress, by the id of their subject."""
+    mocked: MockedOffers | None = attrs.field(default=None, init=False)
     _sandboxes: dict[str, _Sandbox] = attrs.field(factory=dict, init=False)
     _numbers: "count[int]" = attrs.field(factory=lambda: count(1), init=False)
 

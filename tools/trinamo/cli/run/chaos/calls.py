@@ -1,9 +1,11 @@
 """The hidden execution in which an adapter, such as that for Vitest or Jest, repeats single calls."""
 
 import json
+import re
 import tempfile
 from collections.abc import Collection, Iterator
 from functools import partial
+from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 import trio
@@ -12,7 +14,9 @@ from trinamo.chaos.suite import Suite
 from trinamo.cli.run.chaos.recorder import has_faults
 from trinamo.cli.run.execution import Command, Execution
 from trinamo.server.layers.chain import Place
-from trinamo.server.layers.chaos.subjects import Subjects
+from trinamo.server.layers.chaos.mocked.offers import MockedOffers
+from trinamo.server.layers.chaos.mocked.suite import MockedSuite
+from trinamo.server.layers.chaos.subjects import Subjects, sender_of
 from trinamo.server.layers.sources import Sources
 
 if TYPE_CHECKING:
@@ -29,6 +33,7 @@ async def repeat_calls(
     *,
     kinds: Collection[str],
     sources: Sources,
+    mocked: MockedSuite,
     timeout_s: float,
 ) -> Execution | None:
     """Execute the command once, and add the findings and the coverage of the calls of `tests` to the suite.
@@ -45,6 +50,8 @@ async def repeat_calls(
             layer = Subjects(
                 suite, tests, kinds, sources, cluster.layers.engine, cluster.clock, nursery, faults
             )
+            sender = partial(sender_of, sources=sources)
+            layer.mocked = MockedOffers(mocked, tests, kinds, layer.orders, sender, cluster.clock, nursery)
             cluster.layers.set(Place.CHAOS, layer)
             cluster.sandboxes.on_report.append(layer.on_report)
             nursery.start_soon(_supervise, cluster, layer, timeout_s, nursery.cancel_scope)
@@ -55,6 +62,22 @@ async def repeat_calls(
                 cluster.sandboxes.on_report.remove(layer.on_report)
                 cluster.layers.set(Place.CHAOS, None)
     return execution
+
+
+def mocking_tests(first: Execution) -> set[str]:
+    """Return the tests in JavaScript that may mock DynamoDB. Their files decide, so the ordinary execution watches no mock."""
+    ran = (report["test"] for report in first.reports if report["outcome"] in ("passed", "failed"))
+    files = {test: test.partition(" > ")[0] for test in ran if test}
+    mocking = set(filter(_may_mock, set(files.values())))
+    return {test for test, file in files.items() if file in mocking}
+
+
+def _may_mock(file: str) -> bool:
+    try:
+        text = Path(file).read_bytes().lower() if re.search(r"\.[cm]?[jt]sx?$", file) else b""
+    except (OSError, ValueError):  # any client may name a test
+        return False
+    return bool(re.search(rb"mock|\.fn\(", text) and re.search(rb"dynamo|ddb", text))
 
 
 def _earlier_tests(first: Execution, tests: Collection[str]) -> Iterator[str]:

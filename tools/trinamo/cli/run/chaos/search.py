@@ -21,7 +21,7 @@ from trinamo.chaos.deployment.model import Deployment
 from trinamo.chaos.rules import KINDS
 from trinamo.chaos.suite import Suite
 from trinamo.cli.run.chaos import summary as texts
-from trinamo.cli.run.chaos.calls import repeat_calls
+from trinamo.cli.run.chaos.calls import mocking_tests, repeat_calls
 from trinamo.cli.run.chaos.handover import hand_over, is_of_pytest
 from trinamo.cli.run.chaos.recorder import Recorder, TestId
 from trinamo.cli.run.execution import SIGNALED, Command, Execution
@@ -33,6 +33,7 @@ from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.server.init.loader import InitialLoader
 from trinamo.server.layers.chain import Place
 from trinamo.server.layers.chaos import reruns
+from trinamo.server.layers.chaos.mocked.suite import MockedSuite
 from trinamo.server.layers.chaos.traces import Target, Trace
 from trinamo.server.layers.sources import Sources
 from trinamo.templates.deployment import read_deployment
@@ -70,6 +71,7 @@ class Search:
         self._timeout_s = 0.0
         self._executions = self._timeouts = 0
         self._suite = Suite()
+        self._mocked = MockedSuite(self._suite)
         self._sources = Sources(Path.cwd(), wishes.test_files)
         self._kinds = frozenset(wishes.chaos_only or KINDS)
         self._jobs: dict[TestId, _Job] = {}
@@ -108,17 +110,19 @@ class Search:
             for call in trace.calls.values():
                 suite.observe(call.requests, arranges=test not in tests, test=trace.name)
         repeating = recorder.repeating_tests & {each.name for each in tests.values()}
+        repeating |= {each for each in mocking_tests(first) if not names or each in names}
         of_pytest = await self._hand_over({each.name for each in tests.values() if is_of_pytest(each.name)})
         unrepeated = await self._repeat_calls(first, repeating)
         await self._rerun(tests)
+        self._mocked.close()
         for finding in of_pytest + suite.findings():
             if not finding.lines and not recorder.marks_test_code:
                 finding = attrs.evolve(finding, evidence=f"{finding.evidence}. {texts.MAY_BE_THE_TEST}")
             self._summary.add(attrs.evolve(finding, repeat=self._repeat_command(finding)))
-        self._summary.notices += texts.lines_of(suite.coverage, tests, self._executions)
+        self._summary.notices += texts.lines_of(suite.coverage, tests, self._executions, self._mocked.tests)
         self._summary.notices += texts.fallback_lines(suite.coverage, unrepeated)
         if first.status == 0 and self._command.signal is None:
-            self._check_coverage({each.name for each in tests.values()})
+            self._check_coverage({each.name for each in tests.values()} | self._mocked.tests)
 
     def _check_coverage(self, tests: Collection[str]) -> None:
         coverage, problems = self._suite.coverage, self._summary.problems
@@ -159,6 +163,7 @@ class Search:
             tests,
             kinds=self._kinds,
             sources=self._sources,
+            mocked=self._mocked,
             timeout_s=self._timeout_s,
         )
         coverage = self._suite.coverage

@@ -25,8 +25,11 @@ _FLAWS: Final = {
 }
 
 
-def lines_of(coverage: Coverage, tests: Mapping[TestId, Trace], executions: int) -> Iterator[str]:
+def lines_of(
+    coverage: Coverage, tests: Mapping[TestId, Trace], executions: int, mocked: set[str]
+) -> Iterator[str]:
     examined = sum(not each.flaw and any(map(coverage.has_examined, each.sites)) for each in tests.values())
+    examined += len(mocked - {each.name for each in tests.values()})
     yield f"chaos examined {counted(examined, 'test')} and {counted(len(coverage.examined), 'request site')} in {counted(executions, 'extra execution')}"
     for flaw, text in _FLAWS.items():
         if names := [each.name for each in tests.values() if each.flaw == flaw]:

@@ -1,6 +1,7 @@
 """Keeps mocked calls apart from real ones, so that they use up no check and confirm no finding."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import contextmanager
 from typing import Final
 
 import attrs
@@ -29,6 +30,7 @@ class MockedSuite(Suite):
     def __init__(self, real: Suite) -> None:
         super().__init__()
         self._real = real
+        self.tests: set[str] = set()
         self.attentive = real.attentive
 
     def check(self, subject: Subject, exchanges: Sequence[Exchange], obstacle: str) -> Subject | None:
@@ -36,6 +38,7 @@ class MockedSuite(Suite):
 
         `obstacle` is a key of `coverage.REASONS` if the adapter cannot repeat the call.
         """
+        self.tests.add(subject.test)
         requests = list(map(_request_of, exchanges))
         named = [each for each in requests if not any(_is_unnamed(part) for part in each.accesses)]
         valid = [each for each in named if not error_of(each.operation, each.parameters)]
@@ -65,6 +68,13 @@ class MockedSuite(Suite):
                 table=finding.table.replace(UNNAMED, ""),
             )
             self._real.add(site, advice)
+
+    @contextmanager
+    def guarded(self, what: str) -> Iterator[None]:
+        try:
+            yield
+        except Exception as error:  # noqa: BLE001  # a mock may return anything, and that must not fail a test
+            self.coverage.errors.add(f"{what}: {error!r}")
 
     def close(self) -> None:
         """Add the coverage to that of the real suite."""

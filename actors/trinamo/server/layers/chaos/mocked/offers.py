@@ -1,0 +1,78 @@
+"""Examines the mocked calls that an adapter in another process offers. They touch no table, so no sandbox waits for them."""
+
+from collections.abc import Callable, Collection
+from itertools import count
+from typing import Any
+
+import attrs
+import trio
+
+from trinamo.chaos.experiments import Subject
+from trinamo.chaos.runs import Sender, Tree
+from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.server.layers.callers import Caller, read_caller
+from trinamo.server.layers.chaos.engine import can_be_copied
+from trinamo.server.layers.chaos.mocked.exchanges import Exchange
+from trinamo.server.layers.chaos.mocked.replay import Replay
+from trinamo.server.layers.chaos.mocked.suite import EXCHANGES_MAX, MockedSuite
+from trinamo.server.layers.chaos.mocked.validation import OPERATIONS
+from trinamo.server.layers.chaos.orders import Orders
+from trinamo.world.clock import Clock
+
+
+@attrs.define(eq=False)
+class MockedOffers:
+    """It shares `orders` with the real calls. Its methods raise `BadControlRequest`."""
+
+    _suite: MockedSuite
+    _tests: Collection[str]
+    _kinds: Collection[str]
+    _orders: dict[str, Orders]
+    _sender_of: Callable[[Caller], Sender]
+    _clock: Clock
+    _nursery: trio.Nursery
+    _replays: dict[str, Replay] = attrs.field(factory=dict, init=False)
+    _numbers: "count[int]" = attrs.field(factory=count, init=False)
+
+    def offer(self, given: list[Any], call: str, entry: str, arguments: Any, obstacle: str) -> str | None:
+        """Return the id of the call's subject, or None if it needs no repeat."""
+        pairs = list(map(self._read, given[:EXCHANGES_MAX]))
+        if not pairs or (test := pairs[0][0].test) not in self._tests:
+            return None
+        exchanges, orders = [each for _, each in pairs], Orders(self._clock, call, [])
+        with self._suite.guarded(entry):
+            if subject := self._suite.check(
+                Subject(test, entry, self._kinds, arguments=arguments), exchanges, obstacle
+            ):
+                id_ = f"mocked-{next(self._numbers)}"
+                self._replays[id_] = Replay(self._suite, subject, exchanges, orders.make_call)
+                self._orders[id_] = orders
+                self._nursery.start_soon(self._examine, id_, entry)
+                return id_
+        return None
+
+    async def respond(self, id_: str, request: Tree) -> Tree:
+        caller, exchange = self._read(request)
+        if id_ not in self._replays or not self._orders[id_].is_running(caller.run, caller.role):
+            return {"error": "The repeat of this call has ended"}
+        return await self._replays[id_].respond(exchange)
+
+    async def _examine(self, id_: str, entry: str) -> None:
+        try:
+            with self._suite.guarded(entry):
+                await self._replays[id_].session.examine()
+        finally:
+            del self._replays[id_]
+            self._orders.pop(id_).close()
+
+    def _read(self, given: Any) -> tuple[Caller, Exchange]:
+        match given:
+            case {"operation": str(operation), "parameters": dict(parameters), "caller": str(header)}:
+                if operation in OPERATIONS and can_be_copied(given):
+                    caller, raised = read_caller(header.encode(), None), bool(given.get("raised"))
+                    return caller, Exchange(
+                        operation, parameters, self._sender_of(caller), given.get("response"), raised
+                    )
+        raise BadControlRequest(
+            f"a mocked request needs parameters, a caller, and one of the operations {', '.join(OPERATIONS)}"
+        )
