@@ -30,6 +30,7 @@ class Summary:
     def __init__(self, cluster: "Cluster", wishes: Wishes) -> None:
         self.notices: list[str] = []
         """Lines that follow the findings."""
+        self.has_examined_mocks = False
         self.problems: list[str] = []
         """Reasons why the run cannot be trusted. Each makes it fail."""
         self._cluster = cluster
@@ -86,7 +87,10 @@ class Summary:
     def conclude(self, status: int) -> int:
         """Print the summary and write the files. `status` is that of the command; returns that of the run."""
         wishes = self._wishes
-        if not self._actions.actions and status == 0:
+        needs_requests = (
+            self._usage is not None or wishes.policy or wishes.policy_file or not self.has_examined_mocks
+        )
+        if needs_requests and not self._actions.actions and status == 0:
             unused = "no request reached the cluster; the command may set its own endpoint, or may have cached its tests"
             (self.problems if wishes.has_report else self.notices).append(unused)
         if self._usage is not None and self._actions.actions:

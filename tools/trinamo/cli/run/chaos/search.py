@@ -115,6 +115,7 @@ class Search:
         unrepeated = await self._repeat_calls(first, repeating)
         await self._rerun(tests)
         self._mocked.close()
+        self._summary.has_examined_mocks = bool(self._mocked.tests)
         for finding in of_pytest + suite.findings():
             if not finding.lines and not recorder.marks_test_code:
                 finding = attrs.evolve(finding, evidence=f"{finding.evidence}. {texts.MAY_BE_THE_TEST}")
