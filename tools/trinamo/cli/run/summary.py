@@ -87,9 +87,7 @@ class Summary:
     def conclude(self, status: int) -> int:
         """Print the summary and write the files. `status` is that of the command; returns that of the run."""
         wishes = self._wishes
-        needs_requests = (
-            self._usage is not None or wishes.policy or wishes.policy_file or not self.has_examined_mocks
-        )
+        needs_requests = wishes.usage or wishes.policy or wishes.policy_file or not self.has_examined_mocks
         if needs_requests and not self._actions.actions and status == 0:
             unused = "no request reached the cluster; the command may set its own endpoint, or may have cached its tests"
             (self.problems if wishes.has_report else self.notices).append(unused)
