@@ -22,7 +22,7 @@ WRAPPED: Final = "TrinamoWrapped"
 _ITEM: Final = ("Item", "Key", "ExclusiveStartKey", "LastEvaluatedKey", "ExpressionAttributeValues")
 _NAME: Final = re.compile(r"[\w.-]{3,255}", re.ASCII)
 _NUMBER: Final = re.compile(r"-?\d+(\.\d+)?([eE][-+]?\d+)?")
-_CONTENTS: Final = {
+_CONTENTS: Final[dict[str, Any]] = {
     "S": str,
     "N": str,
     "BOOL": bool,
@@ -115,7 +115,7 @@ def _is_typed(value: Any) -> bool:
     if not isinstance(value, dict) or len(value) != 1:
         return False
     ((code, content),) = value.items()
-    if type(content) is not _CONTENTS.get(code):
+    if not isinstance(content, _CONTENTS.get(code, ())):
         return False
     if code in ("M", "L"):
         return all(map(_is_typed, content.values() if code == "M" else content))

@@ -116,7 +116,7 @@ class Replay:
         async with self._turn:
             model = self._model_of(asked)
             is_typed = model in self._typed if model else asked.is_typed
-            self._writes.schema = model and self._schemas[model]
+            self._writes.schema = self._schemas[model] if model else None
             sent = asked.request(is_typed=is_typed)
             answer = parsed(await self.session.answer(partial(self._perform, model), sent, asked.sender))
         if isinstance(answer, ApiError):
