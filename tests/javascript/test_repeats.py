@@ -46,7 +46,8 @@ def test_every_kind_of_call_is_repeated_and_nothing_leaves_the_repeat(project, r
 
 @pytest.mark.soak
 def test_the_oldest_supported_runners_repeat_calls(tmp_path):
-    install(tmp_path, "vitest@3.0.0", "jest@29.0.0")
+    sdk = [f"@aws-sdk/{name}@3.499.0" for name in ("client-dynamodb", "lib-dynamodb", "client-sqs")]
+    install(tmp_path, "vitest@3.0.0", "jest@29.0.0", *sdk)  # this Vitest cannot load the newest SDK
     (tmp_path / "pnpm-workspace.yaml").touch()  # this Vitest loads no setup file from outside the workspace
     for runner in RUNNERS:
         check_entries_and_surroundings(Project(tmp_path, PROJECT), runner)
