@@ -20,6 +20,7 @@ from trinamo.server.calls import call
 from trinamo.server.layers.chaos.engine import Tree, copied
 from trinamo.server.layers.chaos.schemas import id_of, key_of
 
+BATCH_SIZE: Final = 25
 ENTRIES_MAX: Final = 2_000  # outside a repeat, in which the number of requests is bounded
 
 
@@ -143,13 +144,21 @@ class Journal:
         return Row(key, (await self._ask("GetItem", table, Key=key, ConsistentRead=True)).get("Item"))
 
     async def _write(self, rows: Mapping[ItemId, Row], present: Mapping[ItemId, Row]) -> None:
+        """Batches share their rounds of replication, which are most of the cost of an undo."""
+        tables: dict[TableAddress, list[Tree]] = {}
         for id_, row in rows.items():
-            if row == present[id_]:
-                continue
-            if row.item is None:
-                await self._ask("DeleteItem", id_.table, Key=row.key)
-            else:
-                await self._ask("PutItem", id_.table, Item=row.item)
+            if row != present[id_]:
+                write = (
+                    {"PutRequest": {"Item": row.item}} if row.item else {"DeleteRequest": {"Key": row.key}}
+                )
+                tables.setdefault(id_.table, []).append(write)
+        for table, writes in tables.items():
+            for start in range(0, len(writes), BATCH_SIZE):
+                batch = copied({"RequestItems": {table.name: writes[start : start + BATCH_SIZE]}})
+                response = await call(self.engine, "BatchWriteItem", batch, (table.account, table.region))
+                for write in response["UnprocessedItems"].get(table.name, ()):  # under an injected fault
+                    ((kind, members),) = write.items()
+                    await self._ask("PutItem" if kind == "PutRequest" else "DeleteItem", table, **members)
 
     def _ask(self, operation: str, table: TableAddress, **members: Any) -> Awaitable[Tree]:
         parameters = copied({"TableName": table.name, **members})
