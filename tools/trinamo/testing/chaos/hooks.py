@@ -6,7 +6,6 @@
    tests again, examines their calls, and publishes the held reports with the findings.
 """
 
-import gc
 import warnings
 from collections.abc import Awaitable, Callable, Generator, Iterable, Iterator
 from contextlib import contextmanager, nullcontext, suppress
@@ -269,7 +268,8 @@ class ChaosHooks:
         )
         choice.needs_whole_runs = outcome.passed and (choice.needs_whole_runs or test.has_trigger_under_test)
         if not choice.sites and not choice:
-            test.note["reason"] = "no lines" if test.note["unknown"] else "no requests"
+            reason = "no lines" if test.note["unknown"] else "no requests"
+            test.note["reason"] = "failed" if outcome.failed else reason
         return outcome
 
     def _choose_mocked(self, test: _Test, mocks: MockVisits) -> None:
@@ -320,7 +320,7 @@ class ChaosHooks:
         following = dict(zip(runs, [*(test.item for test in runs[1:]), None], strict=False))
         self._calls.repeating, self._visits = True, None
         with_findings: list[_Test] = []
-        gc.freeze()  # each full collection would visit the objects of the first pass
+
         try:
             with self._tracer.in_new_threads():
                 while self._waiting and not (session.shouldfail or session.shouldstop):
@@ -331,7 +331,6 @@ class ChaosHooks:
                     waits = self.suite.findings(test.choice.sites) and not session.config.getoption("maxfail")
                     (with_findings.append if waits else self._publish)(self._waiting.pop(0))
         finally:
-            gc.unfreeze()
             self._calls.repeating = False
             for test in with_findings:
                 self._publish(test)
