@@ -94,7 +94,7 @@ def test_a_directory_may_have_requests_for_items_and_other_files(tmp_path):
     ("name", "content", "reason"),
     [
         (
-            "jest-dynamodb-config.js",
+            "tables.js",
             "module.exports = async () => ({tables: await read()});",
             "convert it to JSON with node -e",
         ),

@@ -20,6 +20,7 @@ from trinamo.templates.cloudformation import exports_about_tables
 from trinamo.templates.directories import Part, is_of_tool, parts_of
 from trinamo.templates.documents import too_deep
 from trinamo.templates.formats import read_file, read_tree
+from trinamo.templates.presets import is_preset, read_preset
 from trinamo.templates.reading import (
     TABLES_MAX,
     Declaration,
@@ -56,6 +57,8 @@ def read_declaration(declared: Declared, given: Given) -> Declaration:
         return reading.found
     elif Path(declared).is_dir():
         guarded(name, lambda: _read_directory(reading, Path(declared)))
+    elif is_preset(Path(declared)):
+        guarded(name, lambda: read_preset(reading, Path(declared)))
     else:
         guarded(name, lambda: read_file(reading, Path(declared)))
     found = reading.found
