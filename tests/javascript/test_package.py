@@ -5,7 +5,7 @@ import re
 
 import pytest
 
-from javascript.workspace import EXAMPLE, PACKAGE, ROOT, npm
+from javascript.workspace import EXAMPLE, PACKAGE, ROOT, SOURCE, npm
 from toolchains import needs
 
 SHOWN = re.compile(r"<!-- example: (\S+) -->\n```\w+\n(.*?)^```$", re.DOTALL | re.MULTILINE)
@@ -15,7 +15,7 @@ IN_README = re.compile(r"of the JavaScript example, shortened -->\n```text\n(.*?
 @pytest.mark.slow
 @needs("node")
 def test_the_source_passes_its_lint_and_type_check(workspace):
-    npm(workspace / "source", "run", "check")
+    npm(workspace / SOURCE, "run", "check")
 
 
 @pytest.mark.slow

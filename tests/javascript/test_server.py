@@ -3,6 +3,7 @@
 import os
 import signal
 import subprocess
+import sys
 import time
 
 import pytest
@@ -101,11 +102,35 @@ def test_each_package_of_a_monorepo_gets_its_own_tables(project):
     assert f"{other / 'package.json'} names templates, but `trinamo run` has no tables" in output
 
 
+def test_the_package_installs_its_own_server_once_even_after_an_interruption(project):
+    (project.bin / "trinamo").unlink()
+    script(project.bin / "uv", 'if [ "$1" = pip ]; then kill -9 $PPID; fi')
+    project.run("trinamo", "--version", status=-signal.SIGKILL)
+    script(project.bin / "uv", "echo no network >&2; exit 1")
+    assert "uv could not install the server:\nno network" in project.run("trinamo", "--version", status=1)
+    (project.bin / "uv").unlink()
+
+    (project.bin / "python3").symlink_to(os.path.realpath(sys.executable))
+    (project.folder / ".gitignore").write_text("*.py")
+    for name in ("a.cjs", "b.cjs"):
+        (project.folder / name).write_text('require("node:test")("a", () => require("trinamo").usage());')
+    command = ("node", "--import=trinamo/register", "--test", "--test-concurrency=2", "a.cjs", "b.cjs")
+    assert project.run(*command).count("installing the server") == 1
+    assert "installing" not in project.run("trinamo", "run", "--", "node", "-e", "process.exit(7)", status=7)
+    (project.bin / "python3").unlink()
+    assert "the server needs uv" in project.run("trinamo", "--version", status=1)
+
+
+def test_a_file_may_lose_its_environment(project):
+    (project.folder / "test/lost.test.ts").write_text(SHORT + "afterAll(() => { process.env = undefined; });")
+    project.run("jest", "lost")
+
+
 def test_uvx_runs_only_the_source_that_the_user_names(project):
     (project.bin / "trinamo").unlink()
     script(project.bin / "uvx", 'echo "cannot find $3" >&2; exit 1')
     output = project.run("jest", "short-1", status=1)
-    assert "the server is not on the PATH. Install the server with `pip install" in output
+    assert "the server needs uv, or Python 3.11 or newer" in output
 
     project.configure(init="tables.json", **{"from": "../checkout"})
     assert "cannot find ../checkout" in project.run("jest", "short-1", status=1)

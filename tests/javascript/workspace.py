@@ -12,6 +12,7 @@ ROOT = Path(__file__).resolve().parents[2]
 PACKAGE = ROOT / "client/javascript"
 EXAMPLE = ROOT / "docs/examples/javascript"
 PROJECT = Path(__file__).parent / "project"
+SOURCE = "source/client/javascript"
 SECONDS_MAX = 600
 TRANSFORMERS = ("@swc/core@1", "@swc/jest@0.2", "@babel/preset-env@7", "@babel/preset-typescript@7")
 
@@ -26,8 +27,10 @@ def npm(folder, *arguments):
 
 def install(folder, *pins):
     """Pack the source as in a fresh clone, and install it beside the dependencies of the example."""
-    shutil.copytree(PACKAGE, folder / "source", ignore=shutil.ignore_patterns("node_modules", "dist"))
-    (packed,) = json.loads(npm(folder / "source", "pack", "--json"))
+    shutil.copytree(PACKAGE, folder / SOURCE, ignore=shutil.ignore_patterns("node_modules", "dist"))
+    for name in ("actors", "client/trinamo", "runtime", "tools", "pyproject.toml", "README.md", "LICENSE"):
+        (folder / "source" / name).symlink_to(ROOT / name)
+    (packed,) = json.loads(npm(folder / SOURCE, "pack", "--json"))
     manifest = json.loads((EXAMPLE / "package.json").read_text())
     del manifest["trinamo"]
     (folder / "package.json").write_text(json.dumps(manifest))
@@ -36,7 +39,7 @@ def install(folder, *pins):
         folder,
         "install",
         *flags,
-        f"./source/{packed['filename']}",
+        f"./{SOURCE}/{packed['filename']}",
         *TRANSFORMERS,
         "@aws-sdk/client-sqs@3",
         "aws-sdk-client-mock@4",
@@ -81,6 +84,7 @@ class Project:
         environment |= {
             "PATH": f"{self.bin}{os.pathsep}{self.programs}",
             "TMPDIR": str(self.temporary),
+            "TRINAMO_CACHE": str(self.folder / ".cache"),
             "NO_COLOR": "1",
             "NODE_NO_WARNINGS": "1",
             "AWS_EC2_METADATA_DISABLED": "true",

@@ -7,7 +7,9 @@ import type { TestFile } from "./test-file.js";
 export function runningFile(subject: string): TestFile {
   const { file } = shared;
   if (!file) {
-    throw new Error('trinamo: add "trinamo/vitest" to setupFiles, or "trinamo/jest" to setupFilesAfterEnv');
+    throw new Error(
+      'trinamo: add "trinamo/vitest" to setupFiles, or "trinamo/jest" to setupFilesAfterEnv, or --import trinamo/register',
+    );
   }
   if (!file.running) throw new Error(`trinamo: use \`${subject}\` in a test, or in its beforeEach or afterEach`);
   return file;

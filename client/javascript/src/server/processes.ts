@@ -4,9 +4,13 @@ import { accessSync, constants, readFileSync, statSync } from "node:fs";
 import { delimiter, resolve } from "node:path";
 
 export function findProgram(name: string): string | undefined {
+  return findPrograms(name)[0];
+}
+
+export function findPrograms(name: string): string[] {
   const file = process.platform === "win32" ? `${name}.exe` : name;
   const folders = (process.env.PATH ?? "").split(delimiter).filter(Boolean);
-  return folders.map((folder) => resolve(folder, file)).find(isExecutable);
+  return folders.map((folder) => resolve(folder, file)).filter(isExecutable);
 }
 
 function isExecutable(path: string): boolean {

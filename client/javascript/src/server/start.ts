@@ -11,14 +11,12 @@ import { tmpdir, uptime } from "node:os";
 import { join } from "node:path";
 import { shared } from "../routing/shared.js";
 import type { Settings } from "../settings.js";
+import { type Command, findServer } from "./command.js";
 import type { Order, Result } from "./keeper.js";
-import { findProgram, isRunning, readIfPresent, startTime } from "./processes.js";
+import { isRunning, readIfPresent, startTime } from "./processes.js";
 
 const POLL_MS = 10;
-const START_MAX_S = 300; // uvx may have to download Python and the server first
-const INSTALL =
-  "Install the server with `pip install path/to/trinamo`, so that `trinamo` is on the PATH. " +
-  'Or install uv, and name the source of the server in package.json: {"trinamo": {"from": "path/to/trinamo"}}.';
+const START_MAX_S = 300; // the server may have to be installed first
 
 /** Sets the variables of `trinamo run`, unless the user has given a server. */
 export function useServer(settings: Settings, runner: number): void {
@@ -68,24 +66,20 @@ function startServer(settings: Settings, runner: number): Record<string, string 
   throw failure(command, "it did not become ready");
 }
 
-function commandOf({ init = [], parameters = {}, flags = [], from }: Settings): Order["command"] {
+function commandOf(settings: Settings): Command {
+  const { init = [], parameters = {}, flags = [] } = settings;
   const run = [
     "run",
     ...[init].flat().map((path) => `--init=${path}`),
     ...Object.entries(parameters).map(([name, value]) => `--parameter=${name}=${value}`),
     ...flags,
   ];
-  const installed = findProgram("trinamo");
-  if (installed) return [installed, ...run];
-  // There is no default source. Until Trinamo is on PyPI, a package with its name there would be a stranger's.
-  const uvx = from && findProgram("uvx");
-  if (!uvx) throw new Error(`trinamo: ${from ? "`uvx`" : "the server"} is not on the PATH. ${INSTALL}`);
-  return [uvx, "--quiet", "--from", from, "trinamo", ...run];
+  const server: Command = findServer(settings) ?? [process.execPath, join(__dirname, "../bin.js")];
+  return [...server, ...run];
 }
 
 function failure(command: Order["command"], reason: string): Error {
-  const advice = command.includes("--from") ? `\n${INSTALL}` : "";
-  return new Error(`trinamo: the server is not running (${command.join(" ")}):\n${reason}${advice}`);
+  return new Error(`trinamo: the server is not running (${command.join(" ")}):\n${reason}`);
 }
 
 /** Returns whether this worker has created the folder. */
