@@ -91,6 +91,15 @@ def test_segments_and_large_pages_have_each_item_once(parcels):
     assert (parts, sorted(sum(parts, []))) == (list(map(sorted, parts)), list(range(12)))
 
 
+def test_with_a_snapshot_and_a_fault(dynamodb_cluster, parcels):
+    fill(parcels)
+    dynamodb_cluster.reset(dynamodb_cluster.snapshot())
+    whole = parcels.scan()["Items"]
+    dynamodb_cluster.faults.short_pages(items=5)
+    assert list(pages(parcels.scan)) == [whole[:5], whole[5:10], whole[10:]]
+    assert (whole[0]["id"], parcels.scan(IndexName="by-late")["Count"]) == (-3, 6)
+
+
 def test_without_a_mock_the_order_is_that_of_the_hash():
     db = boto3.client("dynamodb", "eu-west-1")
     db.create_table(**table("plain"))
@@ -106,7 +115,7 @@ def test_reads_return_what_moto_returns(tmp_path):
         printed
     )
     expected = json.loads((tmp_path / "seen.json").read_text())
-    assert "3 passed" in (printed := pytest_run(tmp_path, "--trinamo")), printed
+    assert "4 passed" in (printed := pytest_run(tmp_path, "--trinamo")), printed
     assert json.loads((tmp_path / "seen.json").read_text()) == expected
 
 

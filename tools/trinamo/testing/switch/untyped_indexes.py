@@ -110,7 +110,9 @@ def _key_condition(asked: Request, index: IndexSchema) -> Condition | None:
 
 
 async def _all_items(engine: Handle, request: ApiRequest, asked: Request) -> list[Item]:
-    parameters = {name: asked[name] for name in ("TableName", "Segment", "TotalSegments") if name in asked}
+    parameters: dict[str, Any] = {
+        name: asked[name] for name in ("TableName", "Segment", "TotalSegments") if name in asked
+    }
     items: list[Item] = []
     while True:
         page = await call(engine, "Scan", dict(parameters), request, background=request.background)
