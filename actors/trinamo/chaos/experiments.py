@@ -98,6 +98,10 @@ class Call:
         return self._runs[USUAL][0]
 
     @property
+    def runs(self) -> int:
+        return len(self._order)
+
+    @property
     def knows_results(self) -> bool:
         """If not, a verdict that needs the result is at most advice."""
         return self.subject.unit == "call"

@@ -11,9 +11,11 @@ from trinamo.chaos.rules import KINDS, RULES
 from trinamo.chaos.runs import Abandoned, path_of
 
 ROUNDS: Final = {"call": 3, "test": 3, "command": 2}
-"""A verdict must come out in so many rounds."""
+"""A verdict must come out in so many rounds to be confirmed."""
+ADVICE_ROUNDS: Final = 2
 TRIES_MAX: Final = {"call": 2, "test": 1, "command": 1}
-"""So many calls get the same check."""
+"""So many calls get the same check, unless it has taken more than `CHEAP_RUNS_MAX` runs."""
+CHEAP_RUNS_MAX: Final = 2
 
 
 def examine(call: Call) -> Trial[bool]:
@@ -26,14 +28,19 @@ def examine(call: Call) -> Trial[bool]:
 
 
 def control(call: Call) -> Trial[bool]:
-    """Run a call twice without a disturbance. Return whether it has taken its original path both times."""
+    """Run a call twice without a disturbance. Return whether it has taken its original path both times.
+
+    One run is enough if other calls have left nothing to check.
+    """
     coverage, original = call.suite.coverage, call.subject.original
     try:
         usual = yield from call.run(USUAL, 0)
         original = usual.requests if original is None else original
         if path_of(usual.requests) != path_of(original):
             raise Abandoned("different")
-        yield from call.run(USUAL, 1)
+        is_known = all(coverage.has_examined(each.site) for each in original)
+        if not is_known or call.subject.unit != "call" or any(checks_of(call)):
+            yield from call.run(USUAL, 1)
     except Abandoned as reason:
         coverage.skip((each.site for each in original or ()), str(reason))
         return False
@@ -61,9 +68,11 @@ def make(call: Call, check: Check) -> Trial[None]:
     """Make one check, and add its finding to the suite. A call makes one check at a time."""
     suite, name = call.suite, f"{check.kind} for {name_of(check.request.site)}"
     suite.tried[check.key] += 1
+    runs = call.runs
     try:
         if verdict := (yield from _proven(call, check)):
             suite.add(verdict.request.site, finding_of(call, check.kind, KINDS[check.kind], verdict))
+        suite.tried[check.key] += call.runs - runs > CHEAP_RUNS_MAX
         suite.coverage.kinds.add(str(check.kind))
         suite.coverage.unfinished.pop(name, None)
     except Abandoned as reason:
@@ -85,10 +94,10 @@ def _proven(call: Call, check: Check) -> Experiment:
         return None
     verdicts = []
     # The first round is judged again at the end, since the later rounds may show more values to be random.
-    for number in (*range(1, ROUNDS[call.subject.unit]), 0):
+    for number in (*range(1, ROUNDS[call.subject.unit] if first.confirmed else ADVICE_ROUNDS), 0):
         call.round = number
         verdict = yield from check.experiment()
         if verdict is None or verdict.request.site != first.request.site:
             return None
         verdicts.append(verdict)
-    return min(reversed(verdicts), key=lambda each: each.confirmed)
+    return min((*reversed(verdicts), first), key=lambda each: each.confirmed)

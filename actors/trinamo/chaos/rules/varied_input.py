@@ -31,6 +31,8 @@ from trinamo.model.requests.limits import BATCH_WRITES_MAX, TRANSACTION_ITEMS_MA
 
 INPUTS_MAX: Final = 3  # of one request
 
+_SMALL_BATCHES: Final = ("BatchWriteItem", "BatchExecuteStatement")
+
 
 def checks(call: Call) -> Iterator[Check]:
     if call.usual.result.failed:
@@ -71,7 +73,8 @@ def _follows(request: Request, value: Any) -> bool:
 def _collection(call: Call, request: Request, place: Place, value: Any) -> Experiment:
     variants: dict[str, Any] = {}
     if isinstance(value, list):
-        for count in BATCH_WRITES_MAX + 1, TRANSACTION_ITEMS_MAX + 1:
+        most = BATCH_WRITES_MAX if request.operation in _SMALL_BATCHES else TRANSACTION_ITEMS_MAX
+        if len(value) < (count := most + 1):
             others = [
                 _another(value[0], _key_text(request), 1_000 + number) for number in range(count - len(value))
             ]
