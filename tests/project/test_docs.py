@@ -9,6 +9,8 @@ from pathlib import Path
 import pytest
 
 from dynamodb.support.server import serving
+from project import reference
+from project.public_surface import control_routes
 from trinamo.faults.verbs import EVENT_NAMES, KNOWN
 
 DOCS = Path(__file__).resolve().parents[2] / "docs"
@@ -129,8 +131,17 @@ def test_every_example_is_listed() -> None:
     assert set(re.findall(r"\(examples/(\w+\.py)\)", page)) == programs
 
 
+def test_the_generated_pages_are_current() -> None:
+    outdated = [path.name for path, text in reference.pages().items() if path.read_text() != text]
+    assert outdated == [], "run: PYTHONPATH=tests .venv/bin/python -m project.reference"
+
+
+def test_every_route_is_described() -> None:
+    assert [route.path for route in control_routes() if not route.summary] == []
+
+
 def test_every_fault_is_described() -> None:
-    table = (DOCS / "faults.md").read_text().split("| Verb |", 1)[1].split("\n\n", 1)[0]
+    table = (DOCS / "reference/faults.md").read_text().split("| Verb |", 1)[1].split("\n\n", 1)[0]
     described = {verb for row in table.splitlines() for verb in re.findall(r"`(\w+)`", row.split("|")[1])}
     assert described == {*KNOWN, *EVENT_NAMES.values()}
 

@@ -190,8 +190,8 @@ def test_every_operation_is_supported(server: Server) -> None:
 
 
 def test_the_table_has_all_flags_of_dev() -> None:
-    table = (ROOT / "docs/server.md").read_text()
-    documented = set(re.findall(r"^\| `(--[a-z0-9-]+)`", table, re.MULTILINE))
+    table = (ROOT / "docs/reference/flags.md").read_text().split("## trinamo dev\n")[1].split("\n## ")[0]
+    documented = set(re.findall(r"^\| `(--[a-z0-9-]+)", table, re.MULTILINE))
     command = [sys.executable, "-m", "trinamo.cli.main", "dev", "--help"]
     wide = {**os.environ, "COLUMNS": "200"}
     shown = subprocess.run(command, capture_output=True, text=True, check=True, timeout=30, env=wide).stdout

@@ -82,7 +82,9 @@ def test_a_page_shows_a_real_report(examples):
 def test_the_page_shows_the_code_that_is_tested():
     blocks = dict(
         re.findall(
-            r"<!-- example: (\w+) -->\n```python\n(.*?)```", (DOCS / "chaos.md").read_text(), re.DOTALL
+            r"<!-- example: (\w+) -->\n```python\n(.*?)```",
+            (DOCS / "reference/rules.md").read_text(),
+            re.DOTALL,
         )
     )
     assert blocks.keys() == {function for _, function, _ in PLANTED.values()}

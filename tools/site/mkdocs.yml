@@ -94,6 +94,11 @@ nav:
       - Copying tables: copy.md
       - DynamoDB or ScyllaDB as the backend: beyond-one-machine.md
   - Reference:
+      - Commands and flags: reference/flags.md
+      - Options for pytest: reference/pytest.md
+      - Rules: reference/rules.md
+      - All faults: reference/faults.md
+      - Control routes: reference/routes.md
       - The async client: client.md
       - trinamo.client: reference/client.md
       - trinamo.testing: reference/testing.md

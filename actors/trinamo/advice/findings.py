@@ -22,8 +22,12 @@ REMEMBERED_MAX: Final = 2_000  # items, pages or indexes, by each rule
 
 
 class Wording(NamedTuple):
+    """`when` and `unless` describe the rule in docs/reference/rules.md."""
+
     title: str
     fix: str
+    when: str
+    unless: str = ""
 
 
 class Rule(Enum):
@@ -32,65 +36,93 @@ class Rule(Enum):
     UNREAD_PAGE = Wording(
         "The rest of a result was never read",
         "Repeat the request with ExclusiveStartKey until the response has no LastEvaluatedKey, or use a paginator.",
+        when="A Query or Scan returned a `LastEvaluatedKey`, and the next page was never requested within 10 seconds or"
+        " within the test.",
+        unless="The request has a `Limit`, unless a filter left the page empty. Or a Query names one whole key.",
     )
     WRONG_NEXT_PAGE = Wording(
         "The request for the next page does not match the previous request",
         "Send the same request again, and change only ExclusiveStartKey. Begin each new Query or Scan without it.",
+        when="The request for the next page is rejected, or changes the index, filter, key condition or direction "
+        "(needs a test).",
     )
     DROPPED_UNPROCESSED = Wording(
         "The unprocessed part of a batch was never sent again",
         "Resend UnprocessedItems or UnprocessedKeys with backoff until none are left.",
+        when="An unprocessed item or key of a batch was not sent again within 10 seconds or within the test.",
     )
     INDEX_AS_GUARD = Wording(
         "A GSI is checked before a write that it should prevent",
         "A GSI lags behind its table, so two callers can both pass the check. For uniqueness, write an item keyed by"
         " the value in the same transaction, with the condition attribute_not_exists. For a limit, update a counter"
         " with a condition.",
+        when="A call checks a GSI, and then writes an item that the check would find (needs a test; without a call, the"
+        " write must be the next request).",
+        unless="A condition would stop a second caller.",
     )
     READ_THEN_WRITE = Wording(
         "A write depends on a read, and no condition protects it",
         "Another client can write between the two requests. Add a condition on a version or on the value that was"
         " read. For a new item, use attribute_not_exists.",
+        when="A call reads an item, and then replaces it or changes a number, a collection or a state that it has read."
+        " Or a call checks which items exist, and then adds one (needs a call).",
+        unless="A condition would stop a second caller. A condition that would hold again does not count.",
     )
     APPLIED_TWICE = Wording(
         "A retry would apply this update twice",
         "The SDKs retry a request whose response was lost. If the result must be exact, add a condition that fails"
         " the second time, or use TransactWriteItems, which has an idempotency token.",
+        when="An update adds to a number or appends to a list. Or an optimistic locking loop applies its change again "
+        "after a lost response (needs a test).",
+        unless="The condition fails the second time, or a transaction has a token.",
     )
     NEVER_EXPIRES = Wording(
         "An item will not expire",
         "Store the TTL attribute as a number of seconds since the Unix epoch.",
+        when="The TTL attribute is a string, or is in milliseconds.",
     )
     EXPIRED_ITEM = Wording(
         "An expired item is trusted",
         "DynamoDB may return an item for days after its TTL. If it must not be used then, compare the TTL attribute with"
         " the current time in your code, in a filter or in a condition.",
+        when="A call reads an item whose TTL has passed, and then updates it (needs a test).",
+        unless="The call deletes, replaces or renews the item.",
     )
     GROWING_ITEM = Wording(
         "An item may grow without a limit",
         "Each write is billed for the whole item, and writes fail at 400 KB. Limit the number of elements, or store"
         " each one as a separate item with the same partition key.",
+        when="An item grew in 20 writes and never shrank. Chaos needs only one call.",
+        unless="A condition tests the `size`, or a write removes entries.",
     )
     HOT_KEY = Wording(
         "One partition key gets most requests",
         "One item supports at most 1,000 write units or 3,000 read units per second, regardless of the table's"
         " capacity. Spread writes over several keys with a suffix, or cache reads.",
+        when="One partition key got more than half of at least 200 requests to a table.",
+        unless="There are fewer than 10 other keys, as in a test with one user.",
     )
     SCAN_FOR_QUERY = Wording(
         "A Scan is used where a Query would do",
         "Use a Query with this comparison as its key condition. A Scan is billed for reading the whole table.",
+        when="The filter of a Scan fixes the partition key of the table, or of an index that projects all attributes.",
+        unless="A matching item lacks the sort key of that index.",
     )
     WASTEFUL_FILTER = Wording(
         "A filter discards most of the items that were read",
         "DynamoDB applies a filter after the read. Move the attribute into the sort key, or into the key of an index.",
+        when="A request read at least 100 items, and its filter kept at most a fifth.",
     )
     GETS_FOR_BATCH = Wording(
         "Many GetItems could be one batch",
         "BatchGetItem reads up to 100 items in one round trip.",
+        when="10 GetItem requests for different items follow each other.",
+        unless="Each item names the next one.",
     )
     UNREAD_INDEX = Wording(
         "An index is written and never read",
         "If no other program reads it, delete it.",
+        when="100 writes had the key of an index, and no request read that index.",
     )
 
     @property

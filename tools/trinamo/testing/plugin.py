@@ -61,18 +61,23 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         action="store_true",
         help="Send the DynamoDB requests of all tests to Trinamo. moto's mocks stay in place for the other services.",
     )
-    group.addoption("--dynamodb-seed", type=int, help="The seed for the random numbers of the clusters.")
+    group.addoption(
+        "--dynamodb-seed",
+        type=int,
+        metavar="N",
+        help="The seed for the random numbers of the clusters. A failed test shows its seed.",
+    )
     group.addoption(
         "--dynamodb-chaos",
         action="store_true",
-        help="Rerun each passing test under conditions that occur on AWS: short pages, stale reads, lost "
+        help="Repeat the calls of the code under test with races, stale reads, short pages, lost "
         "responses and more.",
     )
     group.addoption(
         "--dynamodb-chaos-only",
         metavar="BEHAVIORS",
-        help="Run chaos with only these behaviors, separated by commas. NAME:NUMBER repeats a single run from a "
-        "report.",
+        help="Run chaos with only these behaviors, separated by commas. NAME:NUMBER disturbs one place in the "
+        "ordinary run.",
     )
     group.addoption(
         "--dynamodb-upstream",

@@ -13,7 +13,17 @@ from trinamo.server.control.snapshots import tables_of
 
 
 def backup_routes(cluster: LiveCluster) -> list[Route]:
-    return [Route("GET", "backups", partial(_show, cluster), Scope.OWN_ACCOUNT, "the list of backups")]
+    return [
+        Route(
+            "GET",
+            "backups",
+            partial(_show, cluster),
+            Scope.OWN_ACCOUNT,
+            "the list of backups",
+            summary="Lists the `backups`, and the `copies` in progress with their `items` and `source_items`. `account` and "
+            "`region` filter the list.",
+        )
+    ]
 
 
 async def _show(cluster: LiveCluster, request: ControlRequest) -> Tree:

@@ -54,8 +54,22 @@ def past_routes(cluster: LiveCluster, region: str, authorize: Authorize) -> list
         return await show(cluster, region, query)
 
     return [
-        Route("GET", "past", partial(guarded, _show_past), Scope.OWN_ACCOUNT, "reading the past"),
-        Route("GET", "changes", partial(guarded, _show_changes), Scope.OWN_ACCOUNT, "reading the past"),
+        Route(
+            "GET",
+            "past",
+            partial(guarded, _show_past),
+            Scope.OWN_ACCOUNT,
+            "reading the past",
+            summary="Returns a table as it was at a given time.",
+        ),
+        Route(
+            "GET",
+            "changes",
+            partial(guarded, _show_changes),
+            Scope.OWN_ACCOUNT,
+            "reading the past",
+            summary="Returns the times when a table changed.",
+        ),
     ]
 
 

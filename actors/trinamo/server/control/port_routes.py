@@ -53,8 +53,21 @@ def statistics_routes(
     if processes is not None:
         processes.functions |= {"server": server_here, "durations": durations_here}
     return [
-        Route("GET", "server", server, Scope.OWN_ACCOUNT),
-        Route("GET", "metrics", metrics, Scope.OWN_ACCOUNT, respond=_as_metrics),
+        Route(
+            "GET",
+            "server",
+            server,
+            Scope.OWN_ACCOUNT,
+            summary="Counts connections, requests, rejected requests and failures.",
+        ),
+        Route(
+            "GET",
+            "metrics",
+            metrics,
+            Scope.OWN_ACCOUNT,
+            respond=_as_metrics,
+            summary="Returns metrics of requests, nodes, partitions and usage for Prometheus.",
+        ),
     ]
 
 
@@ -83,8 +96,22 @@ def request_log_routes(
     no_log = not_found_if_empty("this cluster keeps no request log")
     not_kept = not_found_if_empty("the bodies of this request were not kept")
     return [
-        Route("GET", "requests", show, Scope.OWN_ACCOUNT, respond=no_log),
-        Route("GET", "requests/{id}", show_one, Scope.OWN_ACCOUNT, respond=not_kept),
+        Route(
+            "GET",
+            "requests",
+            show,
+            Scope.OWN_ACCOUNT,
+            respond=no_log,
+            summary="Lists the last 1,000 requests with their `key`, `index`, `units`, `test` and `lines`.",
+        ),
+        Route(
+            "GET",
+            "requests/{id}",
+            show_one,
+            Scope.OWN_ACCOUNT,
+            respond=not_kept,
+            summary="Returns a request with its response. Its `advice_id` matches an `id` in a finding's `requests`.",
+        ),
     ]
 
 

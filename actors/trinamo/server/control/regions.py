@@ -29,7 +29,16 @@ States = dict[str, list[ReplicationState]]
 
 
 def region_routes(cluster: LiveCluster) -> list[Route]:
-    return [Route("GET", "regions", partial(_show, cluster), Scope.OWN_ACCOUNT, "the list of global tables")]
+    return [
+        Route(
+            "GET",
+            "regions",
+            partial(_show, cluster),
+            Scope.OWN_ACCOUNT,
+            "the list of global tables",
+            summary="Lists the global tables, with their lag and lost writes.",
+        )
+    ]
 
 
 async def _show(cluster: LiveCluster, request: ControlRequest) -> Tree:

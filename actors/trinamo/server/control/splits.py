@@ -22,7 +22,16 @@ _MEMBERS: Final = ("table", "key", "index", "region")
 
 
 def split_routes(cluster: LiveCluster) -> list[Route]:
-    return [Route("POST", "split", partial(_split, cluster), Scope.OWN_ACCOUNT, "a split")]
+    return [
+        Route(
+            "POST",
+            "split",
+            partial(_split, cluster),
+            Scope.OWN_ACCOUNT,
+            "a split",
+            summary="Splits a partition in two.",
+        )
+    ]
 
 
 async def _split(cluster: LiveCluster, request: ControlRequest) -> Tree:

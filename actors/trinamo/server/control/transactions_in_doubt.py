@@ -38,7 +38,16 @@ def transaction_routes(cluster: LiveCluster) -> list[Route]:
     async def show(request: ControlRequest) -> Tree:
         return await transactions_in_doubt(cluster, request.confined_to)
 
-    return [Route("GET", "transactions", show, Scope.OWN_ACCOUNT, "the list of locks")]
+    return [
+        Route(
+            "GET",
+            "transactions",
+            show,
+            Scope.OWN_ACCOUNT,
+            "the list of locks",
+            summary="Lists the transactions that hold locks.",
+        )
+    ]
 
 
 async def transactions_in_doubt(cluster: LiveCluster, account: str | None = None) -> Tree:

@@ -54,9 +54,9 @@ def usage_routes(usage: ClusterUsage, namespace: Namespace, *, shared: bool) -> 
         return {}
 
     return [
-        Route("GET", "usage", show, Scope.OWN_ACCOUNT),
-        Route("POST", "usage", record, Scope.OWN_ACCOUNT),
-        Route("DELETE", "usage", clear, Scope.OWN_ACCOUNT),
+        Route("GET", "usage", show, Scope.OWN_ACCOUNT, summary="Returns capacity units, hot keys and cost."),
+        Route("POST", "usage", record, Scope.OWN_ACCOUNT, summary="Begins or ends a recording."),
+        Route("DELETE", "usage", clear, Scope.OWN_ACCOUNT, summary="Clears the usage."),
     ]
 
 

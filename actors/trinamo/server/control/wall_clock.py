@@ -94,8 +94,15 @@ def clock_routes(clock: WallClock) -> list[Route]:
         return {"offset_s": await clock.advance(parse_duration(request.parameters["advance"]))}
 
     return [
-        Route("GET", "clock", show, Scope.OWN_ACCOUNT, "the clock"),
-        Route("POST", "clock", advance, Scope.WHOLE_CLUSTER, "the clock"),
+        Route(
+            "GET",
+            "clock",
+            show,
+            Scope.OWN_ACCOUNT,
+            "the clock",
+            summary="Returns how far the clock is ahead.",
+        ),
+        Route("POST", "clock", advance, Scope.WHOLE_CLUSTER, "the clock", summary="Advances the clock."),
     ]
 
 

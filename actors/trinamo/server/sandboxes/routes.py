@@ -70,13 +70,48 @@ def sandbox_routes(sandboxes: Sandboxes) -> list[Route]:
     scope = Scope.WHOLE_CLUSTER
     found = not_found_if_empty("there is no such sandbox: it may have been deleted, or have expired")
     return [
-        Route("GET", "initial-tables", initial_tables, scope),
-        Route("POST", "sandboxes", create, scope),
-        Route("GET", "sandboxes", show, scope),
-        Route("GET", "sandboxes/{id}", _empty_if_missing(report), scope, respond=found),
-        Route("DELETE", "sandboxes/{id}", _empty_if_missing(delete), scope, respond=found, reads_query=True),
-        Route("POST", "sandboxes/{id}/checkpoint", _empty_if_missing(checkpoint), scope, respond=found),
-        Route("POST", "sandboxes/{id}/reset", _empty_if_missing(reset), scope, respond=found),
+        Route(
+            "GET",
+            "initial-tables",
+            initial_tables,
+            scope,
+            summary="Returns the requests and items of `--init`.",
+        ),
+        Route("POST", "sandboxes", create, scope, summary="Creates a sandbox."),
+        Route("GET", "sandboxes", show, scope, summary="Lists the sandboxes."),
+        Route(
+            "GET",
+            "sandboxes/{id}",
+            _empty_if_missing(report),
+            scope,
+            respond=found,
+            summary="Returns a sandbox's report.",
+        ),
+        Route(
+            "DELETE",
+            "sandboxes/{id}",
+            _empty_if_missing(delete),
+            scope,
+            respond=found,
+            reads_query=True,
+            summary="Deletes a sandbox.",
+        ),
+        Route(
+            "POST",
+            "sandboxes/{id}/checkpoint",
+            _empty_if_missing(checkpoint),
+            scope,
+            respond=found,
+            summary="Saves a sandbox's tables.",
+        ),
+        Route(
+            "POST",
+            "sandboxes/{id}/reset",
+            _empty_if_missing(reset),
+            scope,
+            respond=found,
+            summary="Returns a sandbox to its saved state.",
+        ),
     ]
 
 

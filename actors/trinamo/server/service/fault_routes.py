@@ -57,10 +57,10 @@ def fault_routes(cluster: Cluster) -> list[Route]:
         return {"removed": removed}
 
     return [
-        Route("GET", "faults", show, Scope.OWN_ACCOUNT),
-        Route("POST", "faults", inject, Scope.OWN_ACCOUNT),
-        Route("DELETE", "faults", remove, Scope.OWN_ACCOUNT),
-        Route("DELETE", "faults/{id}", remove, Scope.OWN_ACCOUNT),
+        Route("GET", "faults", show, Scope.OWN_ACCOUNT, summary="Lists the active faults."),
+        Route("POST", "faults", inject, Scope.OWN_ACCOUNT, summary="Injects a fault."),
+        Route("DELETE", "faults", remove, Scope.OWN_ACCOUNT, summary="Ends all faults."),
+        Route("DELETE", "faults/{id}", remove, Scope.OWN_ACCOUNT, summary="Ends one fault."),
     ]
 
 

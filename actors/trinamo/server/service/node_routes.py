@@ -15,6 +15,8 @@ def node_routes(cluster: Cluster) -> list[Route]:
         return {"removed": request.path["id"]}
 
     return [
-        Route("POST", "nodes", add, Scope.WHOLE_CLUSTER, "adding a node"),
-        Route("DELETE", "nodes/{id}", remove, Scope.WHOLE_CLUSTER, "removing a node"),
+        Route("POST", "nodes", add, Scope.WHOLE_CLUSTER, "adding a node", summary="Adds a node."),
+        Route(
+            "DELETE", "nodes/{id}", remove, Scope.WHOLE_CLUSTER, "removing a node", summary="Removes a node."
+        ),
     ]

@@ -51,11 +51,18 @@ def reset_routes(cluster: Cluster) -> list[Route]:
         return {}
 
     return [
-        Route("POST", "reset", reset, Scope.OWN_ACCOUNT),
-        Route("POST", "snapshot", take, Scope.OWN_ACCOUNT, "a snapshot"),
+        Route("POST", "reset", reset, Scope.OWN_ACCOUNT, summary="Empties the cluster."),
+        Route(
+            "POST",
+            "snapshot",
+            take,
+            Scope.OWN_ACCOUNT,
+            "a snapshot",
+            summary="Takes a snapshot of all tables.",
+        ),
         # With an upstream, these two work on what the fixtures of pytest have written.
-        Route("POST", "restore", restore, Scope.OWN_ACCOUNT),
-        Route("DELETE", "snapshot/{id}", remove, Scope.OWN_ACCOUNT),
+        Route("POST", "restore", restore, Scope.OWN_ACCOUNT, summary="Restores a snapshot."),
+        Route("DELETE", "snapshot/{id}", remove, Scope.OWN_ACCOUNT, summary="Removes a snapshot."),
     ]
 
 

@@ -32,9 +32,29 @@ def status_routes(cluster: Cluster) -> list[Route]:
 
     not_compared = not_found_if_empty("there are no differences to show without --compare")
     return [
-        Route("GET", "health", health, Scope.PUBLIC, respond=health_response),
-        Route("GET", "cluster", status, Scope.OWN_ACCOUNT),
-        Route("GET", "differences", differences, Scope.WHOLE_CLUSTER, respond=not_compared),
+        Route(
+            "GET",
+            "health",
+            health,
+            Scope.PUBLIC,
+            respond=health_response,
+            summary="Reports whether every partition accepts writes. If not, it is a 503 with the `problems`.",
+        ),
+        Route(
+            "GET",
+            "cluster",
+            status,
+            Scope.OWN_ACCOUNT,
+            summary="Returns the nodes with their `pid`, and the tables, partitions and replicas.",
+        ),
+        Route(
+            "GET",
+            "differences",
+            differences,
+            Scope.WHOLE_CLUSTER,
+            respond=not_compared,
+            summary="Returns what `--compare` has found.",
+        ),
     ]
 
 

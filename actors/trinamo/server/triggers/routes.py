@@ -16,4 +16,6 @@ def trigger_routes(account: str, read_processes: Callable[[], Awaitable[list[Tre
             ]
         }
 
-    return [Route("GET", "triggers", show, Scope.OWN_ACCOUNT)]
+    return [
+        Route("GET", "triggers", show, Scope.OWN_ACCOUNT, summary="Lists the triggers and their progress.")
+    ]

@@ -43,9 +43,23 @@ class Advising:
     def routes(self) -> list[Route]:
         """One adviser watches all accounts, and a start discards their findings."""
         return [
-            Route("GET", "advice", self._show, Scope.OWN_ACCOUNT),
-            Route("POST", "advice", self._start_everywhere, Scope.WHOLE_CLUSTER),
-            Route("DELETE", "advice", self._stop_everywhere, Scope.WHOLE_CLUSTER),
+            Route(
+                "GET",
+                "advice",
+                self._show,
+                Scope.OWN_ACCOUNT,
+                summary="Returns the adviser's findings. Under `trinamo run --chaos`, the field `chaos` has those of chaos.",
+            ),
+            Route(
+                "POST",
+                "advice",
+                self._start_everywhere,
+                Scope.WHOLE_CLUSTER,
+                summary="Starts the adviser, and discards earlier findings.",
+            ),
+            Route(
+                "DELETE", "advice", self._stop_everywhere, Scope.WHOLE_CLUSTER, summary="Stops the adviser."
+            ),
         ]
 
     def start(self) -> None:

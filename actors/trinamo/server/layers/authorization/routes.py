@@ -8,14 +8,48 @@ from trinamo.server.layers.authorization.permissions import Permissions
 
 def permission_routes(permissions: Permissions) -> list[Route]:
     return [
-        Route("POST", "credentials", permissions.issue, Scope.OWN_ACCOUNT),
-        Route("POST", "acting", permissions.act_as, Scope.OWN_ACCOUNT),
         Route(
-            "DELETE", "acting", lambda request: permissions.stop_acting(request.account), Scope.OWN_ACCOUNT
+            "POST",
+            "credentials",
+            permissions.issue,
+            Scope.OWN_ACCOUNT,
+            summary="Creates an access key with a `policy`.",
         ),
-        Route("GET", "policy", permissions.least_policy, Scope.OWN_ACCOUNT),
-        Route("DELETE", "policy", permissions.forget_seen, Scope.OWN_ACCOUNT),
-        Route("GET", "permissions", permissions.show, Scope.OWN_ACCOUNT),
+        Route(
+            "POST",
+            "acting",
+            permissions.act_as,
+            Scope.OWN_ACCOUNT,
+            summary="Applies a policy to all keys that have none, as `acting_as` does.",
+        ),
+        Route(
+            "DELETE",
+            "acting",
+            lambda request: permissions.stop_acting(request.account),
+            Scope.OWN_ACCOUNT,
+            summary="Ends the policy of `POST acting`.",
+        ),
+        Route(
+            "GET",
+            "policy",
+            permissions.least_policy,
+            Scope.OWN_ACCOUNT,
+            summary="Returns the least-privilege policy for the requests so far.",
+        ),
+        Route(
+            "DELETE",
+            "policy",
+            permissions.forget_seen,
+            Scope.OWN_ACCOUNT,
+            summary="Forgets the requests so far.",
+        ),
+        Route(
+            "GET",
+            "permissions",
+            permissions.show,
+            Scope.OWN_ACCOUNT,
+            summary="Lists the keys that have policies, and the reasons for the last hundred denials.",
+        ),
     ]
 
 

@@ -50,10 +50,28 @@ def chaos_routes(layers: Layers) -> list[Route]:
         return await mocked.respond(request.path["id"], request.parameters)
 
     return [
-        Route("POST", "chaos/subjects/{id}/requests", mocked_request, Scope.WHOLE_CLUSTER),
-        Route("POST", "chaos/subjects", offer, Scope.WHOLE_CLUSTER),
-        Route("POST", "chaos/subjects/{id}/next", next_order, Scope.WHOLE_CLUSTER),
-        Route("POST", "chaos/subjects/{id}/results", result, Scope.WHOLE_CLUSTER),
+        Route(
+            "POST",
+            "chaos/subjects/{id}/requests",
+            mocked_request,
+            Scope.WHOLE_CLUSTER,
+            summary="Returns the response to a repeat's mocked request.",
+        ),
+        Route("POST", "chaos/subjects", offer, Scope.WHOLE_CLUSTER, summary="Offers a call to chaos."),
+        Route(
+            "POST",
+            "chaos/subjects/{id}/next",
+            next_order,
+            Scope.WHOLE_CLUSTER,
+            summary="Waits for the next order to repeat a call.",
+        ),
+        Route(
+            "POST",
+            "chaos/subjects/{id}/results",
+            result,
+            Scope.WHOLE_CLUSTER,
+            summary="Reports how a repeat has ended.",
+        ),
     ]
 
 
