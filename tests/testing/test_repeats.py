@@ -12,7 +12,7 @@ import pytest
 
 from trinamo.testing.chaos.arguments import as_json, edited
 from trinamo.testing.chaos.objects import Snapshot
-from trinamo.testing.chaos.outcomes import result_of_error
+from trinamo.testing.chaos.outcomes import result_of, result_of_error
 from trinamo.testing.stacks import Sources
 
 
@@ -86,3 +86,11 @@ for host in "localhost", "mail.invalid":
 def test_only_a_repeat_is_stopped_before_it_looks_up_another_host():
     done = subprocess.run([sys.executable, "-c", GUARDED], capture_output=True, text=True, check=False)
     assert done.stdout.split() == ["False", "network"], done.stderr
+
+
+def test_a_result_with_only_private_attributes_shows_its_data():
+    class Receipt:
+        def __init__(self):
+            self._fields, self._client = {"total": 5}, object()
+
+    assert result_of(Receipt()).value == {"_fields": {"total": 5}}

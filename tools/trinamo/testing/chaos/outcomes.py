@@ -92,4 +92,9 @@ def _members(value: Any) -> Mapping[str, Any]:
         bodies = (getattr(value, name) for name in ("data", "body", "content") if hasattr(value, name))
         return {"status_code": value.status_code, "body": next(bodies, None)}
     names = [*getattr(value, "__dict__", ()), *getattr(kind, "__slots__", ())]
-    return {name: getattr(value, name, None) for name in names if not name.startswith("_")}
+    members = {name: getattr(value, name, None) for name in names if not name.startswith("__")}
+    public = {name: each for name, each in members.items() if not name.startswith("_")}
+    # A class that has only properties keeps its data in private attributes.
+    return public or {
+        name: each for name, each in members.items() if type(each) in (dict, list, str, int, bool, Decimal)
+    }
