@@ -74,6 +74,7 @@ CASES = {
         Case("return_the_position", CORRECT, before=GROWS, returns={"price": 40, "cursor": None}),
         Case("reject_a_second_page", CORRECT, before=GROWS, returns=40),
         Case("take_the_top_three", CORRECT, before=GROWS, returns=40),
+        Case("fill_a_page_of_two", CORRECT, TWO_ENTRIES, before=GROWS, returns=2),
         Case("check_existence", CORRECT, before=GROWS, returns=True),
         Case("delete_until_empty", CORRECT, before=GROWS),
         Case("Reader.keep_the_position", CORRECT, before=GROWS, returns=40),

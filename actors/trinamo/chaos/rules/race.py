@@ -160,8 +160,10 @@ def _judge(call: Call, pair: _Pair, pause: Address, late: list[Request]) -> Expe
         text = "the tables end in a state that neither order of the two calls produces"
         # If a condition keeps the item that was read correct, only a value derived from it is out of date.
         is_guarded = not unguarded and any(compares_values(each) and each.items & read.items for each in late)
-        of_item = yield from call.compare(pair.plan(pause), pair.plan("before"), only=read.address)
-        is_certain = not is_guarded or bool(of_item.tables) or len(raced.changes) != len(serial[0].changes)
+        is_certain = True
+        for plan, run in zip(pair.serial(), serial, strict=True) if is_guarded else ():
+            of_item = yield from call.compare(pair.plan(pause), plan, only=read.address)
+            is_certain &= bool(of_item.tables) or len(raced.changes) != len(run.changes)
     elif all(raced.sent > each.sent for each in serial):
         text, is_certain = "both callers send a message that only one of them sends in either order", True
     elif not unguarded or _clears_a_range(read, late):

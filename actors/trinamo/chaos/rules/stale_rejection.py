@@ -31,7 +31,8 @@ def checks(call: Call) -> Iterator[Check]:
         presented = {
             each for each in scalars(call.subject.arguments) if each in " ".join(scalars(read.parameters))
         }
-        if is_fresh and presented.isdisjoint(scalars(usual.result.value)):
+        is_lookup = read.operation == "GetItem" or bool(read.accesses[0].index)
+        if is_fresh and is_lookup and presented.isdisjoint(scalars(usual.result.value)):
             for kind in {Behaviour.STALE_READS, Behaviour.INDEX_LAG}.intersection(fitting(read)):
                 yield Check(kind, read, partial(_examine, call, Once(read.address, kind)), "issued")
 

@@ -44,6 +44,9 @@ def _unread(call: Call, read: Request) -> Experiment:
     if drains((yield from call.run(Plan(pages))), read.address):
         return None
     if call.knows_results:
+        short = Pages(read.address, ((1,), ()))
+        if len(read.found) > 1 and short.served((yield from call.run(Plan(short)))) == 2:
+            return None  # it continues until it has enough items
         if not (yield from uses_later_items(call, read)):
             return None
         is_certain = True

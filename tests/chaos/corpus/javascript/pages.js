@@ -111,6 +111,17 @@ export async function takeTheTopThree(owner) {
   return total((await db.query({ ...under(owner), ScanIndexForward: false })).Items.slice(0, 3));
 }
 
+export async function fillAPageOfTwo(owner) {
+  let page = await db.query(under(owner));
+  const items = page.Items;
+  while (items.length < 2 && page.LastEvaluatedKey) {
+    page = await db.query(under(owner, page.LastEvaluatedKey));
+    items.push(...page.Items);
+  }
+  if (!page.LastEvaluatedKey) await db.query({ ...under(owner), Limit: 1 });
+  return items.slice(0, 2).length;
+}
+
 export async function checkExistence(owner) {
   return (await db.query(under(owner))).Count > 0;
 }

@@ -110,6 +110,17 @@ def take_the_top_three(owner):
     return _total(db.query(**under(owner), ScanIndexForward=False)["Items"][:3])
 
 
+def fill_a_page_of_two(owner):
+    page = db.query(**under(owner))
+    items = page["Items"]
+    while len(items) < 2 and "LastEvaluatedKey" in page:
+        page = db.query(**under(owner, page["LastEvaluatedKey"]))
+        items += page["Items"]
+    if "LastEvaluatedKey" not in page:
+        db.query(**under(owner), Limit=1)  # as a paginator does to learn the attributes of a key
+    return len(items[:2])
+
+
 def check_existence(owner):
     return db.query(**under(owner))["Count"] > 0
 
