@@ -59,7 +59,9 @@ def _effect(bug: Group) -> Iterator[Row]:
     yield Row("cost", [first.cost])
     yield Row("why", [first.why])
     yield Row("fix", [first.fix])
-    yield Row("also", [f"{each.title} [{each.kind}]. {each.fix}" for each in bug.other_kinds])
+    yield Row(
+        "also", [f"{each.title} [{each.kind}]: {each.evidence}. {each.fix}" for each in bug.other_kinds]
+    )
     aliases = {each.id for each in bug.findings if each.id != each.kind}
     yield Row("alias", [", ".join(sorted(aliases))], is_code=True)
     yield Row("tests", bug.tests, is_code=True)
