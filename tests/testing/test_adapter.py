@@ -10,7 +10,7 @@ import pytest
 from testing.adapter_project import FILES
 from testing.chaos_runs import run
 from testing.fresh_project import pytest_run, python_run, write
-from trinamo.testing.chaos.hooks import KINDS
+from trinamo.testing.chaos.kinds import KINDS
 from trinamo.testing.routing.support import OLDEST
 
 pytestmark = pytest.mark.slow

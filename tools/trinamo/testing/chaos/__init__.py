@@ -1,6 +1,9 @@
 """`pytest --dynamodb-chaos`: repeats calls of the code under test under disturbances (docs/design/finding-bugs.md).
 
-    hooks, attempts             the plugin with its two passes; runs a test without telling pytest
+    hooks, kinds                the plugin; its option and its marker
+    first_pass, second_pass     runs each test as usual; runs the chosen tests again
+    watched, tap                what the passes know about a test; their layer in the cluster
+    attempts                    runs a test without telling pytest
     visits, selection           records the calls of a test; which of them are worth repeating
     examination                 offers a call to the engine, and obeys its orders
     invocations, callers        catches a call at its entry; makes it again in a thread

@@ -1,0 +1,168 @@
+"""Runs each test as usual, and chooses the calls that are worth examining."""
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from functools import partial
+from typing import Any
+
+import pytest
+
+from trinamo.chaos import evidence, rules
+from trinamo.chaos.behaviours import Behaviour
+from trinamo.chaos.experiments import Call, Subject
+from trinamo.chaos.runs import Site
+from trinamo.chaos.suite import Suite
+from trinamo.server.layers.chaos.mocked.suite import MockedSuite
+from trinamo.testing.chaos.attempts import Attempts, Outcome
+from trinamo.testing.chaos.kinds import NOTE, accepted_kinds
+from trinamo.testing.chaos.mock_visits import MockVisits, watched_by
+from trinamo.testing.chaos.numbered import Numbered
+from trinamo.testing.chaos.report import finding_of
+from trinamo.testing.chaos.selection import Choice, choose
+from trinamo.testing.chaos.tap import Tap
+from trinamo.testing.chaos.visits import Visits
+from trinamo.testing.chaos.waiting import Waiting
+from trinamo.testing.chaos.watched import WatchedTest, own_findings
+from trinamo.testing.senders import Calls
+from trinamo.testing.used import on_read
+
+
+class FirstPass:
+    def __init__(
+        self, suite: Suite, mocked: MockedSuite, tap: Tap, calls: Calls, kinds: list[str], number: int | None
+    ) -> None:
+        self._suite = suite
+        self._mocked = mocked
+        self._tap = tap
+        self._calls = calls
+        self._kinds = kinds
+        self._number = number
+        self._arranged: set[Site] = set()
+        self._tested: set[Site] = set()
+
+    def run(self, item: pytest.Function, nextitem: pytest.Item | None) -> WatchedTest:
+        accepted = accepted_kinds(item)
+        test = self._tap.test = WatchedTest(
+            item, Attempts(item), [each for each in self._kinds if each not in accepted]
+        )
+        try:
+            self._run_first(test, nextitem)
+        finally:
+            self._tap.test = self._tap.visits = None
+        return test
+
+    def note_for_self_repeating(self, item: pytest.Function) -> dict[str, Any]:
+        """Return the note for a test that another plugin has run."""
+        self._choose(item, [], "repeats itself")
+        found = [
+            finding_of(each, item.nodeid).tree()
+            for each in own_findings(self._suite, item)
+            if each.kind not in accepted_kinds(item)
+        ]
+        return {"reason": "repeats itself", "findings": found}
+
+    def skip_fixture_sites(self) -> None:
+        tested = {site.lines[0] for site in self._tested}
+        self._suite.coverage.skip((each for each in self._arranged if each.lines[0] not in tested), "fixture")
+
+    def begin_test(self) -> None:
+        if self._tap.test is not None and self._tap.test.blocks is None:
+            self._tap.test.blocks = self._tap.shared.in_block, self._tap.shared.fresh_blocks
+
+    def _run_first(self, test: WatchedTest, nextitem: pytest.Item | None) -> None:
+        attempts = test.attempts
+        test.held.append(attempts.set_up())
+        if test.held[0].reports[-1].passed:
+            self.begin_test()
+            with watched_by(mocks := MockVisits(self._mocked, self._calls.sources)):
+                test.held.append(self._call_first(test))
+            if mocks and not _reason_to_skip(test, test.held[-1]):
+                self._choose_mocked(test, mocks)
+            setattr(test.held[-1].reports[-1], NOTE, test.note)
+        has_findings = own_findings(self._suite, test.item) and not _is_urgent(test.held[-1], test.item)
+        if not (test.choice.sites or test.choice or test.mocked or has_findings):
+            test.release()  # while the fixtures are alive, as --pdb needs
+        teardown = attempts.tear_down(nextitem)
+        test.held.append(teardown)
+        if _is_urgent(teardown, test.item) or len(test.held) == 1:
+            test.choice, test.mocked = Choice(), []
+            test.release()
+
+    def _call_first(self, test: WatchedTest) -> Outcome:
+        if self._number is not None and test.kinds:
+            return self._run_once(test, self._number)
+        test.has_faults = False  # those of a fixture may have ended
+        outcome = test.attempts.call(self._watching_usage(test))
+        assert test.blocks is not None
+        in_block, fresh_blocks = test.blocks
+        test.shares_data = in_block or fresh_blocks == self._tap.shared.fresh_blocks
+        if not test.sends:
+            return outcome
+        if reason := _reason_to_skip(test, outcome):
+            test.note["reason"] = reason
+            self._choose(test.item, [], reason)
+            return outcome
+        test.note["unknown"] = self._tap.visits.unknown if self._tap.visits else 0
+        choice = test.choice = self._choose(
+            test.item, test.kinds, None if test.can_repeat_calls else "environment"
+        )
+        choice.needs_whole_runs = outcome.passed and (choice.needs_whole_runs or test.has_trigger_under_test)
+        if not choice.sites and not choice:
+            reason = "no lines" if test.note["unknown"] else "no requests"
+            test.note["reason"] = "failed" if outcome.failed else reason
+        return outcome
+
+    def _choose_mocked(self, test: WatchedTest, mocks: MockVisits) -> None:
+        test.mocked = mocks.check(Subject(test.item.nodeid, "", test.kinds), has_tables=bool(test.choice))
+        if not test.choice.sites:
+            test.note |= {"examined": True, "reason": None}
+
+    def _choose(self, item: pytest.Item, kinds: list[str], obstacle: str | None) -> Choice:
+        visits, self._tap.visits = self._tap.visits or Visits(), None
+        for visit in list(visits.by_entry.values()):
+            (self._arranged if visit.stack.arranges else self._tested).update(visit.sites)
+        return choose(self._suite, visits, kinds, obstacle, item.nodeid)
+
+    def _run_once(self, test: WatchedTest, number: int) -> Outcome:
+        kind, waiting = self._kinds[0], Waiting(self._calls.sources, skips_back_off=False)
+        numbered = self._tap.whole = Numbered(Behaviour(kind), number, partial(self._tap.seconds, waiting))
+        try:
+            outcome = test.attempts.call(waiting.watching(()))
+        finally:
+            self._tap.whole = None
+        if numbered.verdict is not None:
+            test.note["examined"] = True
+            self._suite.coverage.kinds.add(kind)
+            if outcome.failed:
+                call = Call(self._suite, Subject(test.item.nodeid, "", [kind], "test"))
+                found = evidence.finding_of(call, kind, rules.KINDS[kind], numbered.verdict)
+                test.note["findings"] = [finding_of(found, test.item.nodeid).tree()]
+        return outcome
+
+    @contextmanager
+    def _watching_usage(self, test: WatchedTest) -> Iterator[None]:
+        def note_usage() -> None:
+            test.counts_requests |= bool(self._calls.sources.stack().lines)  # not for --dynamodb-usage
+
+        on_read.append(note_usage)
+        try:
+            yield
+        finally:
+            on_read.remove(note_usage)
+
+
+def _reason_to_skip(test: WatchedTest, outcome: Outcome) -> str | None:
+    if not test.kinds:
+        return "exempt"
+    if test.has_faults:
+        return "faults"
+    if outcome.reports[-1].skipped or hasattr(outcome.reports[-1], "wasxfail"):
+        return "xfail"  # a finding could not fail it
+    return "stopped" if _is_urgent(outcome, test.item) else None
+
+
+def _is_urgent(outcome: Outcome, item: pytest.Item) -> bool:
+    """Whether pytest must learn of a failure now, to stop the run or to start the debugger."""
+    return outcome.failed and any(
+        item.config.getoption(name, None) for name in ("maxfail", "usepdb", "stepwise")
+    )

@@ -1,0 +1,55 @@
+"""Which kinds of disturbances a run asks for, and which of them a test accepts."""
+
+from collections.abc import Iterable
+from typing import Any, Final
+
+import pytest
+
+from trinamo.chaos import rules
+from trinamo.chaos.behaviours import Behaviour
+from trinamo.findings.names import event_names
+
+KINDS: Final = tuple(dict.fromkeys([*map(str, Behaviour), *rules.KINDS]))
+
+NOTE: Final = "dynamodb_chaos"
+"""The name of the mark, and the attribute of a report that says what chaos did to its test."""
+
+
+def read_only_option(given: str | None) -> tuple[list[str], int | None]:
+    """Return the behaviours of `--dynamodb-chaos-only`, and the number of a place."""
+    if given is None:
+        return list(KINDS), None
+    names, colon, number = given.partition(":")
+    behaviours = _behaviours(names.split(","), "--dynamodb-chaos-only")
+    if colon and not (number.isdecimal() and len(behaviours) == 1 and behaviours[0] in list(Behaviour)):
+        raise pytest.UsageError(f"--dynamodb-chaos-only takes names, or one NAME:NUMBER, not {given!r}")
+    return behaviours, int(number) if colon else None
+
+
+def accepted_kinds(item: pytest.Item) -> set[str]:
+    """Return the behaviours that a test is spared, by its marks and those of its class and module."""
+    found: set[str] = set()
+    for mark in item.iter_markers(NOTE):
+        accept = mark.kwargs.get("accept", ())
+        if (
+            mark.args
+            or not mark.kwargs
+            or mark.kwargs.keys() - {"accept", "exempt"}
+            or not isinstance(accept, Iterable)
+        ):
+            raise pytest.UsageError(
+                f'{item.nodeid}: the marker {NOTE} takes accept=["short_pages"] or exempt=True'
+            )
+        names = KINDS if mark.kwargs.get("exempt") else [accept] if isinstance(accept, str) else accept
+        found.update(_behaviours(names, f"{item.nodeid}: the marker {NOTE}"))
+    return found
+
+
+def _behaviours(names: Iterable[Any], origin: str) -> list[str]:
+    given = [each for name in names for each in event_names(str(name).strip())]
+    for name in given:
+        if name not in KINDS:
+            raise pytest.UsageError(
+                f"{origin}: {name!r} is not a behavior; the behaviors are {', '.join(KINDS)}"
+            )
+    return [each for each in KINDS if each in given]

@@ -1,0 +1,45 @@
+"""What the first pass hands to the second about a test."""
+
+from typing import Any
+
+import attrs
+import pytest
+
+from trinamo.chaos.suite import Suite
+from trinamo.findings.model import Finding
+from trinamo.testing.chaos.attempts import Attempts, Outcome
+from trinamo.testing.chaos.deployed import LocalTables
+from trinamo.testing.chaos.mock_visits import MockedCall
+from trinamo.testing.chaos.selection import Choice
+
+
+@attrs.define(eq=False)
+class WatchedTest:
+    """A test, as the first pass has seen it."""
+
+    item: pytest.Function
+    attempts: Attempts
+    kinds: list[str]
+    held: list[Outcome] = attrs.Factory(list)
+    note: dict[str, Any] = attrs.Factory(dict)
+    choice: Choice = attrs.Factory(Choice)
+    mocked: list[MockedCall] = attrs.Factory(list)
+    blocks: tuple[bool, int] | None = None
+    """The blocks of the shared cluster when the test's own fixtures began."""
+    tables: LocalTables = attrs.Factory(LocalTables)
+    shares_data: bool = False
+    sends: bool = False
+    writes: bool = False
+    can_repeat_calls: bool = True
+    has_faults: bool = False
+    has_trigger_under_test: bool = False
+    counts_requests: bool = False
+
+    def release(self) -> None:
+        """Publish the held reports."""
+        while self.held:
+            self.attempts.publish(self.held.pop(0))
+
+
+def own_findings(suite: Suite, item: pytest.Item) -> list[Finding]:
+    return [each for each in suite.findings() if each.test == item.nodeid]
