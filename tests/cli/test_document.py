@@ -54,6 +54,6 @@ def test_the_commands_in_simulator_md_work(tmp_path: Path) -> None:
     assert run("simulator.md", tmp_path) == 3
 
 
-def test_simulator_md_names_every_workload() -> None:
-    rows = re.findall(r"^\| ((?:`\w+` ?)+)\|", (DOCS / "simulator.md").read_text(), re.MULTILINE)
+def test_the_design_page_names_every_workload() -> None:
+    rows = re.findall(r"^\| ((?:`\w+` ?)+)\|", (DOCS / "design/simulation.md").read_text(), re.MULTILINE)
     assert sorted(" ".join(rows).replace("`", "").split()) == sorted(WORKLOADS)

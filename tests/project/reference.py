@@ -163,11 +163,17 @@ def rules() -> Iterator[str]:
         if kind in EXAMPLES:
             yield example(EXAMPLES[kind])
     yield "## The adviser"
-    yield "[The adviser](../advice.md) has these rules. SARIF, baselines and JSON use the ID."
+    yield "[The adviser](../advice.md) has these rules. SARIF, baselines and JSON use the ID. Reports use the name of chaos, if there is one."
     yield table(
-        ("Name", "ID", "Reported when", "Not reported when", "Fix"),
+        ("ID", "Same bug as", "Reported when", "Not reported when", "Fix"),
         [
-            (names(event_names(rule.id)), f"`{rule.id}`", rule.value.when, rule.value.unless, rule.value.fix)
+            (
+                f"`{rule.id}`",
+                names(each for each in event_names(rule.id) if each in KINDS),
+                rule.value.when,
+                rule.value.unless,
+                rule.value.fix,
+            )
             for rule in Rule
         ],
     )

@@ -2,8 +2,10 @@
 
 import os
 import re
+import shutil
 import subprocess
 import sys
+from collections.abc import Iterable
 from pathlib import Path
 
 import pytest
@@ -14,28 +16,51 @@ from project.public_surface import control_routes
 from trinamo.faults.verbs import EVENT_NAMES, KNOWN
 
 DOCS = Path(__file__).resolve().parents[2] / "docs"
-SHOWN = re.compile(r"<!-- pytest: (?P<name>\S+) -->\n```python\n(?P<code>.*?)^```$", re.DOTALL | re.MULTILINE)
+EXCERPT = re.compile(r"<!-- from: (?P<path>\S+) -->\n```\w+\n(?P<code>.*?)^```$", re.DOTALL | re.MULTILINE)
 SECONDS_MAX = 300
 
 
-def shown() -> list[tuple[str, str]]:
-    """Return the test files that the pages show: their names and contents. A page may show a file in several parts."""
-    files: dict[tuple[str, str], str] = {}
-    for path in sorted(DOCS.glob("*.md")):
-        for match in SHOWN.finditer(path.read_text()):
-            file = path.name, match["name"]
-            files[file] = files.get(file, "") + match["code"]
-    return [(name, code) for (_, name), code in files.items()]
+def words(pages: Iterable[Path]) -> int:
+    """Count as `wc -w` does, with code and tables."""
+    return sum(len(page.read_text().split()) for page in pages)
+
+
+def test_the_guide_is_short() -> None:
+    section = (DOCS.parent / "README.md").read_text().split("## The guide\n")[1].split("\n## ")[0]
+    pages = [DOCS / name for name in re.findall(r"\(docs/(\S+\.md)\)", section)]
+    assert 1 <= len(pages) <= 8
+    assert words(pages) <= 7_000
+
+
+def test_the_written_pages_are_short() -> None:
+    assert words(DOCS.glob("*.md")) <= 38_000
+
+
+def test_an_excerpt_is_part_of_its_file() -> None:
+    excerpts = [each for page in DOCS.glob("*.md") for each in EXCERPT.findall(page.read_text())]
+    assert len(excerpts) >= 8
+    assert [path for path, code in excerpts if code not in (DOCS / path).read_text()] == []
+
+
+def anchors(page: Path) -> set[str]:
+    headings = re.findall(r"^#+ (.+)", page.read_text(), re.MULTILINE)
+    return {re.sub(r"[^\w -]", "", each).lower().replace(" ", "-") for each in headings}
+
+
+def test_every_link_leads_to_a_file_and_a_heading() -> None:
+    broken = []
+    for page in [*DOCS.parent.glob("*.md"), *DOCS.glob("*.md"), *DOCS.glob("*/*.md")]:
+        for path, anchor in re.findall(r"\]\((?!https?:)([^)#\s]*)#?([^)\s]*)\)", page.read_text()):
+            target = page.parent / path if path else page
+            if not target.exists() or (anchor and anchor not in anchors(target)):
+                broken.append(f"{page.name}: {path}#{anchor}")
+    assert broken == []
 
 
 @pytest.mark.slow
-def test_the_tests_on_the_pages_pass(tmp_path: Path) -> None:
-    """One process runs them all, each in a folder of its own, because starting pytest takes longer than the tests."""
-    files = shown()
-    assert len(files) >= 8
-    for number, (name, code) in enumerate(files):
-        (tmp_path / str(number)).mkdir()
-        (tmp_path / str(number) / name).write_text(code)
+def test_the_recipes_pass(tmp_path: Path) -> None:
+    """One process runs them all, because starting pytest takes longer than the tests."""
+    shutil.copytree(DOCS / "recipes", tmp_path, dirs_exist_ok=True)
     command = [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", "--import-mode=importlib"]
     with serving() as server:
         ended = subprocess.run(
@@ -147,7 +172,7 @@ def test_every_fault_is_described() -> None:
 
 
 def test_every_column_of_a_table_has_a_name() -> None:
-    pages = [*DOCS.parent.glob("*.md"), *DOCS.glob("*.md"), *DOCS.glob("design/*.md")]
+    pages = [*DOCS.parent.glob("*.md"), *DOCS.glob("*.md"), *DOCS.glob("*/*.md")]
     headers = [
         (page.name, header)
         for page in pages

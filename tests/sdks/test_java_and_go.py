@@ -42,7 +42,7 @@ class SkippedTest {
 @pytest.mark.parametrize("page", ["java.md", "go.md"])
 def test_the_code_on_a_page_is_that_of_the_example(page):
     excerpts = EXCERPT.findall((DOCS / page).read_text())
-    assert len(excerpts) == 2
+    assert len(excerpts) == 1
     for path, code in excerpts:
         assert code in (DOCS / path).read_text()
 

@@ -10,7 +10,7 @@ validation:
   omitted_files: warn
   anchors: warn
 exclude_docs: |
-  examples/__pycache__/
+  __pycache__/
   node_modules/
 theme:
   name: material
@@ -52,32 +52,32 @@ markdown_extensions:
   - pymdownx.superfences
 nav:
   - Trinamo: index.md
-  - Get started:
+  - The guide:
       - Installation: install.md
       - Tutorial: tutorial.md
-      - Examples: examples.md
-  - Run your tests:
-      - Python and pytest: testing.md
       - Coming from moto or DynamoDB Local: moto.md
       - JavaScript and TypeScript: javascript.md
+      - Chaos: chaos.md
+      - Findings, SARIF and baselines: findings.md
+      - Containers and CI: ci.md
+  - Run your tests:
+      - Python and pytest: testing.md
       - Java: java.md
       - Go: go.md
       - Any command with trinamo run: run.md
       - Sandboxes: sandboxes.md
       - Tables from templates: templates.md
       - Settled and realistic mode: modes.md
-      - Containers and CI: ci.md
+      - Examples: examples.md
   - Find bugs:
-      - Chaos: chaos.md
       - Faults: faults.md
       - Advice: advice.md
-      - Findings, SARIF and baselines: findings.md
+      - Tests that mock the SDK: mocks.md
   - Check capacity, cost and permissions:
       - Capacity and throttling: capacity.md
       - Auto scaling: auto-scaling.md
       - Usage and cost: usage.md
       - Permissions and least privilege: permissions.md
-      - Tests that mock the SDK: mocks.md
       - Checking the deployment: deployment.md
   - Use DynamoDB's features:
       - Tables and their settings: tables.md
