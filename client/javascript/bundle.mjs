@@ -22,10 +22,3 @@ for (const path of readdirSync(TARGET, { recursive: true }).sort()) {
 }
 const manifest = JSON.parse(readFileSync("package.json", "utf8"));
 writeFileSync(join(TARGET, "id"), `${manifest.version}-${digest.digest("hex").slice(0, 12)}`);
-
-// npm accepts provenance only if the package names the repository whose workflow has built it.
-const { GITHUB_SERVER_URL, GITHUB_REPOSITORY } = process.env;
-if (GITHUB_SERVER_URL && GITHUB_REPOSITORY) {
-  manifest.repository.url = `git+${GITHUB_SERVER_URL}/${GITHUB_REPOSITORY}.git`;
-  writeFileSync("package.json", `${JSON.stringify(manifest, null, 2)}\n`);
-}

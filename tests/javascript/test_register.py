@@ -72,3 +72,23 @@ def test_files_stay_isolated_and_a_selected_test_gets_the_earlier_ones(project, 
 def test_only_a_test_that_may_have_used_dynamodb_gets_a_reset(project, recorder):
     project.run("node", HOOK, "test/idle.js", RUNNER="node:test", TRINAMO_URL=recorder.url)
     assert outcomes(recorder) == [("child", "passed"), ("reads", "passed")]
+
+
+def test_a_rerun_disturbs_only_one_of_the_tests_that_build_on_each_other(project):
+    """Calls with callbacks cannot be repeated alone."""
+    share_data(project)
+    (project.folder / "src/callbacks.js").write_text("""
+        import { add, star, stars } from "./notes.js";
+        export const vote = (done) => void star("init").then(() => done(), done);
+        export const count = (done) => void add("b").then(() => stars("init")).then(done, done);
+    """)
+    (project.folder / "test/callbacks.js").write_text("""
+        import test from "node:test";
+        import { count, vote } from "../src/callbacks.js";
+        test("votes", (_, done) => vote(done));
+        test("counts", (_, done) => count((stars) => done(stars !== "1")));
+    """)
+    output = project.run(*CHAOS, "--", "node", HOOK, "test/callbacks.js", status=1)
+    assert re.findall(r"^(\S+): (?:confirmed|advice)", output, re.MULTILINE) == ["src/notes.js:12"], output
+    assert set(re.findall(r"running (\d+) test", output)) == {"1"}, output
+    assert "did not" not in output

@@ -21,17 +21,17 @@ const UNNAMED_DEFAULT = /^export default (?!(?:async )?function[ *]+[\w$]|class 
 export function instrument(source: string, file: string, format: Format): string {
   const path = pathOf(file);
   if (!isProject(path) || path.endsWith(".snap")) return source;
-  const facts = JSON.stringify({ path, source, format });
+  const code = format === "module" ? withAssignableExports(source) : source;
+  const facts = JSON.stringify({ path, source: code, format });
   const footer = `\n;globalThis[globalThis.Symbol.for("${REGISTER}")]?.(${facts}, ($code) => eval($code));`;
-  if (format === "commonjs") return source + footer;
-  if (format === "module") return withAssignableExports(source) + footer;
+  if (format !== "wrapped") return code + footer;
   const end = source.lastIndexOf("\n}");
   return end < 0 ? source : source.slice(0, end) + footer + source.slice(end);
 }
 
 /** The exports of a native module change only if the module assigns to its variables. */
 function withAssignableExports(source: string): string {
-  const assignable = source.replace(/^(export )?const /gm, "$1let   ");
+  const assignable = source.replace(/(^(?:export )?|[;}])const /gm, "$1let   "); // tsx removes the line breaks
   if (!UNNAMED_DEFAULT.test(source)) return assignable;
   return `${assignable.replace(UNNAMED_DEFAULT, `let ${DEFAULT_EXPORT} = `)}\n;export { ${DEFAULT_EXPORT} as default };`;
 }
