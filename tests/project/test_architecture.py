@@ -11,6 +11,7 @@ from pathlib import Path
 
 import pytest
 
+from project.test_layering import MAY_IMPORT
 from trinamo.gateway.operations.registry import OPERATIONS
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -155,6 +156,18 @@ def test_the_tables_of_the_design_pages_say_so_too() -> None:
     assert len(rows) >= 20
     assert [word for row in rows for word in in_backticks(row) if not exists(word)] == []
     assert {row: names for row in rows if (names := misplaced(row))} == {}
+
+
+def test_a_package_imports_only_those_above_or_beside_it() -> None:
+    rows = ARCHITECTURE.split("| Folder | Package |")[1].split("\n\n")[0].splitlines()[2:]
+    place = {name: number for number, row in enumerate(rows) for name in in_backticks(row.split("|")[2])}
+    downward = {
+        (package, other)
+        for package in place.keys() & MAY_IMPORT.keys()
+        for other in place.keys() & MAY_IMPORT[package]
+        if place[other] > place[package]
+    }
+    assert downward == {("node", "client"), ("server", "client")}
 
 
 def test_a_name_in_the_wrong_file_is_reported() -> None:
