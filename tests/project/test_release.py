@@ -1,13 +1,22 @@
-"""`tools/release` refuses what is not ready. The rest of it is tried by every release."""
+"""`tools/release` rejects what is not ready, and builds the wheel and the npm package. Its images are not tested."""
 
+import json
+import re
+import runpy
 import subprocess
+import tarfile
 import tomllib
+import zipfile
 from pathlib import Path
 
+import pytest
 import yaml
+
+from toolchains import needs
 
 ROOT = Path(__file__).resolve().parents[2]
 VERSION = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["version"]
+REPOSITORY = "https://example.invalid/team/trinamo"
 
 
 def refusal(root: Path, version: str) -> str:
@@ -34,7 +43,35 @@ def test_the_workflow_tests_before_it_publishes() -> None:
     assert {"run": ".ci/run"} in jobs["build"]["steps"]
     assert {name: job.get("needs") for name, job in jobs.items()} == {
         "build": None,
-        "pypi": "build",
-        "npm": "pypi",
-        "image": "build",
+        "npm": "build",
+        "pypi": "npm",
+        "image": "pypi",
     }
+
+
+def test_the_page_for_pypi_installs_from_there_and_has_no_relative_link() -> None:
+    script = runpy.run_path(str(ROOT / "tools/release"))
+    page = script["registry_page"](ROOT / "README.md", ROOT, REPOSITORY, "1.2.3")
+    assert "pip install trinamo" in page
+    assert re.findall(r"\]\((?!https://).*|not on PyPI", page) == []
+    assert f"({REPOSITORY}/raw/v1.2.3/docs/images/finding.png)" in page
+
+
+@pytest.mark.slow
+@needs("node")
+def test_the_script_builds_the_wheel_and_the_npm_package(tmp_path: Path) -> None:
+    if not (ROOT / ".git").exists():
+        pytest.skip("needs a git checkout")
+    (tmp_path / "python").mkdir()
+    (tmp_path / "python/trinamo-0.0.1-py3-none-any.whl").touch()  # it must not be uploaded
+    options = ["--repository", REPOSITORY, "--output", tmp_path, "--unreleased", "--no-image"]
+    subprocess.run([ROOT / "tools/release", VERSION, *options], check=True)
+    [wheel] = tmp_path.glob("python/*.whl")
+    with zipfile.ZipFile(wheel) as archive:
+        metadata = archive.read(f"trinamo-{VERSION}.dist-info/METADATA").decode()
+    assert f"Project-URL: Repository, {REPOSITORY}\n" in metadata
+    assert f"]({REPOSITORY}/blob/v{VERSION}/docs/" in metadata
+    with tarfile.open(tmp_path / f"npm/trinamo-{VERSION}.tgz") as archive:
+        package = json.load(archive.extractfile("package/package.json"))
+    assert package["repository"]["url"] == f"git+{REPOSITORY}.git"
+    assert "vitest" in package["peerDependencies"]
