@@ -36,7 +36,7 @@ class Tap:
 
     def seconds(self, waiting: Waiting) -> float:
         assert self.cluster is not None
-        return waiting.seconds(self.cluster.wall_clock.now(), self.cluster.clock.monotonic())
+        return waiting.seconds(self.cluster.wall_clock.now(), self.cluster.machine_clock.monotonic())
 
     def wait(self, work: Callable[..., Awaitable[Any]], *arguments: Any) -> Any:
         assert isinstance(self.shared.cluster, ThreadCluster)
@@ -73,7 +73,7 @@ class Tap:
             recorder.journal.engine = cluster.layers.engine
         call = self._calls.find(request.operation, request.parameters)
         if call is not None and call.caller is not None:
-            call.caller.see_clock(cluster.wall_clock.now() - cluster.clock.monotonic())
+            call.caller.see_clock(cluster.wall_clock.now() - cluster.machine_clock.monotonic())
         return recorder.answer(call, handle, request)
 
     def _deliver(self, handler: Any, deliver: Callable[[], Awaitable[Any]]) -> Awaitable[Any]:
