@@ -178,6 +178,22 @@ def test_another_server(bin_):
         server.shutdown()
 
 
+class Functions(http.server.BaseHTTPRequestHandler):
+    def do_POST(self):
+        self.send_response(200)
+        self.end_headers()
+
+
+def test_a_streamed_response():
+    async def test(url):
+        async with get_session().create_client("lambda", "us-east-1", endpoint_url=url) as aio:
+            await (await aio.invoke(FunctionName="count"))["Payload"].read()
+
+    with http.server.HTTPServer(("127.0.0.1", 0), Functions) as server:
+        threading.Thread(target=server.handle_request, daemon=True).start()
+        asyncio.run(test(f"http://127.0.0.1:{server.server_port}"))
+
+
 def test_that_fails_later(bin_):
     depot.before_a_failure(*bin_)
     raise LookupError("its own failure")

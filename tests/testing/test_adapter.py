@@ -53,6 +53,7 @@ def test_every_call_is_examined_and_leaves_no_trace(tmp_path, monkeypatch, cache
     marked = {line for line in FILES["depot.py"].splitlines() if line.endswith("# race")}
     assert {each.code for each in depot.findings if each.confirmed} == marked, depot.output
     assert "LookupError: its own failure" in depot.output
+    assert "test_a_streamed_response" not in depot.failed, depot.output
     assert "does not support" not in depot.output
     assert (tmp_path / "received").read_text() == "xx"  # one request in each of the two passes
 

@@ -126,7 +126,7 @@ def _replayed(change: tuple[str, str] | None) -> Any:
 
 def _recorded(change: tuple[str, str] | None, response: Any) -> Any:
     if change is not None and response[0].status_code < 300:
-        with suppress(TypeError):  # a stream cannot be copied
+        with suppress(Exception):  # a stream cannot be copied, and each kind has its own error
             _responses[change] = deepcopy(response[1])
     return response
 
