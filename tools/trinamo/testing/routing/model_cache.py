@@ -23,6 +23,14 @@ def _share_caches(module: Any) -> None:
     caches: dict[tuple[str, ...], dict[Any, Any]] = {}
 
     def cache_of(loader: Any) -> Any:
+        """The choice is kept, because a later test may have mocked the file system."""
+        chosen = vars(loader).setdefault("_trinamo_caches", {})
+        settings = type(loader.file_loader), *dict.fromkeys(loader.search_paths), *loader.extras_types
+        if settings not in chosen:
+            chosen[settings] = choose_cache(loader)
+        return chosen[settings]
+
+    def choose_cache(loader: Any) -> Any:
         folders = dict.fromkeys(map(str, filter(os.path.isdir, loader.search_paths)))
         is_standard = type(loader) is module.Loader and type(loader.file_loader) is module.JSONFileLoader
         if is_standard and all(folder.endswith(_SDK_FOLDERS) for folder in folders):
