@@ -15,7 +15,7 @@ import sysconfig
 from collections.abc import Callable, Generator, Sequence
 from enum import Enum, auto
 from pathlib import Path
-from types import CodeType, FrameType
+from types import CodeType, FrameType, ModuleType
 from typing import Any, Final
 
 import attrs
@@ -26,6 +26,7 @@ from trinamo.server.layers.accepts import accepted_by_line
 
 _SDKS: Final = frozenset({"aioboto3", "aiobotocore", "boto3", "botocore", "pynamodb", "trinamo"})
 _INSTALLED: Final = frozenset({"site-packages", "dist-packages"})
+_STANDARD_LIBRARY: Final = sysconfig.get_path("stdlib")
 _SET_UP: Final = frozenset(
     {"setUp", "asyncSetUp", "tearDown", "asyncTearDown", "_callSetUp", "_callTearDown", "_callCleanup"}
 )
@@ -104,6 +105,9 @@ class Sources:
         if self._root.name in ("test", "tests"):
             modules.append("/*.py")
         self._test_code = usual.changed([*modules, *changes])
+        self._packages = {
+            each.parent.name for place in ("", "src") for each in (self._root / place).glob("*/__init__.py")
+        }
         self._files: dict[str, tuple[Origin, str]] = {}
         self._modules: dict[str, bool] = {}
         self._fixtures: set[CodeType] = set()
@@ -117,6 +121,14 @@ class Sources:
         if code := getattr(inspect.unwrap(fixturedef.func), "__code__", None):
             self._fixtures.add(code)
         return (yield)
+
+    def pytest_collection_finish(self) -> None:
+        """Classify the project's files now. A test that mocks the file system would see these calls, and falsify them."""
+        for module in list(sys.modules.values()):
+            names = vars(module) if type(module) is ModuleType else {}  # a lazy module must not load
+            filename = str(names.get("__file__"))
+            if filename.startswith(str(self._root)) and _INSTALLED.isdisjoint(filename.split(os.sep)):
+                self._files[filename] = self._read(filename, str(names.get("__name__")))
 
     def stack(self, innermost: FrameType | None = None) -> Stack:
         """Return the stack of a frame, or of the calling thread or task."""
@@ -162,13 +174,16 @@ class Sources:
         return None if origin is Origin.LIBRARY else Line(path, number, origin is Origin.TEST, code, globals_)
 
     def _read(self, filename: str, module: str) -> tuple[Origin, str]:
-        path, package = Path(os.path.realpath(filename)), module.partition(".")[0]
-        if filename.startswith("<") or package in _SDKS:
+        package = module.partition(".")[0]
+        is_standard = package in sys.stdlib_module_names and filename.startswith(_STANDARD_LIBRARY)
+        is_dependency = package not in self._packages and not _INSTALLED.isdisjoint(filename.split(os.sep))
+        if filename.startswith("<") or package in _SDKS or is_standard or is_dependency:
             return Origin.LIBRARY, filename
+        path = Path(os.path.realpath(filename))
         if not _INSTALLED.isdisjoint(path.parts) or _is_installed(path, module):
-            if not any((self._root / place / package / "__init__.py").exists() for place in ("", "src")):
+            if package not in self._packages:
                 return Origin.LIBRARY, filename
-        elif path.is_relative_to(os.path.realpath(sysconfig.get_path("stdlib"))):
+        elif path.is_relative_to(os.path.realpath(_STANDARD_LIBRARY)):
             return Origin.LIBRARY, filename
         inside = path.is_relative_to(self._root)
         shown = path.relative_to(self._root) if inside else path
