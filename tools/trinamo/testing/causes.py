@@ -60,6 +60,8 @@ class Work:
             raise
         finally:
             current_caller.reset(token)
+            if self.is_thread:  # the cause would keep the variables of its call alive
+                vars(self.thread).pop("run", None)
             self.done.set()
 
     def on_started(self) -> None:
@@ -118,7 +120,8 @@ def _patch_threads(read_stack: ReadStack) -> None:
 
     @functools.wraps(original)
     def start(thread: threading.Thread) -> None:
-        cause = None if _starts_shared_worker() else read_stack()
+        is_replaced = "run" in vars(thread)  # perhaps by a mock, which the test will look for
+        cause = None if is_replaced or _starts_shared_worker() else read_stack()
         if cause is None:
             return original(thread)
         work = vars(thread)["run"] = Work(thread.run, cause, is_thread=True)
