@@ -9,6 +9,7 @@ import sys
 import threading
 from concurrent.futures import Future
 from itertools import islice
+from socket import SocketType
 from typing import Any, Final
 
 import attrs
@@ -28,6 +29,7 @@ STILL_POLLS_MAX: Final = 4  # at one instruction outside the SDK: the caller wai
 POLLS_MAX: Final = 120
 YIELDS_MAX: Final = 10_000
 
+_NETWORK_EVENTS: Final = ("socket.connect", "socket.getaddrinfo", "http.client.send")
 _THIS_MACHINE: Final = (None, "", "localhost", "127.0.0.1", "::1", "0.0.0.0")
 
 
@@ -134,11 +136,20 @@ def _guard_network() -> None:
     """Keep repeats from reaching other hosts. The call of another test is repeated without the mocks of that test."""
 
     def audit(event: str, arguments: tuple[Any, ...]) -> None:
-        if event not in ("socket.connect", "socket.getaddrinfo"):
+        if event not in _NETWORK_EVENTS:
             return
-        caller, address = current_caller.get(), arguments[1] if event == "socket.connect" else arguments
-        if isinstance(caller, Caller) and isinstance(address, tuple) and address[0] not in _THIS_MACHINE:
+        caller = current_caller.get()
+        if isinstance(caller, Caller) and _host_of(event, arguments) not in _THIS_MACHINE:
             caller.abandoned = "network"
             raise Abandoned(caller.abandoned)
 
     sys.addaudithook(audit)
+
+
+def _host_of(event: str, arguments: tuple[Any, ...]) -> object:
+    if event == "http.client.send":  # a pool may have opened the connection before the repeat
+        connection = arguments[0]
+        is_real = isinstance(connection.sock, SocketType)  # some mocks of HTTP replace only the socket
+        return (connection._tunnel_host or connection.host) if is_real else None
+    address = arguments[1] if event == "socket.connect" else arguments
+    return address[0] if isinstance(address, tuple) else None
