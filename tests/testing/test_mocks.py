@@ -1,11 +1,13 @@
 """Chaos in a suite that mocks the SDK. Each faulty function has a correct twin."""
 
 import json
+import sys
 
 import pytest
 
 from chaos.deployment.deploying import allow, function, table
 from testing.chaos_runs import run
+from testing.fresh_project import python_run
 
 pytestmark = pytest.mark.slow
 
@@ -145,7 +147,7 @@ def result(tmp_path_factory):
     (folder / "test_app.py").write_text(TESTS)
     resources = {"Books": table(), "Handler": function(allow("GetItem"), Handler="app.handler")}
     (folder / "template.json").write_text(json.dumps({"Resources": resources}))
-    return run(folder, "--dynamodb-chaos")
+    return run(folder, "--dynamodb-chaos", "--dynamodb-advice")
 
 
 def test_only_the_faulty_twins_get_findings(result):
@@ -172,3 +174,11 @@ def test_every_site_is_examined(result):
     assert not any(
         text in result.output for text in ("did not examine", "did not finish", "error in chaos", "run fails")
     )
+
+
+def test_trinamo_run_examines_a_suite_that_only_mocks(result):
+    command = "run", "--chaos", "--", sys.executable, "-m", "pytest", "-k", "one_page"
+    output = python_run(result.folder, "-m", "trinamo.cli.main", *command)
+    assert "[short_pages]" in output, output
+    assert "chaos examined 1 test and 1 request site in 1 extra execution" in output, output
+    assert "error:" not in output

@@ -115,7 +115,7 @@ class FirstPass:
     def _choose_mocked(self, test: WatchedTest, mocks: MockVisits) -> None:
         test.mocked = mocks.check(Subject(test.item.nodeid, "", test.kinds), has_tables=bool(test.choice))
         if not test.choice.sites:
-            test.note |= {"examined": True, "reason": None}
+            test.note |= {"examined": True, "reason": None, "only mocks": True}
 
     def _choose(self, item: pytest.Item, kinds: list[str], obstacle: str | None) -> Choice:
         visits, self._tap.visits = self._tap.visits or Visits(), None

@@ -21,6 +21,7 @@ class Handover:
         self._folder = folder
         self._coverage = coverage
         self._findings: list[Any] = []
+        self._mocking_tests: list[str] = []
 
     def pytest_collection_modifyitems(self, items: list[pytest.Item]) -> None:
         """With --chaos-test, the other tests still run, because the wanted ones may need their data."""
@@ -39,10 +40,18 @@ class Handover:
             self._shared.fill(cluster)
 
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
-        self._findings += getattr(report, "dynamodb_chaos", {}).get("findings", ())
+        note = getattr(report, "dynamodb_chaos", {})
+        self._findings += note.get("findings", ())
+        if note.get("only mocks"):
+            self._mocking_tests.append(report.nodeid[:TEXT_SIZE_MAX])
 
     def pytest_sessionfinish(self, session: pytest.Session) -> None:
         if not hasattr(session.config, "workerinput"):
             path = self._folder / str(os.getpid())
-            path.write_text(json.dumps({"findings": self._findings, "coverage": self._coverage.tree()}))
+            result = {
+                "findings": self._findings,
+                "coverage": self._coverage.tree(),
+                "mocking": self._mocking_tests,
+            }
+            path.write_text(json.dumps(result))
             path.replace(path.with_suffix(".json"))  # a timeout leaves no half file

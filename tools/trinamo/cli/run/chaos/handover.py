@@ -8,6 +8,7 @@ import json
 import os
 import shlex
 import tempfile
+from pathlib import PurePath
 
 import trio
 
@@ -21,8 +22,15 @@ def is_of_pytest(test: str) -> bool:
     return ".py::" in test
 
 
-async def hand_over(command: Command, wishes: Wishes, coverage: Coverage, timeout_s: float) -> list[Finding]:
-    """Return pytest's findings, and add to `coverage`. The sites that it has not examined are left to reruns."""
+def names_pytest(command: Command) -> bool:
+    """Tests that mock the SDK send nothing, so only the command shows that they are pytest's."""
+    return any(PurePath(each).stem == "pytest" for each in command.arguments)
+
+
+async def hand_over(
+    command: Command, wishes: Wishes, coverage: Coverage, mocking_tests: set[str], timeout_s: float
+) -> list[Finding]:
+    """Return pytest's findings, and add to `coverage` and `mocking_tests`. The sites that it has not examined are left to reruns."""
     only = ",".join(wishes.chaos_only)
     options = [f"--dynamodb-chaos-only={only}" if only else "--dynamodb-chaos"]
     if wishes.test_code:
@@ -41,6 +49,7 @@ async def hand_over(command: Command, wishes: Wishes, coverage: Coverage, timeou
         for path in await trio.Path(folder).glob("*.json"):  # the command may start pytest several times
             result = json.loads(await path.read_bytes())
             findings += map(Finding.of, result["findings"])
+            mocking_tests.update(result["mocking"])
             skipped = result["coverage"].pop("skipped")
             coverage.merge(result["coverage"])
             coverage.skipped |= {site: skipped[site] for site in coverage.skipped.keys() & skipped}

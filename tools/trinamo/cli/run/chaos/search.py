@@ -22,7 +22,7 @@ from trinamo.chaos.rules import KINDS
 from trinamo.chaos.suite import Suite
 from trinamo.cli.run.chaos import summary as texts
 from trinamo.cli.run.chaos.calls import mocking_tests, repeat_calls
-from trinamo.cli.run.chaos.handover import hand_over, is_of_pytest
+from trinamo.cli.run.chaos.handover import hand_over, is_of_pytest, names_pytest
 from trinamo.cli.run.chaos.recorder import Recorder, TestId
 from trinamo.cli.run.execution import SIGNALED, Command, Execution
 from trinamo.cli.run.summary import Summary
@@ -139,23 +139,26 @@ class Search:
     async def _prepare_repeats(self, tests: Collection[str]) -> bool:
         """Return whether an execution that repeats calls may begin."""
         can_undo = self._cluster.config.mode == "settled"  # otherwise a read may miss the undoing of a repeat
-        if not tests or not can_undo or self._why_stopped():
+        if not can_undo or self._why_stopped():
             return False
         self._executions += 1
-        progress = f"repeating the calls of {counted(len(tests), 'test')}"
+        progress = f"repeating the calls of {counted(len(tests), 'test') if tests else 'tests with mocks'}"
         click.echo(f"trinamo: chaos execution {self._executions}: {progress}", err=True)
         await self._restore()
         return True
 
     async def _hand_over(self, tests: Collection[str]) -> list[Finding]:
-        if not await self._prepare_repeats(tests):
+        may_only_mock = names_pytest(self._command) and not any(each.sites for each in self._usual.values())
+        if not (tests or may_only_mock) or not await self._prepare_repeats(tests):
             return []
         timeout_s = self._wishes.chaos_timeout or self._timeout_s * TIMEOUT_FACTOR  # it makes all the checks
-        return await hand_over(self._command, self._wishes, self._suite.coverage, timeout_s)
+        return await hand_over(
+            self._command, self._wishes, self._suite.coverage, self._mocked.tests, timeout_s
+        )
 
     async def _repeat_calls(self, first: Execution, tests: Collection[str]) -> dict[str, str]:
         """Return the reason for each site that the adapter has left to reruns."""
-        if not await self._prepare_repeats(tests):
+        if not tests or not await self._prepare_repeats(tests):
             return {}
         await repeat_calls(
             self._command,
