@@ -18,16 +18,7 @@ def attributes_of(part: Access) -> Tree:
     """
     if part.statement is None:
         return part.attributes or {}
-    from trinamo.partiql.syntax import Exists, Insert, MapLiteral, Parameter, Scalar
-
-    given = part.members.get("Parameters")
-    parameters = given if isinstance(given, list) else []
-
-    def value_of(literal: "ValueLiteral") -> Tree | None:
-        if isinstance(literal, Parameter) and literal.position < len(parameters):
-            value = parameters[literal.position]
-            return value if isinstance(value, dict) else None
-        return {literal.code: literal.content} if isinstance(literal, Scalar) else None
+    from trinamo.partiql.syntax import Exists, Insert, MapLiteral
 
     body = part.statement.body
     if not isinstance(body, Insert):
@@ -36,9 +27,21 @@ def attributes_of(part: Access) -> Tree:
     elif isinstance(body.item, MapLiteral):
         entries = body.item.entries
     else:
-        item = (value_of(body.item) or {}).get("M")
+        item = (value_of(part, body.item) or {}).get("M")
         return item if isinstance(item, dict) else {}
-    return {name: value for name, literal in entries if (value := value_of(literal)) is not None}
+    return {name: value for name, literal in entries if (value := value_of(part, literal)) is not None}
+
+
+def value_of(part: Access, literal: "ValueLiteral") -> Tree | None:
+    """Return the value of a scalar or a parameter in a part's statement."""
+    from trinamo.partiql.syntax import Parameter, Scalar
+
+    given = part.members.get("Parameters")
+    parameters = given if isinstance(given, list) else []
+    if isinstance(literal, Parameter) and literal.position < len(parameters):
+        value = parameters[literal.position]
+        return value if isinstance(value, dict) else None
+    return {literal.code: literal.content} if isinstance(literal, Scalar) else None
 
 
 def _equalities(

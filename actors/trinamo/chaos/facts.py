@@ -1,6 +1,7 @@
 """Turns items into plain values, and long texts into short ones."""
 
 from collections.abc import Mapping
+from decimal import Decimal
 from typing import Any, Final
 
 TEXT_MAX: Final = 160
@@ -15,6 +16,13 @@ def shortened(text: str) -> str:
     return text if len(text) <= TEXT_MAX else f"{text[:TEXT_MAX]}..."
 
 
+def _number(text: str) -> int | float | Decimal:
+    """A float reads best in a report, but it has fewer digits than DynamoDB."""
+    if text.lstrip("-").isdecimal():
+        return int(text)
+    return float(text) if Decimal(repr(float(text))) == Decimal(text) else Decimal(text)
+
+
 def _untyped(value: Mapping[str, Any]) -> Any:
     ((kind, content),) = value.items()
     if kind == "M":
@@ -22,5 +30,5 @@ def _untyped(value: Mapping[str, Any]) -> Any:
     if kind == "L":
         return list(map(_untyped, content))
     if kind == "N":
-        return int(content) if content.lstrip("-").isdecimal() else float(content)
+        return _number(content)
     return None if kind == "NULL" else content

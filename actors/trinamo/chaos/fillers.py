@@ -6,12 +6,13 @@ Fillers appear only in responses, and never in a table. The code may fail on a v
 import base64
 import re
 from collections.abc import Collection
-from decimal import Decimal
+from decimal import Context, Decimal
 from enum import Enum, auto
 from typing import Any, Final
 
 Tree = dict[str, Any]
 
+_NUMBERS: Final = Context(prec=38)  # DynamoDB
 _YEAR: Final = re.compile(r"\d{4}(?=-\d\d-\d\d)")
 _EPOCH: Final = re.compile(r"\d{10}(?=(\d{3})*(\.\d+)?$)")
 _DIGITS: Final = re.compile(r"\d{1,18}$")
@@ -46,7 +47,7 @@ def varied(value: Tree, number: int) -> Tree:
     """Return another scalar of the same form."""
     ((code, content),) = value.items()
     if code == "N":
-        return {code: str(Decimal(content) + number)}
+        return {code: str(_NUMBERS.add(Decimal(content), number))}
     if code == "BOOL":
         return {code: not content}
     if code == "B":
@@ -74,4 +75,4 @@ def _varied_text(text: str, number: int) -> str:
 
 
 def _text(value: dict[str, Any]) -> str:
-    return str(value.get("S") or value.get("N") or "")
+    return str(value.get("S") or value.get("N") or value.get("B") or "")

@@ -11,6 +11,7 @@ import attrs
 
 from trinamo.access.accesses import Action, table_of
 from trinamo.access.pages import CURSORS, count_of, fixed_attributes, has_cursor, start_of
+from trinamo.access.statements import attributes_of
 from trinamo.chaos.behaviours import LIMIT_MAX, Behaviour
 from trinamo.chaos.experiments import Call, Trial, Verdict
 from trinamo.chaos.fillers import Likeness, filler, varied
@@ -226,8 +227,8 @@ def graded_by_growth(call: Call, verdict: Verdict) -> Verdict:
 def _added_items(call: Call, read: Request) -> Iterator[Tree]:
     for part in call.suite.writes_to(table_of(read.accesses[0]).name, Action.PUT):
         condition = str(part.members.get("ConditionExpression") or "attribute_not_exists")
-        if part.attributes and "attribute_not_exists" in condition:
-            yield dict(part.attributes)
+        if (item := attributes_of(part)) and "attribute_not_exists" in condition:
+            yield dict(item)
 
 
 def _belongs_to(read: Request, item: Tree, *, is_whole: bool) -> bool:

@@ -1,13 +1,16 @@
 """The range of items that a valid Query, Scan or SELECT covers."""
 
+import base64
 from collections.abc import Iterator
 from typing import Final
 
 from trinamo.access.accesses import Action
 from trinamo.access.operations import Trait, row_of
-from trinamo.access.pages import reads_one_item
+from trinamo.access.pages import has_filter, reads_one_item
+from trinamo.access.statements import value_of
 from trinamo.chaos.fillers import varied
 from trinamo.chaos.runs import Request, Tree
+from trinamo.chaos.writes import tested_attributes
 from trinamo.expressions import syntax
 from trinamo.expressions.parser import parse_condition_text
 
@@ -29,6 +32,11 @@ def cursor_attributes(read: Request) -> tuple[str, ...]:
     return tuple(dict.fromkeys((*(index.key if index else ()), *read.schema.key)))
 
 
+def is_filtered(read: Request) -> bool:
+    """In a SELECT, a condition on anything but a key is a filter."""
+    return has_filter(read.parameters) or not tested_attributes(read) <= set(cursor_attributes(read))
+
+
 def made_up_item(read: Request) -> Tree:
     """Return an item for a range in which the tests have none. It has only its keys."""
     assert read.schema is not None
@@ -48,9 +56,13 @@ def covers(read: Request, item: Tree, *, in_any_partition: bool = False) -> bool
     for name, test, value in _terms(read):
         if test == "=" and name not in ignored and item[name] != value:
             return False
-        if test == "begins_with" and not item[name].get("S", "").startswith(value.get("S", "")):
+        if test == "begins_with" and not _bytes(item[name]).startswith(_bytes(value)):
             return False
     return True
+
+
+def _bytes(value: Tree) -> bytes:
+    return base64.b64decode(value["B"]) if "B" in value else str(value.get("S", "")).encode()
 
 
 def _terms(read: Request) -> Iterator[tuple[str, str, Tree]]:
@@ -60,9 +72,22 @@ def _terms(read: Request) -> Iterator[tuple[str, str, Tree]]:
         operator = legacy["ComparisonOperator"]
         yield name, "=" if operator == "EQ" else operator.lower(), legacy["AttributeValueList"][0]
     text, names = parameters.get("KeyConditionExpression"), parameters.get("ExpressionAttributeNames") or {}
-    for term in syntax.nodes(parse_condition_text(text)) if text else ():
+    tree, given = text and parse_condition_text(text), parameters.get("ExpressionAttributeValues") or {}
+    if statement := read.accesses[0].statement:
+        tree, names = getattr(statement.body, "where", None), statement.names
+        given = {name: value_of(read.accesses[0], each) for name, each in statement.literals.items()}
+    for term in _conjuncts(tree) if tree else ():
         paths = [str(each.elements[0]) for each in syntax.children(term) if isinstance(each, syntax.Path)]
-        values = [each.placeholder for each in syntax.children(term) if isinstance(each, syntax.Value)]
-        if paths and values:
+        values = [given[each.placeholder] for each in syntax.children(term) if isinstance(each, syntax.Value)]
+        name = names.get(paths[0], paths[0]) if paths else ""
+        if name in cursor_attributes(read) and values and values[0]:
             test = getattr(term, "operator", None) or getattr(term, "function", "between")
-            yield names.get(paths[0], paths[0]), str(test), parameters["ExpressionAttributeValues"][values[0]]
+            yield name, str(test), values[0]
+
+
+def _conjuncts(tree: syntax.Node) -> Iterator[syntax.Node]:
+    if isinstance(tree, syntax.And):
+        for term in tree.terms:
+            yield from _conjuncts(term)
+    else:
+        yield tree

@@ -119,6 +119,12 @@ class Request:
         return self.answer if isinstance(self.answer, ApiError) else None
 
     @property
+    def failed_statements(self) -> int:
+        """BatchExecuteStatement succeeds even if its statements fail."""
+        parts = self.response.get("Responses", ()) if self.operation == "BatchExecuteStatement" else ()
+        return sum("Error" in each for each in parts)
+
+    @property
     def is_read(self) -> bool:
         return bool(self.accesses) and all(
             part.action in (Action.GET, Action.SELECT) for part in self.accesses
@@ -204,7 +210,7 @@ def items_written(requests: Iterable[Request]) -> set[ItemId]:
 
 
 def rejected_sites(requests: Iterable[Request]) -> set[Site]:
-    return {each.site for each in requests if each.error}
+    return {each.site for each in requests if each.error or each.failed_statements}
 
 
 def rejection(run: Run, site: Site) -> str | None:

@@ -1,9 +1,10 @@
 """What the expressions of a valid write say about the harm of a retry or of a second caller."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 
 from trinamo.access.accesses import Access, Action
 from trinamo.access.pages import equated
+from trinamo.access.statements import attributes_of
 from trinamo.chaos.runs import Request
 from trinamo.expressions import syntax
 from trinamo.expressions.parser import parse_condition_text, parse_update_text
@@ -33,28 +34,55 @@ def has_condition(write: Request) -> bool:
 
 def compares_values(write: Request) -> bool:
     """Whether a condition may ask for more than that an item exists or is missing."""
-    return any(
-        ":" in str(part.members.get("ConditionExpression")) or part.members.get("Expected") or part.statement
-        for part in write.accesses
-    )
+    for part in write.accesses:
+        legacy = (part.members.get("Expected") or {}).values()
+        has_legacy_value = any(each.get("Value") or each.get("AttributeValueList") for each in legacy)
+        has_value = ":" in str(part.members.get("ConditionExpression"))
+        if has_value or has_legacy_value or _in_where(part) - _key(write):
+            return True
+    return False
 
 
 def locked_attributes(write: Request) -> set[str]:
     """Return the attributes that a condition requires to have a certain value."""
-    conditions = ((part.members.get("ConditionExpression"), part.members) for part in write.accesses)
-    return {name for text, members in conditions if text for name in equated(text, members)}
+    found: set[str] = set()
+    for part in write.accesses:
+        if text := part.members.get("ConditionExpression"):
+            found |= equated(text, part.members)
+        for name, test in (part.members.get("Expected") or {}).items():
+            if test.get("ComparisonOperator", "EQ") == "EQ" and test.get("Exists") is not False:
+                found.add(name)
+        found |= _in_where(part).intersection(attributes_of(part)) - _key(write)
+    return found
 
 
 def tested_attributes(request: Request) -> set[str]:
     """Return the top-level attributes that a condition or a filter names."""
-    found = set()
+    found: set[str] = set()
     for part in request.accesses:
         names = part.members.get("ExpressionAttributeNames") or {}
         texts = map(part.members.get, ("FilterExpression", "KeyConditionExpression", "ConditionExpression"))
-        nodes = (node for text in texts if text for node in syntax.nodes(parse_condition_text(text)))
-        heads = (str(node.elements[0]) for node in nodes if isinstance(node, syntax.Path))
-        found |= {names.get(each, each) for each in heads}
+        legacy = map(part.members.get, ("QueryFilter", "ScanFilter", "KeyConditions", "Expected"))
+        for text in filter(None, texts):
+            found |= {names.get(each, each) for each in _heads(parse_condition_text(text))}
+        found.update(_in_where(part), *filter(None, legacy))
     return found
+
+
+def _in_where(part: Access) -> set[str]:
+    if part.statement is None:
+        return set()
+    body = getattr(part.statement.body, "select", part.statement.body)
+    where = getattr(body, "where", None)
+    return {part.statement.names[each] for each in _heads(where)} if where else set()
+
+
+def _heads(tree: syntax.Node) -> Iterator[str]:
+    return (str(node.elements[0]) for node in syntax.nodes(tree) if isinstance(node, syntax.Path))
+
+
+def _key(request: Request) -> set[str]:
+    return set(request.schema.key if request.schema else ())
 
 
 def claims_keys(transaction: Request) -> bool:
@@ -71,6 +99,8 @@ def updated_attributes(part: Access, *sections: str) -> set[str]:
     """Return the top-level attributes in some sections of an update expression, or in all."""
     text, names = part.members.get("UpdateExpression"), part.members.get("ExpressionAttributeNames") or {}
     actions = parse_update_text(text).actions if text else ()
+    if part.statement is not None:
+        actions, names = getattr(part.statement.body, "actions", ()), part.statement.names
     heads = (str(each.path.elements[0]) for each in actions if not sections or each.section in sections)
     return {names.get(each, each) for each in heads}
 

@@ -41,6 +41,8 @@ CASES = {
         Case("add_through_a_helper", "race", ACCOUNT, [10]),
         Case("append_through_a_helper", "race", [{"notes": []}], ["hello"]),
         Case("Wallet.spend_with_a_receipt", "race", [{"balance": 90}], [10], returns=1),
+        Case("spend_under_a_random_tag", CORRECT, [{"balance": 90, "nonce": "a"}], [10]),
+        Case("lock_with_a_frozen_clock", "race?", [{"balance": 90, "touched": NOW}], [10, NOW]),
     ],
     "stale_reads": [
         Case("set_balance", CORRECT, ACCOUNT, [70]),
@@ -143,6 +145,18 @@ CASES = {
         Case("remove_if_the_index_is_empty", "index_lag?", PROFILE),
         Case("spend_after_a_check", "race", [{"balance": 90}], [10]),
         Case("spend_with_a_condition", CORRECT, [{"balance": 90}], [10]),
+    ],
+    "dialects": [
+        Case("merge_if_expected", CORRECT, LOCKED, [{"title": "Prof"}]),
+        Case("set_in_a_legacy_loop", CORRECT, LOCKED, ["Prof"]),
+        Case("spend_by_statement", CORRECT, [{"balance": 90, "revision": 1}], [10]),
+        Case("add_in_a_batch_of_statements", CORRECT, ACCOUNT, [10]),
+        Case("write_beside_a_missing_table", "lost_answer", ACCOUNT),
+        Case("draw_by_statement", "lost_answer?", LOCKED, returns=2),
+        Case("insert_an_entry", CORRECT, [], [40]),
+        Case("select_one_page", "short_pages", before=[("insert_an_entry", 40)], returns=40, command=ADVICE),
+        Case("select_a_fixed_range", "short_pages?", [{"sk": "fee#1", "price": 40}], returns=40),
+        Case("select_with_a_limit", "empty_pages", ENTRY, returns=True, command=ADVICE),
     ],
     "expiry": [
         Case("trust_the_ttl", "expired_item?", SESSION, returns="Dr"),

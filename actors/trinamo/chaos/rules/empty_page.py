@@ -4,7 +4,6 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
-from trinamo.access.pages import has_filter
 from trinamo.chaos.behaviours import (
     Behaviour,
     Explanation,
@@ -21,6 +20,7 @@ from trinamo.chaos.paging import (
     uses_later_items,
 )
 from trinamo.chaos.plans import Plan
+from trinamo.chaos.ranges import is_filtered
 from trinamo.chaos.runs import (
     Request,
 )
@@ -28,7 +28,7 @@ from trinamo.chaos.runs import (
 
 def checks(call: Call) -> Iterator[Check]:
     for read in first_pages(call):
-        if has_filter(read.parameters):
+        if is_filtered(read):
             yield Check(Behaviour.EMPTY_PAGES, read, partial(_examine, call, read), read.amount)
 
 

@@ -109,14 +109,20 @@ def _versions(call: Call, write: Request) -> set[str]:
 
 def _draws_a_number(call: Call, write: Request, later: Sequence[Request], difference: Difference) -> bool:
     """Whether a write is the counter of a sequence, in which a gap is usually harmless. The call then uses the number."""
-    values = (write.parameters.get("ExpressionAttributeValues") or {}).values()
-    if "Attributes" not in (call.usual.find(write.address) or write).response:
+    response = (call.usual.find(write.address) or write).response
+    if not (response.get("Attributes") or response.get("Items")):
         return False
-    if not all(each in ({"N": "0"}, {"N": "1"}) for each in values):
-        return False
+    retry = [each for each in later if each.site == write.site][:1]
+    for before, after in changes_of(retry).values():
+        old, new = untyped(before.item or {}), untyped(after.item or {})
+        changed = [name for name in new.keys() - call.noise.attributes if old.get(name) != new[name]]
+        if not all(type(new[name]) is int and old.get(name) == new[name] - 1 for name in changed):
+            return False
+    statement = write.accesses[0].statement
+    image = getattr(statement.body, "returning", None) if statement else write.parameters.get("ReturnValues")
     is_stored = len(difference.tables) > 1 and bool(items_written(later) - write.items)
     is_returned = bool(difference.told) or not call.knows_results
-    return is_stored or (is_returned and write.parameters.get("ReturnValues") == "UPDATED_NEW")
+    return is_stored or (is_returned and image in ("UPDATED_NEW", "MODIFIED NEW"))
 
 
 RULE: Final = Rule(

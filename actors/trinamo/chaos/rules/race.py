@@ -19,6 +19,7 @@ from trinamo.chaos.behaviours import (
 )
 from trinamo.chaos.experiments import Call, Check, Experiment, Rule, Verdict
 from trinamo.chaos.facts import untyped
+from trinamo.chaos.fillers import aged
 from trinamo.chaos.plans import (
     Plan,
     Second,
@@ -37,7 +38,9 @@ from trinamo.chaos.runs import (
 from trinamo.chaos.writes import (
     compares_values,
     has_condition,
+    locked_attributes,
     only_delete,
+    updated_attributes,
 )
 
 PAUSES_MAX: Final = 4
@@ -188,10 +191,26 @@ def _judge(call: Call, pair: _Pair, pause: Address, late: list[Request]) -> Expe
         id_ in write.items and not new.item for id_, (_, new) in changes_of(raced.of("B")).items()
     )
     is_certain &= pair.is_same_function or not (is_revived or only_delete([write]))
+    if clock := _stopped_clock(write):
+        text += f"; the condition on {clock} holds only because the clock has not moved"
+        is_certain = False
     where = "".join(f" at {line}" for line in read.site.lines[:1])
     others = [each.sender for each in raced.of("B") if each.wrote]
     text = f"B ran after A's {read.operation}{where}, and {text}"
     return Verdict(write, text, is_certain and is_at_fault, (serial[0], raced), read, others)
+
+
+def _stopped_clock(write: Request) -> str | None:
+    """Return a time that a write both compares and sets. It is a lock, unless the clock is frozen or coarse."""
+    assigned = {
+        name for part in write.accesses for name in (*updated_attributes(part), *(part.attributes or ()))
+    }
+    for _, after in write.changes.values():
+        item = after.item or {}
+        for name in sorted(locked_attributes(write) & assigned - after.key.keys()):
+            if aged(item, 0).get(name) != aged(item, 1).get(name):
+                return name
+    return None
 
 
 def _outdated_read(raced: Run, pause: Address, after_b: Run) -> Request | None:

@@ -12,7 +12,13 @@ from trinamo.chaos.plans import Plan
 from trinamo.chaos.ranges import covers, reads_range
 from trinamo.chaos.rivals import Rival, read_then_written
 from trinamo.chaos.runs import Request, path_of, written
-from trinamo.chaos.writes import compares_values, has_condition, is_relative, locked_attributes
+from trinamo.chaos.writes import (
+    compares_values,
+    has_condition,
+    is_relative,
+    locked_attributes,
+    updated_attributes,
+)
 
 STEPS: Final = 10**12  # more than any stock or balance in a test
 ITEMS: Final = 30  # more than most limits on the items of one owner
@@ -27,7 +33,10 @@ def checks(call: Call) -> Iterator[Check]:
             name for name in old if "N" in old[name] and "N" in new.get(name, ()) and old[name] != new[name]
         ]
         random = call.noise.attributes
-        if any(map(is_relative, write.accesses)) and not locked_attributes(write) & set(numbers):
+        # A real second caller would change the lock too. With a frozen clock, a write sets it to the same value.
+        updated = {name for part in write.accesses for name in updated_attributes(part)}
+        updated |= {name for name in old if old[name] != new.get(name)}
+        if any(map(is_relative, write.accesses)) and not locked_attributes(write) & updated:
             for name in sorted(set(numbers) - random)[:2]:
                 start, end = Decimal(old[name]["N"]), Decimal(new[name]["N"])
                 rival = Rival(read.address, write.address).setting(
@@ -59,7 +68,8 @@ def _exhausted_number(call: Call, rival: Rival) -> Experiment:
 
 
 def _full_range(call: Call, read: Request, write: Request) -> Experiment:
-    many, few = (Plan(Pages(read.address, (tuple(range(1, count + 1)),))) for count in (ITEMS, 1))
+    most = min(ITEMS, read.parameters.get("Limit") or ITEMS)
+    many, few = (Plan(Pages(read.address, (tuple(range(1, count + 1)),))) for count in (most, 1))
     # If one filler is enough, the check is not about a limit, or the code cannot use fillers.
     if not (yield from _rejects(call, many)) or not written((yield from call.run(few)).requests):
         return None

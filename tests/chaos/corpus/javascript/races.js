@@ -107,3 +107,18 @@ export class Wallet {
     return this.receipts.push(receipt);
   }
 }
+
+export async function spendUnderARandomTag(owner, amount) {
+  const item = await load(owner);
+  if (item.balance < amount) throw new Refused("no credit for this order");
+  const text = "SET balance = balance - :amount, nonce = :nonce";
+  const update = change(owner, text, { amount, nonce: randomUUID(), seen: item.nonce });
+  await db.update({ ...update, ConditionExpression: "nonce = :seen" });
+}
+
+export async function lockWithAFrozenClock(owner, amount, now) {
+  const item = await load(owner);
+  const text = "SET balance = :balance, touched = :now";
+  const update = change(owner, text, { balance: item.balance + amount, now, seen: item.touched });
+  await db.update({ ...update, ConditionExpression: "touched = :seen" });
+}

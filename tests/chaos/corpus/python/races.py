@@ -120,3 +120,19 @@ class Wallet:
         self.client.put_item(**row(owner, {"balance": item["balance"] - amount, **receipt}))
         self.receipts.append(receipt)
         return len(self.receipts)
+
+
+def spend_under_a_random_tag(owner, amount):
+    item = load(owner)
+    if item["balance"] < amount:
+        raise Refused("no credit for this order")
+    text = "SET balance = balance - :amount, nonce = :nonce"
+    update = change(owner, text, amount=amount, nonce=str(uuid4()), seen=item["nonce"])
+    db.update_item(**update, ConditionExpression="nonce = :seen")
+
+
+def lock_with_a_frozen_clock(owner, amount, now):
+    item = load(owner)
+    text = "SET balance = :balance, touched = :now"
+    update = change(owner, text, balance=item["balance"] + amount, now=now, seen=item["touched"])
+    db.update_item(**update, ConditionExpression="touched = :seen")

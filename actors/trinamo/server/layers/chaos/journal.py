@@ -3,6 +3,7 @@
 All coroutines run in the cluster's thread. The journal's own requests bypass the layers, and are not counted as usage.
 """
 
+from collections import Counter
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping, Sequence
 from contextlib import asynccontextmanager, suppress
 from typing import Any, Final, NamedTuple
@@ -10,6 +11,7 @@ from typing import Any, Final, NamedTuple
 from trinamo.access.accesses import Access, table_of
 from trinamo.access.operations import changes_tables
 from trinamo.access.schemas import TableSchema
+from trinamo.access.statements import attributes_of
 from trinamo.chaos.runs import ItemId as ItemId
 from trinamo.chaos.runs import Row as Row
 from trinamo.gateway.http.protocol import ApiRequest, Handle
@@ -49,9 +51,7 @@ class Journal:
     async def record(self, sender: object, handle: Handle, request: ApiRequest) -> bytes | ApiError:
         """Perform a request, and log what it replaces."""
         parts = [part for part in request.accesses if part.writes]
-        before: dict[ItemId, Row] = {}
-        with suppress(ApiError):  # the engine will reject the request too
-            before = await self._rows(parts)
+        before = await self._rows(parts)
         answer = await handle(request)
         if isinstance(answer, ApiError):
             return answer
@@ -117,19 +117,25 @@ class Journal:
         return self._expiries[table]
 
     def _since(self, position: int) -> dict[ItemId, Row]:
-        return {id_: row for entry in reversed(self.entries[position:]) for id_, row in entry.before.items()}
+        """The row that was replaced first comes last, so that it also wins among the replicas of a global table."""
+        rows: dict[ItemId, Row] = {}
+        for entry in self.entries[position:]:
+            for id_, row in entry.before.items():
+                rows.setdefault(id_, row)
+        return dict(reversed(rows.items()))
 
     async def _rows(self, parts: Sequence[Access]) -> dict[ItemId, Row]:
-        """Return the rows that writes may replace. For a PartiQL statement, that is the whole table. Raises `ApiError`."""
+        """Return the rows that writes may replace. For a statement that does not spell out its key, that is the whole table."""
         rows: dict[ItemId, Row] = {}
         for part in parts:
-            table = table_of(part)
-            schema = await self.schema_of(table)
-            if part.statement is None:
-                found = [await self._read(table, key_of(schema, part.attributes))]
-            else:
-                found = [Row(key_of(schema, item), item) for item in await self._scan(table)]
-            rows |= {ItemId(table, id_of(schema, row.key)): row for row in found}
+            with suppress(ApiError):  # the engine rejects this part too, but may perform the other statements
+                table, attributes = table_of(part), attributes_of(part)
+                schema = await self.schema_of(table)
+                if part.statement is None or attributes.keys() >= set(schema.key):
+                    found = [await self._read(table, key_of(schema, attributes))]
+                else:
+                    found = [Row(key_of(schema, item), item) for item in await self._scan(table)]
+                rows |= {ItemId(table, id_of(schema, row.key)): row for row in found}
         return rows
 
     async def _scan(self, table: TableAddress) -> list[Item]:
@@ -145,14 +151,17 @@ class Journal:
 
     async def _write(self, rows: Mapping[ItemId, Row], present: Mapping[ItemId, Row]) -> None:
         """Batches share their rounds of replication, which are most of the cost of an undo."""
-        tables: dict[TableAddress, list[Tree]] = {}
+        tables: dict[tuple[int, TableAddress], list[Tree]] = {}
+        turns: Counter[tuple[str, bytes]] = Counter()  # the replicas of an item are written in order
         for id_, row in rows.items():
-            if row != present[id_]:
+            item = id_.table.name, id_.id
+            if row != present[id_] or turns[item]:
+                turns[item] += 1
                 write = (
                     {"PutRequest": {"Item": row.item}} if row.item else {"DeleteRequest": {"Key": row.key}}
                 )
-                tables.setdefault(id_.table, []).append(write)
-        for table, writes in tables.items():
+                tables.setdefault((turns[item], id_.table), []).append(write)
+        for (_, table), writes in sorted(tables.items(), key=lambda each: each[0][0]):
             for start in range(0, len(writes), BATCH_SIZE):
                 batch = copied({"RequestItems": {table.name: writes[start : start + BATCH_SIZE]}})
                 response = await call(self.engine, "BatchWriteItem", batch, (table.account, table.region))

@@ -14,6 +14,7 @@ import trio
 
 from trinamo.access.accesses import Access, table_of, writes_items
 from trinamo.access.operations import Trait, row_of
+from trinamo.access.statements import attributes_of
 from trinamo.chaos.experiments import EarlierWrite
 from trinamo.chaos.plans import USUAL, Ask, Interfere, Perform, Plan
 from trinamo.chaos.runs import Address, Answer, ItemId, Request, Row, Run, Sender, Site
@@ -122,18 +123,22 @@ class Stage:
         request.address = first._replace(ordinal=self._counts[first])
         self._counts[first] += 1
         if Trait.ITEMS in row_of(sent.operation).traits and request.accesses:
+            # In a batch of statements, a missing table fails only its own statement.
+            needed = request.accesses[:1] if sent.operation == "BatchExecuteStatement" else request.accesses
             with suppress(ApiError):  # the engine will reject the request too
-                tables = list(dict.fromkeys(map(table_of, request.accesses)))
+                tables = list(dict.fromkeys(map(table_of, needed)))
                 request.schema, *_ = [await self._journal.schema_of(each) for each in tables]
                 request.expiry = await self._journal.expiry_of(tables[0])
         return request
 
     def _finish(self, request: Request, answer: Answer) -> None:
         request.answer = answer
+        if request.failed_statements == len(request.accesses):
+            request.wrote = False
         request.items.update(request.changes)
         for part in request.accesses:
             request.items.update(
-                self._journal.ids(part.table, [part.attributes, *request.response.get("Items", ())])
+                self._journal.ids(part.table, [attributes_of(part), *request.response.get("Items", ())])
             )
 
     async def _take(
