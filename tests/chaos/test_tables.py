@@ -1,4 +1,4 @@
-"""Chaos works with tables that the corpus lacks: global tables, ARNs as names, and binary and numeric keys."""
+"""Chaos works with what the corpus lacks: global tables, ARNs as names, binary and numeric keys, and files."""
 
 import pytest
 
@@ -16,7 +16,9 @@ def relay(table):
     for hop, client in enumerate([away, home]):
         client.put_item(TableName=table, Item=KEY | {"hop": {"N": str(hop)}})
 
-def edit(table):
+def edit(table, folder):
+    (folder / "new").mkdir()
+    (folder / "new/copy").write_text((folder / "old").read_text())
     item = home.get_item(TableName=table, Key=KEY, ConsistentRead=True)["Item"]
     home.put_item(TableName=table, Item=item | {"unit": {"S": "kWh"}})
 
@@ -33,7 +35,7 @@ def one_batch(table):
 TESTS = """
 import app
 
-def test_meters(dynamodb_url):
+def test_meters(dynamodb_url, tmp_path):
     keys = [("meter", "B", "HASH"), ("at", "N", "RANGE")]
     arn = app.home.create_table(
         TableName="meters",
@@ -44,7 +46,9 @@ def test_meters(dynamodb_url):
     )["TableDescription"]["TableArn"]
     app.home.update_table(TableName="meters", ReplicaUpdates=[{"Create": {"RegionName": "eu-west-1"}}])
     app.relay("meters")
-    for function in app.edit, app.first_page, app.all_pages, app.one_batch:
+    (tmp_path / "old").touch()
+    app.edit(arn, tmp_path)
+    for function in app.first_page, app.all_pages, app.one_batch:
         function(arn)
 """
 

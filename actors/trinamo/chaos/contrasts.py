@@ -205,7 +205,10 @@ def _differing_part(value: Any, other: Any, kept: Collection[str] = ()) -> Any:
         start = max(0, same - _CONTEXT)
         end = start + 4 * _CONTEXT
         return "..." * (start > 0) + value[start:end] + "..." * (end < len(value))
-    rest = value[same:]
+    rest, others = value[same:], other[same:]
+    while len(rest) == len(others) > 1 and rest[-1] == others[-1]:
+        del rest[-1], others[-1]
+    rest += [_Omitted()] * (same + len(rest) < len(value))
     if rest and len(other) > same:
         rest[0] = _differing_part(rest[0], other[same])
     return [_Omitted(f"({same} equal {'entry' if same == 1 else 'entries'})"), *rest] if same else rest

@@ -20,6 +20,13 @@ class Rival:
     attribute: str | None = None
     value: bytes = b""
     """An attribute value as JSON."""
+    position: int = 0
+    """Which of the items of a Query it is."""
+
+    @classmethod
+    def between(cls, read: Request, write: Request, row: Row) -> Self:
+        positions = (at for at, item in enumerate(read.found) if row.key.items() <= item.items())
+        return cls(read.address, write.address, position=next(positions, 0))
 
     def setting(self, attribute: str, value: Tree) -> Self:
         return attrs.evolve(self, attribute=attribute, value=orjson.dumps(value))
@@ -35,7 +42,7 @@ class Rival:
             items = (
                 [] if isinstance(response, ApiError) else response.get("Items", [read.accesses[0].attributes])
             )
-            for item in items[:1]:
+            for item in items[self.position : self.position + 1]:
                 yield self._write(
                     {
                         "TableName": read.accesses[0].name,
@@ -56,19 +63,20 @@ class Rival:
 
 
 def read_then_written(run: Run) -> Iterator[tuple[Request, Request, Row, Row]]:
-    """Yield a lookup of one item, the call's first write if it keeps that item, and the item before and after it.
+    """Yield a lookup of an item, the call's first write if it keeps that item, and the item before and after it.
 
-    Later writes are left out, because the first write may take a lock.
+    Later writes are left out, because the first write may take a lock. If the call reads the item again, its write may still
+    be based on the first lookup.
     """
     write = next((each for each in run.requests if each.wrote), None)
     if write is None:
         return
     lookups = [
-        each
-        for each in run.before(write.address)
-        if each.operation in ("GetItem", "Query") and len(each.found) == 1
+        each for each in run.before(write.address) if each.operation in ("GetItem", "Query") and each.found
     ]
     for id_, (before, after) in write.changes.items():
-        read = next((each for each in reversed(lookups) if id_ in each.items), None)
-        if read is not None and before.item and after.item:
-            yield read, write, before, after
+        reads = [each for each in lookups if id_ in each.items]
+        if reads and before.item and after.item:
+            for read in dict.fromkeys([reads[-1], reads[0]]):
+                lookups.remove(read)  # one item of a Query is enough
+                yield read, write, before, after

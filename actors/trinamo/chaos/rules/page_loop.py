@@ -18,6 +18,7 @@ from trinamo.chaos.plans import Plan
 from trinamo.chaos.runs import (
     Request,
     rejected_sites,
+    written,
 )
 
 
@@ -26,6 +27,17 @@ def checks(call: Call) -> Iterator[Check]:
         if read.found or read.response.get("ScannedCount"):
             situation = "loop", read.amount, min(len(pages_of(read.address, call.usual)), 2)
             yield Check(Behaviour.SHORT_PAGES, read, partial(_examine, call, read), situation)
+        else:
+            yield Check(Behaviour.SHORT_PAGES, read, partial(_without_items, call, read), "empty loop")
+
+
+def _without_items(call: Call, read: Request) -> Experiment:
+    """The cursor is made up, and the range may always stay small, so this is advice."""
+    pages = pages_of(read.address, (yield from call.run(Plan(Pages(read.address, ((), ()))))))
+    if len(pages) <= len(pages_of(read.address, call.usual)) or pages[1].error:
+        return None
+    mistake = _mistake(pages[0], pages[1], is_extra=not written(call.usual.requests))
+    return Verdict(pages[1], f"a page had a cursor, and {mistake}", confirmed=False) if mistake else None
 
 
 def _examine(call: Call, read: Request) -> Experiment:

@@ -82,8 +82,11 @@ def _last_write(requests: Sequence[Request]) -> Request:
 
 
 def _pauses(requests: Sequence[Request]) -> list[Address]:
-    """Return the requests that follow a read, and that are or precede a write. Writes come first."""
-    first_read = next((at for at, each in enumerate(requests) if each.is_read), len(requests))
+    """Return the requests that follow a read, and that are or precede a write. Writes come first.
+
+    A rejected write counts as a read, since it tells the call about the item.
+    """
+    first_read = next((at for at, each in enumerate(requests) if each.is_read or each.error), len(requests))
     last_write = max((at for at, each in enumerate(requests) if each.wrote), default=0)
     found: dict[Hashable, Request] = {}
     for previous, request in pairwise(requests[first_read : last_write + 1]):
@@ -218,7 +221,10 @@ def _outdated_read(raced: Run, pause: Address, after_b: Run) -> Request | None:
     changed = changes_of(raced.of("B"))
     for read in reversed(raced.before(pause)):
         same = after_b.find(read.address)
-        if read.is_read and same is not None and same.found != read.found:
+        if same is None:
+            continue
+        is_outdated = same.found != read.found if read.is_read else bool(read.error) and same.wrote
+        if is_outdated:
             is_range = read.accesses[0].action is Action.SELECT
             if any(
                 id_ in read.items or (is_range and id_.table == read.accesses[0].table) for id_ in changed

@@ -39,10 +39,10 @@ def checks(call: Call) -> Iterator[Check]:
         if any(map(is_relative, write.accesses)) and not locked_attributes(write) & updated:
             for name in sorted(set(numbers) - random)[:2]:
                 start, end = Decimal(old[name]["N"]), Decimal(new[name]["N"])
-                rival = Rival(read.address, write.address).setting(
+                rival = Rival.between(read, write, before).setting(
                     name, {"N": str(start + (end - start) * STEPS)}
                 )
-                yield Check(RACE, write, partial(_exhausted_number, call, rival), ("crowd", name))
+                yield Check(RACE, write, partial(_exhausted_number, call, rival), ("crowd", name, read.site))
     first = next((each for each in call.usual.requests if each.wrote), None)
     if first is not None and not compares_values(first):
         for read in call.usual.before(first.address):

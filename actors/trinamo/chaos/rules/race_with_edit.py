@@ -39,7 +39,10 @@ def checks(call: Call) -> Iterator[Check]:
         edits = {name: value for name, value in edits.items() if value != old[name]}
         if is_put or edits:
             yield Check(
-                RACE, write, partial(_examine, call, Rival(read.address, write.address), edits), "edit"
+                RACE,
+                write,
+                partial(_examine, call, Rival.between(read, write, before), edits),
+                ("edit", read.site),
             )
 
 

@@ -15,10 +15,10 @@ from trinamo.chaos.writes import has_condition
 
 
 def checks(call: Call) -> Iterator[Check]:
-    for read, write, *_ in read_then_written(call.usual):
+    for read, write, before, _ in read_then_written(call.usual):
         is_ever_deleted = any(call.suite.writes_to(table_of(read.accesses[0]).name, Action.DELETE))
-        if is_ever_deleted and not has_condition(write):
-            yield Check(RACE, write, partial(_examine, call, Rival(read.address, write.address)), "removal")
+        if is_ever_deleted and len(read.found) == 1 and not has_condition(write):
+            yield Check(RACE, write, partial(_examine, call, Rival.between(read, write, before)), "removal")
 
 
 def _examine(call: Call, rival: Rival) -> Experiment:

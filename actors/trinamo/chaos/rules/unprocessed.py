@@ -83,7 +83,7 @@ def _examine(call: Call, batch: Request) -> Experiment:
     if 0 < attempts <= HOLDS and (yield from _drops(call, hold, run)):
         harm = "did not send them again" if attempts == 1 else "gave up after one retry"
         harm += ", without telling its caller" * call.knows_results
-        is_certain = call.knows_results
+        is_certain = call.knows_results and not _is_always_empty(call, batch)
     elif call.crashes(run):
         harm = shortened(run.result.text)
     elif attempts > HOLDS and (yield from _loses(call, batch, hold)):
@@ -96,19 +96,26 @@ def _examine(call: Call, batch: Request) -> Experiment:
     return Verdict(batch, text, is_certain, (call.usual, run))
 
 
+def _is_always_empty(call: Call, batch: Request) -> bool:
+    """No test can then show what the dropped keys cost."""
+    return batch.is_read and not batch.found and batch.site not in call.suite.finding_items
+
+
 def _drops(call: Call, hold: _Hold, run: Run) -> Trial[bool]:
-    if call.knows_results:
-        silent = Plan(attrs.evolve(hold, silent_at=len(hold.attempts(run))))
-        return bool((yield from call.compare(Plan(hold)))) and (
-            yield from call.is_unnoticed(Plan(hold), silent)
-        )
     batch, *later = run.since(hold.address)
-    if any(
+    is_resent_singly = any(
         hold.held(each, batch)
         for each in later
         if each.is_read == batch.is_read and each.operation != batch.operation
-    ):
-        return False  # it sends them one by one
+    )
+    if call.knows_results:
+        silent = Plan(attrs.evolve(hold, silent_at=len(hold.attempts(run))))
+        may_matter = _is_always_empty(call, batch) and not is_resent_singly
+        if not may_matter and not (yield from call.compare(Plan(hold))):
+            return False
+        return (yield from call.is_unnoticed(Plan(hold), silent))
+    if is_resent_singly:
+        return False
     # A test that fails although everything was processed has heard of the unprocessed items.
     return run.result.passed or bool(
         (yield from call.run(Plan(attrs.evolve(hold, in_name_only=True)))).result.passed

@@ -66,3 +66,7 @@ export class Basket {
     return prices(response) + (left.shop ? await this.readAllParts(owner, left) : 0);
   }
 }
+
+export async function readMissingItemsOnce(owner) {
+  return prices(await db.batchGet({ RequestItems: keys(owner) }));
+}

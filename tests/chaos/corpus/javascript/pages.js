@@ -143,3 +143,12 @@ export class Reader {
     return total(page.Items);
   }
 }
+
+export async function repeatAnEmptyFirstPage(owner) {
+  const items = [];
+  for (;;) {
+    const page = await db.query(under(owner));
+    items.push(...page.Items);
+    if (!page.LastEvaluatedKey) return total(items);
+  }
+}

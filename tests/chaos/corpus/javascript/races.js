@@ -1,5 +1,5 @@
 import { randomBytes, randomUUID } from "node:crypto";
-import { at, change, db, IF_NEW, load, Refused, row, successor, under } from "./common.js";
+import { at, change, db, FAILED, IF_NEW, load, Refused, row, successor, under } from "./common.js";
 
 export async function readAndAdd(owner, amount) {
   const balance = (await load(owner)).balance + amount;
@@ -121,4 +121,30 @@ export async function lockWithAFrozenClock(owner, amount, now) {
   const text = "SET balance = :balance, touched = :now";
   const update = change(owner, text, { balance: item.balance + amount, now, seen: item.touched });
   await db.update({ ...update, ConditionExpression: "touched = :seen" });
+}
+
+async function saveAgain(item) {
+  const previous = await load(item.pk);
+  await db.put(row(item.pk, item));
+  return previous;
+}
+
+export async function editThroughASecondRead(owner, title) {
+  await saveAgain({ ...(await load(owner)), title });
+}
+
+export async function editOneOfACollection(owner, title) {
+  const [head] = (await db.query({ ...under(owner), Limit: 5 })).Items;
+  await db.put(row(owner, { ...head, title }));
+}
+
+export async function startAfterAFailedUpdate(owner, text) {
+  const name = randomUUID();
+  const update = { ...change(owner, "SET #name = :text", { text }), ExpressionAttributeNames: { "#name": name } };
+  try {
+    await db.update({ ...update, ConditionExpression: "attribute_exists(pk)" });
+  } catch (error) {
+    if (error.name !== FAILED) throw error;
+    await db.put(row(owner, { [name]: text }));
+  }
 }

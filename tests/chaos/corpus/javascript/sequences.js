@@ -1,4 +1,4 @@
-import { IF_NEW, Refused, at, change, db, indexed, load, row, under } from "./common.js";
+import { FAILED, IF_NEW, Refused, at, change, db, indexed, load, row, under } from "./common.js";
 
 function _keys(owner) {
   return { RequestItems: { shop: { Keys: ["a", "b"].map((sk) => ({ pk: owner, sk })), ConsistentRead: true } } };
@@ -80,4 +80,14 @@ export async function spendWithACondition(owner, amount) {
   if ((await load(owner)).balance < amount) throw new Refused("no credit for this order");
   const update = change(owner, "SET balance = balance - :amount", { amount });
   await db.transactWrite({ TransactItems: [{ Update: { ...update, ConditionExpression: "balance >= :amount" } }] });
+}
+
+export async function skipWhatWasBegun(owner) {
+  try {
+    await db.put({ ...row(owner, {}), ...IF_NEW });
+  } catch (error) {
+    if (error.name === FAILED) return;
+    throw error;
+  }
+  await db.put(row(owner, { sk: "wallet" }));
 }

@@ -68,3 +68,7 @@ class Basket:
         response = db.batch_get_item(RequestItems=unprocessed or _keys(owner))
         left = response["UnprocessedKeys"]
         return _prices(response) + (self.read_all_parts(owner, left) if left else 0)
+
+
+def read_missing_items_once(owner):
+    return _prices(db.batch_get_item(RequestItems=_keys(owner)))

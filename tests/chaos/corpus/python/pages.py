@@ -139,3 +139,12 @@ class Reader:
         page = db.query(**under(owner, self.cursor))
         self.cursor = page.get("LastEvaluatedKey")
         return _total(page["Items"])
+
+
+def repeat_an_empty_first_page(owner):
+    items = []
+    while True:
+        page = db.query(**under(owner))
+        items += page["Items"]
+        if "LastEvaluatedKey" not in page:
+            return _total(items)

@@ -5,7 +5,7 @@ from datetime import UTC, datetime
 from decimal import Decimal
 from uuid import uuid4
 
-from .common import IF_NEW, Refused, at, change, db, load, row, successor, under
+from .common import IF_NEW, Failed, Refused, at, change, db, load, row, successor, under
 
 
 def read_and_add(owner, amount):
@@ -136,3 +136,27 @@ def lock_with_a_frozen_clock(owner, amount, now):
     text = "SET balance = :balance, touched = :now"
     update = change(owner, text, balance=item["balance"] + amount, now=now, seen=item["touched"])
     db.update_item(**update, ConditionExpression="touched = :seen")
+
+
+def _save_again(item):
+    previous = load(item["pk"])
+    db.put_item(**row(item["pk"], item))
+    return previous
+
+
+def edit_through_a_second_read(owner, title):
+    _save_again(load(owner) | {"title": title})
+
+
+def edit_one_of_a_collection(owner, title):
+    head, *_ = db.query(**under(owner), Limit=5)["Items"]
+    db.put_item(**row(owner, head | {"title": title}))
+
+
+def start_after_a_failed_update(owner, text):
+    name = secrets.token_urlsafe(6)
+    update = change(owner, "SET #name = :text", text=text) | {"ExpressionAttributeNames": {"#name": name}}
+    try:
+        db.update_item(**update, ConditionExpression="attribute_exists(pk)")
+    except Failed:
+        db.put_item(**row(owner, {name: text}))

@@ -1,4 +1,4 @@
-from .common import IF_NEW, Refused, at, change, db, indexed, load, row, under
+from .common import IF_NEW, Failed, Refused, at, change, db, indexed, load, row, under
 
 
 def _keys(owner):
@@ -92,3 +92,11 @@ def spend_with_a_condition(owner, amount):
     db.transact_write_items(
         TransactItems=[{"Update": update | {"ConditionExpression": "balance >= :amount"}}]
     )
+
+
+def skip_what_was_begun(owner):
+    try:
+        db.put_item(**row(owner, {}), **IF_NEW)
+    except Failed:
+        return
+    db.put_item(**row(owner, {"sk": "wallet"}))

@@ -10,6 +10,7 @@ from collections import Counter
 from collections.abc import Awaitable, Callable, Hashable, Sequence
 from contextlib import closing
 from functools import partial
+from pathlib import Path
 from types import FrameType
 from typing import Any, Final, NamedTuple
 
@@ -69,6 +70,8 @@ class Examination:
         on_pause: Callable[[], None],
     ) -> None:
         self.journal = journal
+        self.folder: Path | None = None
+        """The test's temporary folder, once its fixtures exist."""
         self.visits = Visits(journal)
         self._process = process
         self._subject = subject
@@ -173,7 +176,7 @@ class Examination:
             wanted = invocation if order.partner is None else records[order.partner].invocation
             return await trio.to_thread.run_sync(partial(self._make_call, order, wanted, services))
 
-        with closing(Services()) as services:
+        with closing(Services(self.folder)) as services:
             self._session = Session(self._process.suite, subject, self.journal, make_call)
             try:
                 is_examined = bool(self._process.wait(self._session.examine))

@@ -69,8 +69,12 @@ class ChaosHooks:
         if _repeats_itself(item):
             return None
         item.ihook.pytest_runtest_logstart(nodeid=item.nodeid, location=item.location)
-        self._second.add(self._first.run(item, nextitem))
+        test = self._first.run(item, nextitem)
+        self._second.add(test)
         item.ihook.pytest_runtest_logfinish(nodeid=item.nodeid, location=item.location)
+        if test.held:  # older versions of pytest would show 100 % after each result that is released
+            reporter = item.config.pluginmanager.get_plugin("terminalreporter")
+            getattr(reporter, "_progress_nodeids_reported", set[str]()).discard(item.nodeid)
         return True
 
     @pytest.hookimpl(wrapper=True)

@@ -17,6 +17,7 @@ from trinamo.server.layers.chaos.mocked.suite import MockedSuite
 from trinamo.server.layers.chaos.traces import Target, Trace
 from trinamo.testing.chaos.attempts import Outcome
 from trinamo.testing.chaos.examination import Examination, Process
+from trinamo.testing.chaos.files import temporary_folder
 from trinamo.testing.chaos.invocations import Tracer
 from trinamo.testing.chaos.mock_repeats import MockRepeats
 from trinamo.testing.chaos.report import finding_of
@@ -105,6 +106,7 @@ class SecondPass:
 
         @contextmanager
         def examining() -> Iterator[None]:
+            examination.folder = temporary_folder(test.item)
             with (
                 waiting.watching(choice.modules),
                 self._tracer.watching(choice.functions, examination.on_entry)

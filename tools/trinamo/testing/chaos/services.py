@@ -10,12 +10,14 @@ import threading
 from collections.abc import Iterator
 from contextlib import suppress
 from copy import deepcopy
+from pathlib import Path
 from tempfile import SpooledTemporaryFile
 from types import SimpleNamespace
 from typing import Any, Final
 from weakref import WeakSet
 
 from trinamo.testing.causes import current_caller
+from trinamo.testing.chaos.files import NewFiles
 from trinamo.testing.chaos.invocations import untraced
 from trinamo.testing.chaos.objects import Snapshot
 from trinamo.testing.chaos.outcomes import plain
@@ -34,9 +36,13 @@ _responses: dict[tuple[str, str], Any] = {}
 
 
 class Services:
-    """The state of the other services before a call. It is saved only when a repeat first uses one."""
+    """The state of the other services before a call. It is saved only when a repeat first uses one.
 
-    def __init__(self) -> None:
+    A temporary `folder` often stands in for such a service.
+    """
+
+    def __init__(self, folder: Path | None = None) -> None:
+        self._new_files = NewFiles(folder)
         self._lock = threading.Lock()
         self._backends: list[Any] = []
         self._saved: Snapshot | None = None
@@ -53,6 +59,7 @@ class Services:
             self._is_used = True
 
     def restore(self) -> None:
+        self._new_files.remove()
         if self._is_used and self._saved is not None:
             for backend in _backends():
                 if backend not in self._backends:

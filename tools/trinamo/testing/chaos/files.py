@@ -1,0 +1,34 @@
+"""Removes the files that a repeat has created in its test's `tmp_path`. Other files may be open, so they are left alone."""
+
+from contextlib import suppress
+from itertools import islice
+from pathlib import Path
+from typing import Final
+
+import pytest
+
+PATHS_MAX: Final = 1_000  # the folder is listed before each run
+
+
+def temporary_folder(item: pytest.Function) -> Path | None:
+    """A project may override the fixture with a folder that is not pytest's to clean."""
+    folder, factory = item.funcargs.get("tmp_path"), item.funcargs.get("tmp_path_factory")
+    if isinstance(folder, Path) and isinstance(factory, pytest.TempPathFactory):
+        return folder if folder.parent == factory.getbasetemp() else None
+    return None
+
+
+class NewFiles:
+    def __init__(self, folder: Path | None) -> None:
+        self._known = set(islice(folder.rglob("*"), PATHS_MAX)) if folder else set()
+        self._folder = folder if len(self._known) < PATHS_MAX else None
+
+    def remove(self) -> None:
+        if self._folder is None:
+            return
+        for path in sorted(set(self._folder.rglob("*")) - self._known, reverse=True):
+            with suppress(OSError):  # a control run then shows whether the file matters
+                if path.is_dir() and not path.is_symlink():
+                    path.rmdir()
+                else:
+                    path.unlink()
