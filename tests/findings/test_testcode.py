@@ -11,8 +11,11 @@ from trinamo.testing.stacks import Sources
 
 OF_TESTS = (
     "tests/a.py a/conftest.py a_test.py a.spec.ts a/testUtils.ts a_test.go a/CartTest.java a\\spec\\b.rb"
+    " a.testData.mts a.spec.helpers.js"
 )
-UNDER_TEST = "contest/a.py api/spec.py specs/a.py latest.ts Contest.java src/testing.ts test_a/b.py"
+UNDER_TEST = (
+    "contest/a.py api/spec.py specs/a.py latest.ts Contest.java src/testing.ts test_a/b.py a.testimony.ts"
+)
 
 
 def test_usual_files_of_each_language_are_test_code():

@@ -66,3 +66,8 @@ def test_of_many_items_those_that_differ_come_first():
 def test_items_with_different_keys_keep_their_own_values():
     expected, _ = contrasted(changes({"pk": "a", "id": ONE}), changes({"pk": "b", "id": TWO}), ["id"])
     assert ONE in expected[0]
+
+
+def test_the_equal_end_of_a_long_list_is_left_out():
+    expected, _ = contrasted(*(changes({"pk": "a", "slots": [first] + ["free"] * 40}) for first in "xy"))
+    assert expected == ("shop: {'pk': 'a', 'slots': ['x', ...]}",)

@@ -19,6 +19,7 @@ _DEFAULTS: Final = (
     # In Python, a "spec" is not a test.
     r"(?!.*\.py$)(.*/)?[Ss]pecs?/.*",
     rf"(?!.*\.py$)(.*[/._-])?([Tt]est|[Ss]pec|[Ff]ixtures|[Ff]actories|{_HELPERS}|(jest|vitest)\.setup)\.\w+",
+    r".*\.(test|spec)[A-Z._-][^/]*\.[cm]?[jt]sx?",
 )
 _WILDCARDS: Final = {"**/": "(.*/)?", "**": ".*", "*": "[^/]*", "?": "[^/]"}
 _TOKEN: Final = re.compile(r"\*\*/?|\[!?(?:\w|0-9|a-z|A-Z)+\]|.", re.DOTALL)

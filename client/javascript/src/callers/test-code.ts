@@ -7,6 +7,7 @@ const DEFAULTS = [
   ".*Tests?\\.(java|kt|cs)",
   "(?!.*\\.py$)(.*/)?[Ss]pecs?/.*",
   "(?!.*\\.py$)(.*[/._-])?([Tt]est|[Ss]pec|[Ff]ixtures|[Ff]actories|[Tt]est-?([Uu]tils?|[Hh]elpers?)|(jest|vitest)\\.setup)\\.\\w+",
+  ".*\\.(test|spec)[A-Z._-][^/]*\\.[cm]?[jt]sx?",
 ];
 const TEST_CODE = new RegExp(`^(${process.env.TRINAMO_TEST_CODE || DEFAULTS.join("|")})$`);
 
