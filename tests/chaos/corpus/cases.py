@@ -157,7 +157,7 @@ CASES = {
         Case("set_in_a_legacy_loop", CORRECT, LOCKED, ["Prof"]),
         Case("spend_by_statement", CORRECT, [{"balance": 90, "revision": 1}], [10]),
         Case("add_in_a_batch_of_statements", CORRECT, ACCOUNT, [10]),
-        Case("write_beside_a_missing_table", "lost_answer", ACCOUNT),
+        Case("write_beside_bad_statements", "lost_answer", ACCOUNT),
         Case("draw_by_statement", "lost_answer?", LOCKED, returns=2),
         Case("insert_an_entry", CORRECT, [], [40]),
         Case("select_one_page", "short_pages", before=[("insert_an_entry", 40)], returns=40, command=ADVICE),

@@ -38,8 +38,8 @@ export async function addInABatchOfStatements(owner, amount) {
   if (batch.Responses[0].Error) throw new Refused("the order was not stored");
 }
 
-export async function writeBesideAMissingTable(owner) {
-  const Statements = ["shop", "missing"].map((table) => ({
+export async function writeBesideBadStatements(owner) {
+  const Statements = ["shop", "absent", "not a name"].map((table) => ({
     Statement: `UPDATE ${table} SET balance = balance + 5 ${WHERE}`,
     Parameters: [owner],
   }));

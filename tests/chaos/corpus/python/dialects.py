@@ -40,10 +40,10 @@ def add_in_a_batch_of_statements(owner, amount):
         raise Refused("the order was not stored")
 
 
-def write_beside_a_missing_table(owner):
+def write_beside_bad_statements(owner):
     statements = [
         {"Statement": f"UPDATE {table} SET balance = balance + 5 {WHERE}", "Parameters": [owner]}
-        for table in ("shop", "missing")
+        for table in ("shop", "absent", "not a name")
     ]
     db.batch_execute_statement(Statements=statements)
 

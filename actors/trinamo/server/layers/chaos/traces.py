@@ -120,7 +120,9 @@ class Trace:
         if len(self._sent) >= REQUESTS_MAX:
             self.flaw = "size"
         request = request_of(sent, sender, self.labels)
-        if any(part.problem for part in request.accesses):
+        problems = [part.problem for part in request.accesses]
+        is_rejected = all(problems) if sent.operation == "BatchExecuteStatement" else any(problems)
+        if is_rejected:
             return await handle(sent)
         if not sender.is_test_code and len(self.sites) < REQUESTS_MAX:
             self.sites.add(request.site)
