@@ -103,10 +103,6 @@ async def changes_settings(box, _):
     await box.UpdateTimeToLive(**TABLE, TimeToLiveSpecification={"Enabled": True, "AttributeName": "t"})
 
 
-async def writes_to_a_stream(box, _):
-    await box.put("streamed")
-
-
 async def loses_a_response(box, _):
     await box.control("POST", "faults", verb="fail_after", sandbox=box.id, count=1)
     assert await code_of(box.PutItem(**TABLE, Item=post("y"))) == "InternalServerError"
@@ -121,10 +117,8 @@ async def writes_much(box, monkeypatch):
     await box.DeleteItem(**TABLE, Key=key("a"))
 
 
-@pytest.mark.parametrize(
-    "test", [changes_settings, writes_to_a_stream, loses_a_response, reads_stale_items, writes_much]
-)
-async def test_a_reset_replaces_the_tables_if_more_than_their_items_could_remain(
+@pytest.mark.parametrize("test", [changes_settings, loses_a_response, reads_stale_items, writes_much])
+async def test_a_reset_replaces_a_table_if_more_than_its_items_could_remain(
     autojump_clock, monkeypatch, test
 ):
     async with database(nodes=1) as db:

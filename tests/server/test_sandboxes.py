@@ -332,6 +332,7 @@ async def test_a_sandbox_of_a_shared_server_is_shown_only_its_own_global_tables(
 async def test_a_split_by_name_prefers_the_table_outside_of_sandboxes(autojump_clock):
     async with outside() as out:
         box = await out.sandbox()
+        await box.notes()
         await out.DeleteTable(TableName="notes")
         await out.CreateTable(**TABLE)  # now the catalog lists it after that of the sandbox
         await out.control("POST", "split", table="notes", key={"pk": {"S": "middle"}})
@@ -379,6 +380,7 @@ async def test_a_restart_ends_the_keys_of_sandboxes_and_a_reset_removes_their_ta
 ):
     async with outside(data=tmp_path) as out:
         box = await out.sandbox()
+        await box.notes()
     async with outside(data=tmp_path) as out:
         assert await code_of(Client(out.cluster, box.key).notes()) == "UnrecognizedClientException"
         await out.control("POST", "reset", account=box.id)
@@ -438,7 +440,9 @@ async def test_reusing_partitions_makes_no_reverse_scan(autojump_clock, monkeypa
     monkeypatch.setattr(_Cursor, "scan_back", lambda *given: scans.append(given) or scan_back(*given))
     async with outside() as out:
         for _ in range(3):
-            await (await out.sandbox()).delete()
+            box = await out.sandbox()
+            await box.notes()
+            await box.delete()
     assert scans == []
 
 

@@ -5,7 +5,7 @@
 Every change is a compare-and-swap of the whole list, which is small.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Container, Sequence
 from typing import Final
 
 import attrs
@@ -49,6 +49,18 @@ class JobLedger:
         )
         return _jobs(found.values[0])
 
+    async def read_account(self, account: str) -> dict[str, Sequence[Job]]:
+        """Return the exports and imports of an account, by Region."""
+        start = prefix = _key(account, "")
+        found: dict[str, Sequence[Job]] = {}
+        while True:
+            read = Read(SYSTEM_EPOCH, start, prefix + b"\xff", ROWS_PER_SLICE, 1 << 20)
+            answer = await self._router.call(self._router.system_route, read)
+            found |= {key.removeprefix(prefix).decode(): _jobs(value) for key, value in answer.rows}
+            if answer.done:
+                return found
+            start = answer.rows[-1][0] + b"\x00"
+
     async def change(
         self, account: str, region: str, change: Callable[[Sequence[Job]], tuple[Job, ...]]
     ) -> Sequence[Job]:
@@ -89,14 +101,16 @@ class JobLedger:
         await catalog.change(decide_once)
         return jobs if attempts == 1 else None
 
-    async def clear(self, account: str | None, region: str | None) -> None:
-        """Remove all lists, or those of an account and Region."""
+    async def clear(self, account: str | None, region: str | None, spared: Container[str] = ()) -> None:
+        """Remove all lists, or those of an account and Region. The `spared` accounts keep theirs."""
         start = _PREFIX
         while True:
             answer = await self._router.call(
                 self._router.system_route, Read(SYSTEM_EPOCH, start, _END, ROWS_PER_SLICE, 1 << 20)
             )
-            chosen = [(key, item_of(value)) for key, value in answer.rows if _is_of(key, account, region)]
+            chosen = [
+                (key, item_of(value)) for key, value in answer.rows if _is_of(key, account, region, spared)
+            ]
             if chosen:
                 writes = tuple((key, None) for key, _ in chosen)
                 swap = CompareAndSwap(SYSTEM_EPOCH, tuple(chosen), writes)
@@ -107,9 +121,9 @@ class JobLedger:
             start = answer.rows[-1][0] + b"\x00"
 
 
-def _is_of(key: bytes, account: str | None, region: str | None) -> bool:
+def _is_of(key: bytes, account: str | None, region: str | None, spared: Container[str]) -> bool:
     owner = key.removeprefix(_PREFIX).decode().split("/")
-    return account in (None, owner[0]) and region in (None, owner[1])
+    return account in (None, owner[0]) and region in (None, owner[1]) and owner[0] not in spared
 
 
 def _jobs(value: bytes | None) -> Sequence[Job]:

@@ -1,6 +1,6 @@
-"""The scalable targets of an account and a Region as a whole, for resets and snapshots. None means any account or Region."""
+"""Copies and replaces scalable targets, for resets and snapshots."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Iterable, Sequence
 
 import attrs
 
@@ -8,25 +8,21 @@ from trinamo.cluster.catalog import Catalog, CatalogChange, Tables
 from trinamo.cluster.records import Counters, target_key
 from trinamo.cluster.view import CatalogView
 from trinamo.model.scaling.targets import ScalableTarget
+from trinamo.model.tables.specs import TableAddress
 
 
-def copy_targets(view: CatalogView, account: str | None, region: str | None) -> list[ScalableTarget]:
+def copy_targets(view: CatalogView, targets: Iterable[ScalableTarget]) -> list[ScalableTarget]:
     """Return targets for `replace_targets`. Those that act on no table have an empty `table_id`."""
-    return [
-        each if each.table_id in view.routes else attrs.evolve(each, table_id="")
-        for each in view.targets.values()
-        if account in (None, each.account) and region in (None, each.region)
-    ]
+    return [each if each.table_id in view.routes else attrs.evolve(each, table_id="") for each in targets]
 
 
 async def replace_targets(
     catalog: Catalog,
-    account: str | None,
-    region: str | None,
+    chosen: Callable[[TableAddress], bool],
     copies: Sequence[ScalableTarget] = (),
     now: float = 0.0,
 ) -> None:
-    """Replace targets by copies, which act on the tables that have their names now. Raises operating errors."""
+    """Replace the targets of the chosen tables by copies, which act on the tables that have their names now. Raises operating errors."""
 
     def decide(_: Counters, tables: Tables) -> CatalogChange | None:
         new = {
@@ -36,8 +32,7 @@ async def replace_targets(
             for each in copies
             for table in [tables.get(each.key.table)]
         }
-        old = copy_targets(catalog.view, account, region)
-        removed = [target_key(each.key) for each in old if each.key not in new]
+        removed = [target_key(key) for key in catalog.view.targets if chosen(key.table) and key not in new]
         return CatalogChange([], removed, targets=list(new.values())) if new or removed else None
 
     if copies or catalog.view.targets:  # the caller has just read the catalog

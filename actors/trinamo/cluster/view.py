@@ -58,6 +58,8 @@ class CatalogView:
         """The targets of auto scaling."""
         self.targets_of: dict[str, list[ScalableTarget]] = {}
         """The same by the id of the table on which they act, which may have been removed."""
+        self.targets_by_account: dict[str, list[ScalableTarget]] = {}
+        self._by_owner: dict[str, dict[TableAddress, TableRecord]] = {}
         self._moving: dict[PartitionId, PartitionRecord] = {}
         self.confirmed_at = float("-inf")
         """The last time (`Clock.monotonic`) at which this version was confirmed to be the newest."""
@@ -85,6 +87,10 @@ class CatalogView:
     def clock_offset_s(self) -> float:
         """By how many seconds users have advanced the wall clock (docs/design/time.md, rule 5)."""
         return 0.0 if self.counters is None else self.counters.clock_offset_us / 1e6
+
+    def owned_by(self, account: str) -> list[TableRecord]:
+        """Return the tables and backups of an account, also hidden ones."""
+        return list(self._by_owner.get(account, {}).values())
 
     def has(self, partition: PartitionId) -> bool:
         """Whether a partition is in the catalog."""
@@ -163,13 +169,15 @@ class CatalogView:
     def _set_targets(self, targets: Iterable[ScalableTarget]) -> dict[str, None]:
         """Replace all targets, and return the ids of the tables that have a new or changed one."""
         old, self.targets = self.targets, {each.key: each for each in targets}
-        self.targets_of = {}
+        self.targets_of, self.targets_by_account = {}, {}
         for _, each in sorted(self.targets.items()):
             self.targets_of.setdefault(each.table_id, []).append(each)
+            self.targets_by_account.setdefault(each.account, []).append(each)
         return {each.table_id: None for key, each in self.targets.items() if each != old.get(key)}
 
     def _add(self, record: TableRecord) -> None:
         self.routes[record.table_id] = Routes(record)
+        self._by_owner.setdefault(record.owner, {})[record.address] = record
         self.partitions.update((each.partition, each) for each in record.all_partitions)
         self._moving.update((each.partition, each) for each in record.all_partitions if each.move is not None)
         self.tables_of.update((each.partition, record) for each in record.all_partitions)
@@ -177,6 +185,9 @@ class CatalogView:
 
     def _remove(self, record: TableRecord) -> None:
         self.routes.pop(record.table_id, None)
+        owned = self._by_owner.get(record.owner, {})
+        if owned.pop(record.address, None) is not None and not owned:
+            del self._by_owner[record.owner]
         for each in record.all_partitions:
             self.partitions.pop(each.partition, None)
             self._moving.pop(each.partition, None)

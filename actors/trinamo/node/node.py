@@ -172,6 +172,7 @@ class Node:
             self.database.tables, self.view, self.router, self.system.outbox, clock, self.meter
         )
         self.host.keep_history(lag_faults.history_s)
+        self.delays_index = lag_faults.delays_index
         self.alive = False
         self.was_ready = False
         """Whether it has ever been alive."""

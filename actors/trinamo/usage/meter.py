@@ -4,10 +4,11 @@
    folded into the sums when the second ends, when they are long, and when somebody reads.
 2. The load by key and by partition is exact for `EXACT_KEYS` keys a second. Beyond, one key in `STRIDE` stands for the others.
 3. A recording has sums of its own, which a reset does not clear, and lists its requests. Meanwhile all keys are counted.
+4. Each sandbox has sums of its own, so that its report and its reset do not visit those of others.
 """
 
 from bisect import bisect_right
-from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Container, Hashable, Iterable, Iterator, Sequence
 from operator import attrgetter
 from typing import Final, Protocol
 
@@ -76,12 +77,19 @@ class KnownTable(Protocol):
 class Meter:
     """`now` is the cluster's clock."""
 
-    def __init__(self, now: Callable[[], float], partitions: Partitions = lambda _: ((), ())) -> None:
+    def __init__(
+        self,
+        now: Callable[[], float],
+        partitions: Partitions = lambda _: ((), ()),
+        sandboxes: Container[str] = (),
+    ) -> None:
         self.now = now
         self._partitions = partitions
         self.on_clear: Callable[[Snapshot], None] | None = None
         """Gets the counts and minutes that `clear` is about to forget."""
         self._tally = Tally()
+        self._sandboxes = sandboxes
+        self._of_sandboxes: dict[str, Tally] = {}
         self._recordings: dict[str, Tally] = {}
         self._second = 0
         self._keys: dict[Hashable, list[bytes]] = {}
@@ -234,11 +242,24 @@ class Meter:
             )
         counts, keyed = self._counts, self._keyed
         self._keys, self._lists, self._counts, self._keyed, self.unfolded = {}, [], {}, [], 0
-        tallies = self._tally, *self._recordings.values()
-        for tally in tallies:
+        recordings = self._recordings.values()
+        for tally, own in self._by_tally(counts).items():
+            tally.add(self._second, own)
+        for tally in recordings:
             tally.add(self._second, counts)
         for charge in keyed:
-            self._fold_keys(charge, tallies)
+            self._fold_keys(charge, (self._tally_of(charge.resource.table.account), *recordings))
+
+    def _by_tally(self, counts: Sums) -> dict[Tally, Sums]:
+        found: dict[Tally, Sums] = {}
+        for key, amount in counts.items():
+            found.setdefault(self._tally_of(key[0].table.account), {})[key] = amount
+        return found
+
+    def _tally_of(self, account: str) -> Tally:
+        if account in self._sandboxes and account not in self._of_sandboxes:
+            self._of_sandboxes[account] = Tally()
+        return self._of_sandboxes.get(account, self._tally)
 
     def _fold_keys(self, charge: Charge, tallies: Sequence[Tally]) -> None:
         keys, shares = self._sample(charge)
@@ -286,18 +307,37 @@ class Meter:
     ) -> Snapshot:
         """Return the sums of this process, or those of a recording. `since` limits those that are kept by time."""
         self.fold()
-        tally = self._tally if recording is None else self._recordings.get(recording, Tally())
-        return tally.snapshot(parts, selector(account, region, table), since)
+        if recording is not None:
+            tallies = [self._recordings.get(recording, Tally())]
+        elif account is None:
+            tallies = [self._tally, *self._of_sandboxes.values()]
+        else:
+            tallies = [self._existing_tally(account)]
+        found = [each.snapshot(parts, selector(account, region, table), since) for each in tallies]
+        return found[0] if len(found) == 1 else Snapshot.from_trees(each.to_tree() for each in found)
+
+    def _existing_tally(self, account: str | None) -> Tally:
+        if account is None or account not in self._sandboxes:
+            return self._tally
+        return self._of_sandboxes.get(account) or Tally()
 
     def clear(self, account: str | None = None, region: str | None = None) -> None:
-        """Forget all tables, or those of an account or Region."""
+        """Forget all tables, or those of an account or Region. A Region alone does not include sandboxes."""
         self.fold()
+        is_everything = account is None and region is None
+        tally, selects, parts = (
+            self._existing_tally(account),
+            selector(account, region),
+            ("counts", "minutes"),
+        )
         if self.on_clear is not None:
-            self.on_clear(self.snapshot(("counts", "minutes"), account=account, region=region))
-        if account is None and region is None:
-            self._tally = Tally()
+            self.on_clear(self.snapshot(parts) if is_everything else tally.snapshot(parts, selects, 0.0))
+        if is_everything:
+            self._tally, self._of_sandboxes = Tally(), {}
+        elif region is None and account in self._of_sandboxes:
+            del self._of_sandboxes[account]
         else:
-            self._tally.remove(selector(account, region))
+            tally.remove(selects)
 
     @property
     def has_recordings(self) -> bool:

@@ -3,7 +3,7 @@
 from sim.planted.bug import Bug
 from sim.planted.scenarios import whole_cluster
 from trinamo.node.node import Node
-from trinamo.server.sandboxes.reverts import _difference
+from trinamo.server.sandboxes.reverts import revert
 
 BUGS = (
     Bug(
@@ -16,8 +16,8 @@ BUGS = (
     ),
     Bug(
         "a reset of a sandbox keeps the new items of its test",
-        _difference,
-        old="writes.append(Delete(row.key))",
+        revert,
+        old="writes.append(Delete(key))",
         new="pass",
         scenario=whole_cluster("sandboxes"),
         reason=r"the sandbox \d+ has \[",

@@ -37,6 +37,8 @@ class HttpConnection(Connection):
     """The result of the fast path, if it was not sent."""
     receipt: Receipt | None = None
     """What the request with that result has consumed."""
+    sandbox_name: str | None = None
+    """The sandbox of that request."""
     unsent: bytes = b""
     """The end of a response that did not fit into the socket's buffer."""
 

@@ -171,7 +171,7 @@ class FastServer:
         """Send a result of the fast path, or leave the request to the task."""
         assert connection.in_flight is not None
         (subject, performed), connection.in_flight = connection.in_flight, None
-        connection.receipt = performed.receipt
+        connection.receipt, connection.sandbox_name = performed.receipt, performed.sandbox_name
         try:
             if connection.finished is not None:
                 connection.result = result
@@ -198,7 +198,17 @@ class FastServer:
         request, connection.started = requests.pop(), None
         if self._request_log is not None:
             caller = request.layout.caller and request.headers[request.layout.caller]
-            self._request_log.add(started, subject, request.body, body, (), connection.receipt, "", caller)
+            self._request_log.add(
+                started,
+                subject,
+                request.body,
+                body,
+                (),
+                connection.receipt,
+                "",
+                caller,
+                connection.sandbox_name,
+            )
         self._server.requests += 1
         response = self._renderer.render(200, JSON_1_0, body, True)
         sent = stream.send_nowait(response)

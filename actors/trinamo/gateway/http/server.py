@@ -258,6 +258,7 @@ class HttpServer(ConnectionServer[HttpConnection]):
                     await self._reserve_memory(connection, memory_of(outcome.operation, body_size))
                     if result is not None:
                         outcome, asked.receipt = result, connection.receipt
+                        asked.sandbox_name = connection.sandbox_name
                     elif outcome.large:
                         outcome = await perform_large(self._handle, outcome)
                     else:

@@ -9,6 +9,7 @@ from typing import Final
 from trinamo.lsm.keyspace import KeyspaceReader
 from trinamo.lsm.layout import ITEM
 from trinamo.model.requests.limits import TRANSACTION_SIZE_MAX
+from trinamo.partition.messages.changed_keys import ReadChangedKeys
 from trinamo.partition.messages.history import (
     ChangeTimes,
     HistoryState,
@@ -43,6 +44,7 @@ from trinamo.partition.messages.transactions import (
     PreparedTransactions,
     ReadPrepared,
 )
+from trinamo.partition.reads.changed_keys import KeyLog
 from trinamo.partition.reads.past import read_past
 from trinamo.partition.reads.replication import read_stamped
 from trinamo.partition.reads.stale_read_history import HistoricalReader, StaleReadHistory
@@ -78,6 +80,7 @@ ReadRequest = (
     | ReadHistoryState
     | ReadChangeTimes
     | ReadStamped
+    | ReadChangedKeys
 )
 Work = Callable[[], Awaitable[None]]
 
@@ -104,6 +107,7 @@ class Reads:
         self._failpoints = failpoints
         self._history: StaleReadHistory | None = None
         self._kept_s = 0.0
+        self._key_log: KeyLog | None = None
 
     def answer(self, request: ReadRequest) -> Message:
         """Return the answer to a read."""
@@ -125,6 +129,9 @@ class Reads:
                 return ItemCounts(state.applied.counts)
             case ReadFeed():
                 return self.feed(request)
+            case ReadChangedKeys():
+                self._key_log = self._key_log or KeyLog(state)
+                return self._key_log.answer(request)
             case ReadCursors():
                 return Cursors(
                     state.feed.positions(), state.applied.index, state.feed.last_entry(), state.applied.clock

@@ -7,7 +7,7 @@ A snapshot stays in the process that took it. Another one that is to restore it 
 process may be crashed.
 """
 
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable, Container
 from contextlib import ExitStack, asynccontextmanager, suppress
 from pathlib import Path
 from typing import Any, Final
@@ -21,7 +21,9 @@ from trinamo.cluster.records import decode_record, encode_record
 from trinamo.cluster.scalable_targets import copy_targets, replace_targets
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.model.scaling.targets import ScalableTarget
+from trinamo.model.tables.specs import TableAddress
 from trinamo.node.node import Node
+from trinamo.server.control.catching_up import wait_for_copies
 from trinamo.server.control.live_cluster import LiveCluster, elsewhere, everywhere, live_node
 from trinamo.supervisor.tables.spare_renewal import renew_spares
 from trinamo.supervisor.tables.table_snapshots import (
@@ -136,9 +138,9 @@ class Snapshots:
             except OperatingError as error:
                 raise BadControlRequest(f"the snapshot failed: {error}") from error
             on_failure.pop_all()
-        self._snapshots[id_] = _Snapshot(
-            account, region, spool, copies, copy_targets(node.view, account, region)
-        )
+        is_within = _within(node, account, region)
+        targets = (each for each in node.view.targets.values() if is_within(each.key.table))
+        self._snapshots[id_] = _Snapshot(account, region, spool, copies, copy_targets(node.view, targets))
         return id_
 
     async def restore(self, id_: str) -> None:
@@ -150,11 +152,18 @@ class Snapshots:
             await _before_removal(self._cluster, snapshot.account, snapshot.region)
             await restore_snapshot(node.catalog, node.router, snapshot.copies, chosen, node.world.clock)
             await replace_targets(
-                node.catalog, snapshot.account, snapshot.region, snapshot.targets, node.world.clock.wall()
+                node.catalog,
+                _within(node, snapshot.account, snapshot.region),
+                snapshot.targets,
+                node.world.clock.wall(),
             )
         except OperatingError as error:
             raise BadControlRequest(f"the snapshot was not restored: {error}") from error
         await everywhere(self._cluster, "follow catalog", version=node.view.version)
+        if not node.config.settled:
+            # The tables are restored in any case, and a partition without a leader soon serves no reads.
+            with suppress(OperatingError):
+                await wait_for_copies(self._cluster, filter(chosen, node.view.tables.values()))
 
     async def require(self, id_: str) -> None:
         """Raise `BadControlRequest` if no process has this snapshot."""
@@ -225,10 +234,22 @@ class Snapshots:
         await elsewhere(self._cluster, "clear snapshots")
 
 
+def _spared(node: Node, account: str | None) -> Container[str]:
+    """Return the accounts that a request leaves alone. It reaches a sandbox only if it names its account."""
+    return node.config.sandboxes.known if account is None else ()
+
+
+def _within(node: Node, account: str | None, region: str | None) -> Callable[[TableAddress], bool]:
+    spared = _spared(node, account)
+    return lambda table: (
+        account in (None, table.account) and region in (None, table.region) and table.account not in spared
+    )
+
+
 def _copied(node: Node, account: str | None, region: str | None) -> Chosen:
-    """Return a filter for the tables of a snapshot. Sandboxes come and go, so one of all accounts leaves them alone."""
-    chosen, is_sandbox = tables_of(account, region), node.config.namespace.is_sandbox
-    return chosen if account is not None else lambda record: chosen(record) and not is_sandbox(record.owner)
+    """Return a filter for the tables of a snapshot, or of the reset of an account or Region."""
+    chosen, spared = tables_of(account, region), _spared(node, account)
+    return lambda record: chosen(record) and record.owner not in spared
 
 
 def no_snapshot(id_: str) -> BadControlRequest:
@@ -243,13 +264,13 @@ async def reset_catalog(cluster: LiveCluster, account: str | None = None, region
     node = live_node(cluster)
     catalog = node.catalog
     try:
-        await JobLedger(node.router).clear(account, region)
+        await JobLedger(node.router).clear(account, region, () if region is None else _spared(node, account))
         if account is None and region is None:
             spares = await catalog.reset()
         else:
             await _before_removal(cluster, account, region)
-            spares = await catalog.reset(tables_of(account, region))
-            await replace_targets(catalog, account, region)
+            spares = await catalog.reset(_copied(node, account, region))
+            await replace_targets(catalog, _within(node, account, region))
     except OperatingError as error:
         raise BadControlRequest(f"the reset failed: {error}") from error
     with suppress(OperatingError):  # the tables are gone in any case, and `CatalogCleanup` tries again

@@ -1,6 +1,6 @@
 """The usage of a cluster: the meters of all its processes together (docs/usage.md)."""
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Container, Iterable, Sequence
 from typing import Any, Final
 
 from trinamo.cluster.records import TableRecord
@@ -24,8 +24,14 @@ LOAD_KEPT_S: Final = 20 * 60.0  # auto scaling looks back for 15 minutes, and a 
 class ClusterUsage:
     """Reads and clears the meters. That of a process lasts while its nodes crash, and ends with the process."""
 
-    def __init__(self, cluster: LiveCluster, wall_clock: WallClock, prices: Prices = PRICES) -> None:
-        self.meter = Meter(self._now, self.partitions)
+    def __init__(
+        self,
+        cluster: LiveCluster,
+        wall_clock: WallClock,
+        prices: Prices = PRICES,
+        sandboxes: Container[str] = (),
+    ) -> None:
+        self.meter = Meter(self._now, self.partitions, sandboxes)
         self.prices = prices
         self.functions: dict[str, Function] = {
             "usage": self._snapshot_here,
@@ -72,9 +78,7 @@ class ClusterUsage:
     async def wait_for_replication(self, account: str | None = None) -> None:
         """In settled mode, wait until the writes of global tables are counted in all Regions that no fault holds back."""
         for node in self._cluster.nodes[:1]:
-            for record in [
-                each for each in node.view.tables.values() if each.peers and account in (None, each.owner)
-            ]:
+            for record in [each for each in _records(node, account) if each.peers]:
                 await node.database.replicas.receive(record)
 
     async def clear(
@@ -98,7 +102,7 @@ class ClusterUsage:
     ) -> dict[str, Any]:
         """Return the report of a snapshot. It also has the idle tables of the `selection`, which cost if they are provisioned."""
         now, selects = self._now(), selector(**selection)
-        records = live_node(self._cluster).view.tables.values() if self._cluster.nodes else ()
+        records = _records(live_node(self._cluster), selection.get("account")) if self._cluster.nodes else ()
         settings = {
             resource: found
             for record in records
@@ -154,3 +158,7 @@ class ClusterUsage:
         found = record.index(resource.index) if record is not None and resource.index else record
         partitions = () if found is None else found.partitions
         return [each.start for each in partitions], [each.partition for each in partitions]
+
+
+def _records(node: Node, account: str | None) -> Iterable[TableRecord]:
+    return node.view.tables.values() if account is None else node.view.owned_by(account)

@@ -8,7 +8,7 @@
 4. So does a setting that another engine lacks, whether that engine rejects or ignores it.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Awaitable, Callable, Iterator, Sequence
 from copy import deepcopy
 from typing import Any, Final
 
@@ -16,7 +16,7 @@ import attrs
 
 from trinamo.base.text import printable
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
-from trinamo.gateway.http.protocol import DEFAULT_REGION, Handle
+from trinamo.gateway.http.protocol import Handle
 from trinamo.model.requests.errors import ApiError, is_safe_to_retry
 from trinamo.model.requests.limits import BATCH_WRITES_MAX
 from trinamo.model.requests.operations import AUTO_SCALING, service_of
@@ -51,6 +51,8 @@ class InitialLoader:
     """Whether to create tables also in the accounts that their stacks name."""
     retries: int = 0
     """How often a request that is safe to repeat is sent again after a server error. Nobody else may create the tables meanwhile."""
+    fill: Callable[[InitialTable, str], Awaitable[None]] | None = None
+    """Writes the items of a new table in a Region, instead of BatchWriteItem."""
 
     async def load(self, tables: Sequence[InitialTable]) -> list[str]:
         """Create all tables with their items, and return a line about each. Raises `ValueError` with one line."""
@@ -67,9 +69,7 @@ class InitialLoader:
     async def _load_all(self, tables: Sequence[InitialTable]) -> list[str]:
         regions: dict[tuple[str, str], list[str]] = {}
         for table in tables:
-            region = table.region or self.region
-            if region in (*table.replicas.regions, *table.replicas.witnesses):  # by --region
-                region = table.region or DEFAULT_REGION
+            region = table.home_region(self.region)
             try:
                 replicas = await attrs.evolve(self, region=region)._load(table)
             except ApiError as error:
@@ -231,6 +231,9 @@ class InitialLoader:
         return described
 
     async def _fill(self, table: InitialTable) -> None:
+        if self.fill is not None:
+            await self.fill(table, self.region)
+            return
         for number, writes in enumerate(_batches(table.items)):
             deadline = self.clock.monotonic() + TABLE_WAIT_S
             try:

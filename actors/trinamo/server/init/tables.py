@@ -69,6 +69,11 @@ class InitialTable:
     account: str | None = None
     """The account that its stack names. It gets a separate table."""
 
+    def home_region(self, default: str) -> str:
+        """Return the Region in which it is created. The `default` does not apply if a replica or witness is there."""
+        is_taken = default in (*self.replicas.regions, *self.replicas.witnesses)
+        return self.region or (DEFAULT_REGION if is_taken else default)
+
     @property
     def is_in_default_region(self) -> bool:
         """Whether clients that name no Region find it, or a replica of it."""

@@ -261,11 +261,13 @@ def _start_chaos(cluster: Cluster) -> None:
     def version() -> int:
         return max((node.view.version for node in cluster.nodes), default=0)
 
-    chaos = RandomChaos(
-        cluster.config.chaos_rate, cluster.chaos_random(), cluster.wall_clock.now, version, cluster.meter
-    )
-    cluster.layers.set(Place.CHAOS, chaos)
-    cluster.triggers.around = chaos.deliver
+    random = cluster.chaos_random()
+
+    def make_layer() -> RandomChaos:
+        return RandomChaos(cluster.config.chaos_rate, random, cluster.wall_clock.now, version, cluster.meter)
+
+    cluster.layers.set(Place.CHAOS, cluster.sandboxes.for_each_generation(make_layer))
+    cluster.triggers.around = make_layer().deliver
 
 
 async def _load_log_soon(cluster: Cluster) -> None:

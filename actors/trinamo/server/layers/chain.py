@@ -1,19 +1,21 @@
 """Layers: optional steps around every request of a client, such as permissions or the adviser.
 
 A layer sees requests and answers as JSON, so it works the same in front of our nodes and of another engine. Without a
-layer a request costs nothing more. With one, all requests take the general path.
+layer a request costs nothing more. With one, all requests take the general path, unless the layer has a `Screen`.
 """
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterable
 from enum import IntEnum, auto
 from functools import partial
 
-from trinamo.gateway.http.protocol import ApiRequest, Handle
+from trinamo.gateway.http.protocol import ApiRequest, Done, Handle
 from trinamo.model.requests.errors import ApiError
 
 Layer = Callable[[Handle, ApiRequest], Awaitable[bytes | ApiError]]
 """Answers a request, mostly with the `Handle` of the next layer. That may return or raise an `ApiError`, raise `ReplyDropped`,
 and change the parameters in place."""
+Screen = Callable[[Iterable[tuple[ApiRequest, Done]]], Iterable[tuple[ApiRequest, Done]]]
+"""Stands in for a layer on the fast path. It yields the requests that may take that path, and ends the others with None."""
 
 
 class Place(IntEnum):
@@ -32,6 +34,9 @@ class Layers:
         self.engine: Handle
         """Answers a request without any layer."""
         self.active = False
+        self.screen: Screen | None = None
+        """That of the only layer, if it has one."""
+        self._screens: dict[Place, Screen | None] = {}
         self._layers: dict[Place, Layer] = {}
         self._first: Handle
 
@@ -41,12 +46,12 @@ class Layers:
     def get(self, place: Place) -> Layer | None:
         return self._layers.get(place)
 
-    def set(self, place: Place, layer: Layer | None) -> None:
+    def set(self, place: Place, layer: Layer | None, screen: Screen | None = None) -> None:
         """Put a layer in a place, or empty it. Requests that have begun keep their layers."""
         if layer is None:
             self._layers.pop(place, None)
         else:
-            self._layers[place] = layer
+            self._layers[place], self._screens[place] = layer, screen
         self._connect()
 
     def set_engine(self, engine: Handle) -> None:
@@ -58,6 +63,7 @@ class Layers:
         for each in sorted(self._layers, reverse=True):
             first = partial(self._layers[each], first)
         self._first, self.active = first, bool(self._layers)
+        self.screen = self._screens[min(self._layers)] if len(self._layers) == 1 else None
 
     def handle(self, request: ApiRequest) -> Awaitable[bytes | ApiError]:
         """Answer a request through all layers. This is a `Handle`."""

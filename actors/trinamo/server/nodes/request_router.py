@@ -56,19 +56,19 @@ class RequestRouter:
 
         Only the general path has layers, injects faults, isolates accounts, throttles, and waits for a quorum or at the barrier.
         """
-        node = gateway or self._connected_node()
+        node, screen = gateway or self._connected_node(), self._layers.screen
         if (
             node is None
             or self._barrier.is_closed
             or self._injector.affects_requests
-            or self._layers.active
+            or (self._layers.active and screen is None)
             or node.config.isolated
             or node.config.throttling
         ):
             for _, done in requests:
                 done(None)
         else:
-            node.fast_path.start(requests, self._track)
+            node.fast_path.start(requests if screen is None else screen(requests), self._track)
 
     def _track(self, operation: str, done: Done) -> Done:
         """Count a request at the barrier. One that is answered at once needs no count: the barrier cannot close meanwhile."""

@@ -13,6 +13,7 @@ from trinamo.cluster.records import SYSTEM_PARTITION, Counters
 from trinamo.faults import InvalidFault
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.lsm.memory import MemoryEngine
+from trinamo.server.control.catching_up import wait_applied
 from trinamo.server.control.live_cluster import LiveCluster, live_node
 from trinamo.server.nodes.cluster_faults import ClusterFaults, ClusterNodes
 from trinamo.server.nodes.contacts import report_contacts
@@ -217,6 +218,7 @@ async def _perform(cluster: CalledCluster, parameters: Parameters) -> Any:
 
 _FUNCTIONS: Final[dict[str, Callable[[CalledCluster, Parameters], Awaitable[Any]]]] = {
     "follow catalog": _follow_catalog,
+    "wait applied": wait_applied,
     "delete expired": _delete_expired,
     "adapt capacity": _adapt_capacity,
     "remove outdated": _remove_outdated,

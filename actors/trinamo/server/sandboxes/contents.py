@@ -1,14 +1,15 @@
-"""The tables of a sandbox: its copy of the initial tables, and a stack of checkpoints.
+"""The tables of a sandbox, and its stack of checkpoints. They stay in the process that took them.
 
-A checkpoint is a snapshot of one account. Unlike the snapshots of the cluster, it does not hold back the requests of others. It
-stays in the process that took it. The caller must hold back the requests of the sandbox.
-
-Most tests only write items. A reset then reverts the tables that they have written (`reverts`). Otherwise it replaces all tables.
+1. The unit is a name. It stands for the tables of that name in all Regions, with their backups and scalable targets.
+2. An initial table is *pending* until its first use. Whatever the catalog has under a pending name is left over from a failure.
+3. A checkpoint copies only the tables that have changed, and shares the others with the checkpoint before.
+4. A reset reverts the changed keys of a table (`reverts`), or else replaces that table.
+5. A mark is taken before a table is copied or reverted. So no write is forgotten, even if it overlaps a reset, or the reset fails.
 """
 
-from collections.abc import Iterable, Sequence
-from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from functools import partial
+from typing import Final, Protocol
 
 import attrs
 import trio
@@ -17,166 +18,274 @@ from trinamo.base import OperatingError
 from trinamo.cluster import JobLedger, TableRecord
 from trinamo.cluster.scalable_targets import copy_targets, replace_targets
 from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.database import Put
+from trinamo.model.backups.jobs import Job
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.scaling.targets import ScalableTarget
-from trinamo.model.tables.specs import TableSpec
+from trinamo.model.tables.specs import TableAddress
+from trinamo.node.node import NodeConfig
+from trinamo.server.config import Config
+from trinamo.server.control.catching_up import wait_for_copies
 from trinamo.server.control.live_cluster import LiveCluster, everywhere, live_node
-from trinamo.server.control.snapshots import reset_catalog, tables_of
-from trinamo.server.sandboxes.reverts import can_revert, revert
-from trinamo.server.sandboxes.sandbox import ANYTHING, SandboxSpec
+from trinamo.server.sandboxes.generation import ANYTHING
+from trinamo.server.sandboxes.reverts import Changes, Mark, can_revert, changes_since, mark_of, revert
+from trinamo.server.sandboxes.seeds import Moment, Rows, Seeds
+from trinamo.supervisor.tables.spare_renewal import renew_spares
 from trinamo.supervisor.tables.table_snapshots import SavedTable, restore_snapshot, take_snapshot
 from trinamo.world.spool import Spool
 
-if TYPE_CHECKING:
-    from trinamo.server.init.tables import InitialTable
-
 ATTEMPTS_MAX: Final = 3  # an election can fail a request, and on a busy machine there are many
-CHECKPOINTS_MAX: Final = 32  # an adapter needs one for each level of nested suites
+CREATION_MAX_S: Final = 60.0  # a call to a node that crashes may never return
+COPY_SIZE_MAX: Final = 16 << 20  # a revert searches the copy without a pause
 
-_Layout = dict[str, tuple[int, TableSpec]]
-"""The number of partitions and the settings of each table, by its id."""
+
+class _Cluster(LiveCluster, Protocol):
+    config: Config
+    node_config: NodeConfig
+
+
+@attrs.define(eq=False)
+class _Saved:
+    """What a checkpoint has under one name."""
+
+    copies: Sequence[SavedTable] | None = None
+    """None for an initial table."""
+    initial_rows: Mapping[TableAddress, Rows] = attrs.Factory(dict)
+    targets: Sequence[ScalableTarget] = ()
+    mark: Mark | None = None
+    """The present tables differ from this state only by their changes since the mark."""
+
+    def rows(self, table: TableAddress, keys: Collection[bytes]) -> Rows | None:
+        """Return at least the saved items with these keys, or None if that would take long."""
+        for copy in self.copies or ():
+            if copy.record.address == table and copy.end - copy.start <= COPY_SIZE_MAX:
+                return {row.key: Put(row.key, row.item, row.size) for row in copy.rows() if row.key in keys}
+        return self.initial_rows.get(table)
 
 
 @attrs.frozen(eq=False)
 class _Checkpoint:
-    tables: Sequence[SavedTable] = ()
-    """The initial state has no copies if its tables are empty."""
-    targets: Sequence[ScalableTarget] = ()
-    is_initial: bool = False
-    written: frozenset[str] = frozenset()
-    """The names of the tables in which it differs from the checkpoint before."""
+    saved: Mapping[str, _Saved]
+    jobs: Collection[str] = ()
+    """The ARNs of the exports and imports that had ended."""
 
 
 class Contents:
-    """Creates, copies and restores the tables of one sandbox. Its methods raise `BadControlRequest`."""
+    """For `push` and `return_to`, the caller holds back the requests of the sandbox. They raise operating errors."""
 
-    def __init__(
-        self,
-        cluster: LiveCluster,
-        spec: SandboxSpec,
-        initial: Sequence["InitialTable"],
-        directory: Path | None,
-    ) -> None:
-        self.lock = trio.Lock()
-        """Held during each control request for the sandbox."""
+    def __init__(self, cluster: _Cluster, account: str, region: str, seeds: Seeds) -> None:
+        self.seeds = seeds
+        self.pending: dict[str, Moment] = {}
+        """The initial tables that are not created yet, each with the time since which it seems to exist."""
         self._cluster = cluster
-        self._spec = spec
-        self._initial = initial
-        self._directory = directory
-        self._stack = [_Checkpoint(is_initial=True)]
-        self._written = {ANYTHING}
-        """The names of the tables that may differ from the last checkpoint."""
-        self._tables: _Layout = {}
-        """The tables at that time. Control requests, splits and auto scaling change tables without a request of the sandbox."""
+        self._account = account
+        self._region = region
+        self._initial = {name: _Saved() for name in seeds.by_name}
+        self._stack = [_Checkpoint(self._initial)]
+        self._lock = trio.Lock()
 
     def __repr__(self) -> str:
-        return f"<Contents {self._spec.id} checkpoint={self.last}>"
+        return f"<Contents {self._account} checkpoint={self.last} pending={len(self.pending)}>"
 
     @property
     def last(self) -> int:
         """The number of the last checkpoint."""
         return len(self._stack) - 1
 
-    def mark_changed(self, names: Iterable[str] = (ANYTHING,)) -> None:
-        self._written.update(names)
+    def distrust(self, names: Collection[str]) -> None:
+        """Let the next reset replace these tables."""
+        for checkpoint in self._stack if names else ():
+            for name, saved in checkpoint.saved.items():
+                if name in names or ANYTHING in names:
+                    saved.mark = None
 
-    async def create(self) -> None:
-        """Create the initial tables. Their requests pass neither layers nor faults, and are no usage."""
-        from trinamo.server.init.loader import InitialLoader
+    # -- initial tables ---------------------------------------------------------------------------------------
 
-        cluster, spec = self._cluster, self._spec
-        for attempt in range(1, ATTEMPTS_MAX + 1):
-            loader = InitialLoader(live_node(cluster).handle, cluster.clock, spec.region, account=spec.id)
-            try:
-                await loader.load(self._initial)
-                break
-            except (ValueError, OperatingError) as error:
-                cause = error.__cause__
-                if attempt == ATTEMPTS_MAX or (isinstance(cause, ApiError) and cause.status < 500):
-                    raise BadControlRequest(f"the tables of the sandbox were not created: {error}") from error
-            await reset_catalog(cluster, spec.id)  # the loader gives no items to a table that exists
-        if not self._stack[0].tables and any(table.items for table in self._initial):
-            self._stack[0] = attrs.evolve(await self._copy(), is_initial=True)
-        self._mark_unchanged()
+    def postpone(self, names: Iterable[str]) -> None:
+        world = live_node(self._cluster).world
+        self.pending |= dict.fromkeys(names, Moment(round(world.clock.wall(), 3), world.timeline.issue()))
 
-    async def push(self) -> None:
-        """Add a checkpoint with the present tables."""
-        if self.last >= CHECKPOINTS_MAX:
-            raise BadControlRequest(
-                f"the sandbox already has {CHECKPOINTS_MAX} checkpoints; a reset to an earlier checkpoint removes "
-                "the later checkpoints"
-            )
-        written = self._written_since(self.last)
-        copy = await self._copy() if written else self._stack[-1]
-        self._stack.append(attrs.evolve(copy, written=written))
-        self._mark_unchanged()
+    def pending_tables(self) -> list[TableAddress]:
+        """Return the addresses that the pending tables and their replicas will have in the catalog."""
+        locate = self._cluster.node_config.namespace.locate
+        return sorted(
+            {
+                locate(TableAddress(self._account, region, name))
+                for name in self.pending
+                for table in self.seeds.by_name[name]
+                for region in (table.home_region(self._region), *table.replicas.regions)
+            }
+        )
 
-    async def return_to(self, number: int) -> None:
+    def pending_in(self, region: str) -> list[str]:
+        region = self._cluster.node_config.namespace.region or region
+        return [each.name for each in self.pending_tables() if each.region == region]
+
+    async def provide(self, names: Iterable[str]) -> None:
+        """Create those of these tables that are pending. Raises `BadControlRequest`."""
+        for name in sorted(self.pending.keys() & names):
+            async with self._lock:
+                if name in self.pending:
+                    await self._create_with_retries(name)
+                    del self.pending[name]
+
+    async def _create_with_retries(self, name: str) -> None:
+        clock, reason = self._cluster.clock, f"it took more than {CREATION_MAX_S:.0f} seconds"
+        with clock.cancel_scope(clock.monotonic() + CREATION_MAX_S):
+            for attempt in range(ATTEMPTS_MAX):
+                try:
+                    if attempt or self._tables(name):
+                        await self._remove({name})
+                    return await self._create(name)
+                except (ValueError, OperatingError) as error:
+                    reason = str(error)
+        raise BadControlRequest(f"the table {name} of the sandbox was not created: {reason}")
+
+    async def _create(self, name: str) -> None:
+        cluster, saved = self._cluster, self._initial[name]
+        address = TableAddress(self._account, self._region, name)
+        saved.initial_rows = await self.seeds.create(
+            live_node(cluster), cluster.clock, address, self.pending[name]
+        )
+        await self._mark(name, saved)
+
+    # -- checkpoints ------------------------------------------------------------------------------------------
+
+    async def push(self, after: int) -> None:
+        """Add a checkpoint with the present tables, after the checkpoint with this number."""
+        async with self._lock:
+            node, before = live_node(self._cluster), self._stack[after].saved
+            saved = {name: self._initial[name] for name in self.pending}
+            spool = Spool(self._cluster.config.data)
+            for name in sorted(self._names() - saved.keys()):
+                changes = await self._changes(name, before.get(name))
+                is_unchanged = changes is not None and not changes.keys
+                saved[name] = before[name] if is_unchanged else await self._copy(name, spool)
+            lists = (await JobLedger(node.router).read_account(self._account)).values()
+            running = {arn for table in node.view.owned_by(self._account) for arn in table.jobs}
+            ended = {job.arn for jobs in lists for job in jobs} - running
+            self._stack[after + 1 :] = [_Checkpoint(saved, ended)]
+
+    async def _copy(self, name: str, spool: Spool) -> _Saved:
+        node, saved = live_node(self._cluster), _Saved()
+        for table in self._tables(name):
+            await node.database.replicas.receive(table)
+        await self._mark(name, saved)
+        saved.copies = await take_snapshot(
+            node.catalog,
+            node.router,
+            partial(self._is_among, {name}),
+            node.world.clock,
+            spool,
+            trio.lowlevel.checkpoint,
+        )
+        return saved
+
+    async def _mark(self, name: str, saved: _Saved) -> None:
+        await wait_for_copies(self._cluster, self._tables(name))
+        saved.targets = self._targets(name)
+        saved.mark = await mark_of(live_node(self._cluster), self._tables(name))
+
+    # -- resets -----------------------------------------------------------------------------------------------
+
+    async def return_to(self, number: int, *, may_revert: bool) -> None:
         """Restore a checkpoint, and remove the later ones."""
-        wanted, written = self._stack[number], self._written_since(number)
-        self.mark_changed()  # in case it fails
-        if written and not await self._revert(wanted, written):
-            if wanted.is_initial:
-                await reset_catalog(self._cluster, self._spec.id)
-                await self.create()
-            else:
-                await self._restore(wanted)
-        del self._stack[number + 1 :]  # only now, so that a failed reset can be repeated
-        self._mark_unchanged()
+        async with self._lock:
+            wanted = self._stack[number]
+            await self._keep_jobs(wanted.jobs)
+            present, removed, restored = self._names(), set[str](), dict[str, _Saved]()
+            for name in sorted(present | wanted.saved.keys()):
+                saved = wanted.saved.get(name)
+                if saved is not None and await self._revert(name, saved, may_revert):
+                    continue
+                if saved is None or saved.copies is None:
+                    removed.add(name)
+                else:
+                    restored[name] = saved
+            if restored:
+                await self._restore(restored)
+            self.pending.clear()
+            self.postpone(sorted(removed & wanted.saved.keys()))
+            if removed & present:
+                await self._remove(removed)
+            del self._stack[number + 1 :]  # only now, so that a failed reset can be repeated
 
-    def _written_since(self, number: int) -> frozenset[str]:
-        written = frozenset(self._written).union(*(each.written for each in self._stack[number + 1 :]))
-        return written if self._tables == self._present_tables() else written | {ANYTHING}
+    async def _changes(self, name: str, saved: _Saved | None) -> Changes | None:
+        if saved is None or name in self.pending or saved.targets != self._targets(name):
+            return None
+        return await changes_since(live_node(self._cluster), self._tables(name), saved.mark)
 
-    def _mark_unchanged(self) -> None:
-        self._written, self._tables = set(), self._present_tables()
-
-    async def _revert(self, checkpoint: _Checkpoint, written: frozenset[str]) -> bool:
-        """Undo the writes to the items of some tables. Returns False if the tables must be replaced instead."""
-        if ANYTHING in written or not live_node(self._cluster).database.tables.settled:
-            return False  # in realistic mode, a replica could still return the items of the last test
-        node, copies = live_node(self._cluster), {each.record.address: each for each in checkpoint.tables}
-        records = [each for each in self._records() if each.is_visible and each.spec.name in written]
-        pairs = [(each, copies.get(each.address)) for each in records]
-        if not all(can_revert(*pair) for pair in pairs):
-            return False
+    async def _revert(self, name: str, saved: _Saved, may_write: bool) -> bool:
+        """Undo the writes to the tables of a name. Returns False if they must be replaced instead."""
+        is_done = False
         try:
-            for record, copy in pairs:
-                if not await revert(node, record, copy):
+            if (changes := await self._changes(name, saved)) is None:
+                return False
+            for table, keys in changes.keys:
+                rows = saved.rows(table.address, keys) if may_write and can_revert(table) else None
+                if rows is None or not await revert(live_node(self._cluster), table, keys, rows):
                     return False
+                await wait_for_copies(self._cluster, [table])
+            saved.mark, is_done = changes.mark, True
         except (OperatingError, ApiError):
             return False
+        finally:
+            if not is_done:  # a write of this attempt may still be on its way
+                self.distrust({name})
         return True
 
-    async def _copy(self) -> _Checkpoint:
-        node, account, spool = live_node(self._cluster), self._spec.id, Spool(self._directory)
-        chosen = tables_of(account, None)
-        try:
-            for record in filter(chosen, list(node.view.tables.values())):
-                await node.database.replicas.receive(record)
-            tables = await take_snapshot(
-                node.catalog, node.router, chosen, node.world.clock, spool, trio.lowlevel.checkpoint
-            )
-        except OperatingError as error:
-            spool.close()
-            raise BadControlRequest(f"the checkpoint failed: {error}") from error
-        return _Checkpoint(tables, copy_targets(node.view, account, None))
+    async def _restore(self, restored: Mapping[str, _Saved]) -> None:
+        node = live_node(self._cluster)
+        copies = [copy for saved in restored.values() for copy in saved.copies or ()]
+        await restore_snapshot(
+            node.catalog, node.router, copies, partial(self._is_among, restored), node.world.clock
+        )
+        await self._replace_targets(restored, [each for saved in restored.values() for each in saved.targets])
+        await everywhere(self._cluster, "follow catalog", version=node.view.version)
+        for name, saved in restored.items():
+            await self._mark(name, saved)
 
-    async def _restore(self, checkpoint: _Checkpoint) -> None:
-        node, account = live_node(self._cluster), self._spec.id
-        clock = node.world.clock
-        try:
-            await JobLedger(node.router).clear(account, None)  # their tables are replaced
-            await restore_snapshot(
-                node.catalog, node.router, checkpoint.tables, tables_of(account, None), clock
-            )
-            await replace_targets(node.catalog, account, None, checkpoint.targets, clock.wall())
-        except OperatingError as error:
-            raise BadControlRequest(f"the checkpoint was not restored: {error}") from error
+    async def _remove(self, names: Collection[str]) -> None:
+        node = live_node(self._cluster)
+        spares = await node.catalog.reset(partial(self._is_among, names))
+        await self._replace_targets(names, ())
+        await renew_spares(node.catalog, node.router, node.world.clock, spares)
         await everywhere(self._cluster, "follow catalog", version=node.view.version)
 
-    def _records(self) -> list[TableRecord]:
-        return list(filter(tables_of(self._spec.id, None), live_node(self._cluster).view.tables.values()))
+    async def _replace_targets(self, names: Collection[str], targets: Sequence[ScalableTarget]) -> None:
+        node = live_node(self._cluster)
+        await replace_targets(
+            node.catalog,
+            lambda table: table.account == self._account and table.name in names,
+            targets,
+            node.world.clock.wall(),
+        )
 
-    def _present_tables(self) -> _Layout:
-        return {each.table_id: (len(each.partitions), each.target_spec) for each in self._records()}
+    async def _keep_jobs(self, arns: Collection[str]) -> None:
+        def kept(jobs: Sequence[Job]) -> tuple[Job, ...]:
+            return tuple(each for each in jobs if each.arn in arns)
+
+        ledger = JobLedger(live_node(self._cluster).router)
+        for region, jobs in (await ledger.read_account(self._account)).items():
+            if len(kept(jobs)) < len(jobs):
+                await ledger.change(self._account, region, kept)
+
+    # -- the catalog ------------------------------------------------------------------------------------------
+
+    def _names(self) -> set[str]:
+        view = live_node(self._cluster).view
+        scaled = {each.key.table.name for each in view.targets_by_account.get(self._account, ())}
+        return scaled | {each.spec.name for each in view.owned_by(self._account)}
+
+    def _tables(self, name: str) -> list[TableRecord]:
+        return [
+            each for each in live_node(self._cluster).view.owned_by(self._account) if each.spec.name == name
+        ]
+
+    def _targets(self, name: str) -> list[ScalableTarget]:
+        view = live_node(self._cluster).view
+        own = view.targets_by_account.get(self._account, ())
+        return copy_targets(view, (each for each in own if each.key.table.name == name))
+
+    def _is_among(self, names: Collection[str], table: TableRecord) -> bool:
+        return table.spec.name in names and table.owner == self._account

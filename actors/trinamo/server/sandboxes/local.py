@@ -1,27 +1,32 @@
 """The sandboxes in one process: their layer, and the steps that a control request performs in every process."""
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterable, Iterator
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
 import attrs
 import trio
 
-from trinamo.access.operations import Effect, row_of
+from trinamo.access.namespaces import SANDBOX_PREFIX
 from trinamo.base import OperatingError, Stopped
 from trinamo.gateway.control_routes import Tree
 from trinamo.gateway.http.keyring import AccountSecret, ended_sandbox
-from trinamo.gateway.http.protocol import ApiRequest, Handle
+from trinamo.gateway.http.protocol import ApiRequest, Done, Handle
+from trinamo.gateway.large_requests import run_in_turn
 from trinamo.model.requests.errors import ApiError
+from trinamo.node.node import NodeConfig
 from trinamo.server.config import Config
 from trinamo.server.control.live_cluster import LiveCluster, elsewhere
 from trinamo.server.control.usage import ClusterUsage
 from trinamo.server.control.wall_clock import WallClock
 from trinamo.server.layers.advice.advising import Advising
 from trinamo.server.layers.authorization.permissions import Permissions
-from trinamo.server.layers.chain import Layers, Place
+from trinamo.server.layers.chain import Layer, Layers, Place
 from trinamo.server.nodes.cluster_faults import ClusterFaults
-from trinamo.server.sandboxes.sandbox import ANYTHING, Purpose, Sandbox, SandboxSpec
+from trinamo.server.sandboxes.contents import Contents
+from trinamo.server.sandboxes.generation import ANYTHING, Generation
+from trinamo.server.sandboxes.sandbox import Purpose, Sandbox, SandboxSpec
+from trinamo.server.sandboxes.seeds import Seeds
 from trinamo.world import Random
 
 if TYPE_CHECKING:
@@ -33,6 +38,8 @@ _CALL: Final = "sandboxes"
 class _Snapshots(Protocol):
     def remove_of(self, account: str) -> None: ...
 
+    async def is_of(self, id_: str, account: str) -> bool: ...
+
 
 class SandboxedCluster(LiveCluster, Protocol):
     """The part of `Cluster` that sandboxes use."""
@@ -41,6 +48,7 @@ class SandboxedCluster(LiveCluster, Protocol):
     config: Config
     faults: ClusterFaults
     layers: Layers
+    node_config: NodeConfig
     permissions: Permissions
     usage: ClusterUsage
     wall_clock: WallClock
@@ -60,6 +68,7 @@ class LocalSandboxes:
 
     def __init__(self, cluster: SandboxedCluster) -> None:
         self.by_id: dict[str, Sandbox] = {}
+        self.seeds = Seeds()
         self.added = trio.Event()
         """Set when a sandbox is added. Who waits for it replaces it first."""
         self._cluster = cluster
@@ -87,13 +96,52 @@ class LocalSandboxes:
             return sandbox.answer(following, request)
         if self._keyring.has_ended(request.account):
             return _refuse()
-        for part in () if row_of(request.operation).effect is Effect.NONE else request.accesses:
-            if part.table is not None and (owner := self.by_id.get(part.table.account)) is not None:
-                owner.written.add(ANYTHING)  # another key names a table of the sandbox by its ARN
-        return following(request)
+        return self._answer_outsider(following, request)
+
+    def around_engine(self, engine: Handle, request: ApiRequest) -> Awaitable[bytes | ApiError]:
+        """Layers also send requests of their own to the engine. These need their tables too, and a reset must know of them."""
+        sandbox = self.by_id.get(request.account)
+        return engine(request) if sandbox is None else sandbox.perform(engine, request)
+
+    async def _answer_outsider(self, following: Handle, request: ApiRequest) -> bytes | ApiError:
+        """Another key may name the table of a sandbox by its ARN."""
+        parts = await run_in_turn(lambda: request.accesses) if request.large else request.accesses
+        for account in sorted({part.table.account for part in parts if part.table is not None}):
+            if (owner := self.by_id.get(account)) is not None:
+                following = partial(owner.perform, following)
+        return await following(request)
+
+    def _screen(self, requests: Iterable[tuple[ApiRequest, Done]]) -> Iterator[tuple[ApiRequest, Done]]:
+        """This is the `Screen`."""
+        for request, done in requests:
+            if (tracked := self._begin_fast(request, done)) is None:
+                done(None)
+            else:
+                yield request, tracked
+
+    def _begin_fast(self, request: ApiRequest, done: Done) -> Done | None:
+        table = request.parameters.get("TableName")
+        if not isinstance(table, str) or self._keyring.has_ended(request.account):
+            return None
+        if (sandbox := self.by_id.get(request.account)) is not None:
+            return sandbox.begin_fast(request, table, done)
+        return None if f":{SANDBOX_PREFIX}" in table else done
+
+    def for_each_generation(self, make: Callable[[], Layer]) -> Layer:
+        """Return a layer that has one instance for each generation of each sandbox, and one for all other requests."""
+        outside = make()
+
+        def layer(following: Handle, request: ApiRequest) -> Awaitable[bytes | ApiError]:
+            if (sandbox := self.by_id.get(request.account)) is None:
+                return outside(following, request)
+            if make not in (own := sandbox.generation.layers):
+                own[make] = make()
+            return own[make](following, request)
+
+        return layer
 
     async def hold_everywhere(self, id_: str, purpose: Purpose) -> set[str]:
-        """Hold back the requests of a sandbox. Return the names of the tables that were written since the last hold."""
+        """Hold back the requests of a sandbox. Return the names of the tables that a write may still reach."""
         processes = self._cluster.processes
         answers = await self.everywhere("hold", id_=id_, purpose=purpose)
         has_all = processes is None or len(answers) > len(processes.others)
@@ -103,9 +151,10 @@ class LocalSandboxes:
         cluster, added = self._cluster, SandboxSpec(**spec)
         if added.id in self.by_id:
             return
-        self.by_id[added.id] = Sandbox(added, cluster.clock, self._watcher(added))
+        contents = Contents(cluster, added.id, added.region, self.seeds)
+        self.by_id[added.id] = Sandbox(added, contents, cluster.clock, self._watcher(added))
         self._keyring.add_sandbox(added.key, AccountSecret(added.secret, account=added.id))
-        cluster.layers.set(Place.SANDBOXES, self.answer)
+        cluster.layers.set(Place.SANDBOXES, self.answer, self._screen)
         self.added.set()
 
     async def _remove(self, id_: str) -> None:
@@ -128,15 +177,16 @@ class LocalSandboxes:
         if (sandbox := self.by_id.get(id_)) is None:
             return [ANYTHING]  # the process has started again, and has forgotten the writes
         await sandbox.hold(purpose)
-        written, sandbox.written = sandbox.written, set()
-        return sorted(written)
+        return sorted(sandbox.generation.in_doubt.union(*sandbox.generation.in_progress.values()))
 
-    async def _release(self, id_: str, **changes: Any) -> None:
+    async def _release(self, id_: str, is_reset: bool = False, **changes: Any) -> None:
         if (sandbox := self.by_id.get(id_)) is None:
             return
         given = {name: value for name, value in changes.items() if value is not None}
         sandbox.spec = attrs.evolve(sandbox.spec, **given)
-        if "resets" in given:
+        if "generation" in given:
+            sandbox.generation = Generation(sandbox.spec.generation)
+        if is_reset:
             sandbox.requests, sandbox.watcher = 0, self._watcher(sandbox.spec)
         sandbox.release()
 

@@ -1,59 +1,85 @@
-"""Returns the items of a table to a copy by writing the difference. That costs a tenth of replacing the table.
+"""Finds what has changed in a table since a mark, and writes the old items back. That costs far less than replacing the table.
 
-A table is reverted only if nothing but its items could show what a test has done. The caller must hold back its requests.
+The catalog and the partitions tell what has changed, not the requests. So it does not matter who has written: a client, chaos,
+TTL, auto scaling or another process. All functions raise operating errors.
 """
 
-from collections.abc import Iterable
-from typing import Final
+from collections.abc import Collection, Mapping, Sequence
+from typing import Final, NamedTuple
 
+from trinamo.base import WrongEpoch
 from trinamo.cluster import TableRecord
-from trinamo.gateway.database import Delete, Put, Table
-from trinamo.gateway.database.items import Items, KeyRange, RangeRead
+from trinamo.gateway.database import Delete, Put, StoredItem
 from trinamo.node.node import Node
-from trinamo.partition.messages.transactions import ReadPrepared
-from trinamo.supervisor.tables.table_snapshots import CopiedRow, SavedTable
+from trinamo.partition.messages.changed_keys import ReadChangedKeys
 
 WRITES_MAX: Final = 1_000  # it is faster to replace a table than to delete more items
-SIZE_MAX: Final = 16 << 20  # of a copy, which is compared in memory
-_SLICE_SIZE: Final = 1 << 20
 
 
-def can_revert(record: TableRecord, copy: SavedTable | None) -> bool:
+class Mark(NamedTuple):
+    """A moment in the life of some tables."""
+
+    versions: Mapping[str, int]
+    """The version of each table's record, by the table's id."""
+    entries: Mapping[int, int]
+    """The last applied log entry of each partition."""
+
+
+class Changes(NamedTuple):
+    """The written keys of each table that has any, up to a new mark."""
+
+    keys: Sequence[tuple[TableRecord, set[bytes]]]
+    mark: Mark
+
+
+async def mark_of(node: Node, tables: Sequence[TableRecord]) -> Mark | None:
+    """Return a mark for the present, or None if the tables are still changing."""
+    changes = await changes_since(node, tables, Mark(_versions(tables), {}))
+    return None if changes is None else changes.mark
+
+
+async def changes_since(node: Node, tables: Sequence[TableRecord], mark: Mark | None) -> Changes | None:
+    """Return None if more than items has changed, or if the keys are unknown, as after an election."""
+    is_busy = any(each.jobs or not each.keeps_replicas for each in tables)
+    if mark is None or mark.versions != _versions(tables) or is_busy:
+        return None
+    written, entries = [], dict[int, int]()
+    for table in tables:
+        keys: set[bytes] = set()
+        for route in table.partitions:
+            request = ReadChangedKeys(route.epoch, mark.entries.get(route.partition))
+            try:
+                found = await node.router.call(route, request)
+            except WrongEpoch:
+                return None
+            if not found.is_complete:
+                return None
+            keys.update(found.keys)
+            entries[route.partition] = found.applied
+        if keys:
+            written.append((table, keys))
+    return Changes(written, Mark(mark.versions, entries))
+
+
+def _versions(tables: Sequence[TableRecord]) -> dict[str, int]:
+    return {each.table_id: each.version for each in tables}
+
+
+def can_revert(record: TableRecord) -> bool:
     """Whether a table keeps no record of its changes: in a stream, for PITR, in Kinesis or in other Regions."""
     keeps_changes = record.streams or record.keeps_history or record.target_spec.destinations
     is_global = record.member is not None or record.shared_replicas
-    return not keeps_changes and not is_global and (copy is None or copy.end - copy.start <= SIZE_MAX)
+    return record.is_visible and not keeps_changes and not is_global
 
 
-async def revert(node: Node, record: TableRecord, copy: SavedTable | None) -> bool:
-    """Give a table the items of a copy, or none. Returns False if it must be replaced instead.
-
-    Raises operating errors and `ApiError`.
-    """
-    for route in record.partitions:
-        if (await node.router.call(route, ReadPrepared(route.epoch))).transactions:
-            return False  # it could be committed afterwards
-    items, table = node.database.items, await node.database.tables.get(record.address)
-    writes = await _difference(items, table, () if copy is None else copy.rows())
-    if writes is None or None in await items.write_many(table, writes):
-        return False
-    for index in record.indexes:  # else a fault of the next test could keep the old entries visible
-        await items.wait_for_index(table, index.name)
-    return True
-
-
-async def _difference(items: Items, table: Table, rows: Iterable[CopiedRow]) -> list[Put | Delete] | None:
-    """Return the writes that give a table these rows, None if there are too many."""
-    missing = {row.key: row for row in rows}
+async def revert(node: Node, record: TableRecord, keys: Collection[bytes], old: Mapping[bytes, Put]) -> bool:
+    """Give some keys their old items, or none. Returns False if the table must be replaced instead. Also raises `ApiError`."""
+    items, table, ordered = node.database.items, await node.database.tables.get(record.address), sorted(keys)
     writes: list[Put | Delete] = []
-    keys: KeyRange | None = KeyRange(b"", None)
-    while keys is not None and len(writes) <= WRITES_MAX:
-        found = await items.read(table, RangeRead(keys, _SLICE_SIZE, consistent=True))
-        for row in found.rows:
-            if (wanted := missing.get(row.key)) is None:
-                writes.append(Delete(row.key))
-            elif wanted.item == row.item:
-                del missing[row.key]
-        keys = found.rest
-    writes += (Put(row.key, row.item, row.size) for row in missing.values())
-    return writes if len(writes) <= WRITES_MAX else None
+    for key, present in zip(ordered, await items.get_many(table, ordered, consistent=True), strict=True):
+        if key not in old:
+            if present is not None:
+                writes.append(Delete(key))
+        elif not isinstance(present, StoredItem) or present.item != old[key].item:
+            writes.append(old[key])
+    return len(writes) <= WRITES_MAX and None not in await items.write_many(table, writes)

@@ -1,16 +1,22 @@
 """One sandbox in one process: its requests in progress, and its adviser."""
 
-import hashlib
+from collections.abc import Collection
 from functools import partial
 from typing import TYPE_CHECKING, Final, Literal
 
 import attrs
 import trio
 
-from trinamo.access.operations import Effect, Trait, row_of
+from trinamo.access.operations import Effect, row_of
+from trinamo.base.log import Logger
+from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.gateway.http.keyring import ended_sandbox
-from trinamo.gateway.http.protocol import ApiRequest, Handle
-from trinamo.model.requests.errors import ApiError, validation
+from trinamo.gateway.http.protocol import ApiRequest, Done, Handle
+from trinamo.gateway.large_requests import run_in_turn
+from trinamo.model.requests.errors import ApiError, service_unavailable, validation
+from trinamo.server.sandboxes.contents import Contents
+from trinamo.server.sandboxes.first_use import named_by, needed_by, with_pending
+from trinamo.server.sandboxes.generation import Generation
 from trinamo.world import Clock
 
 if TYPE_CHECKING:
@@ -18,11 +24,8 @@ if TYPE_CHECKING:
 
 DRAIN_S: Final = 2.0  # for the requests in progress; only a fault makes one take longer
 HOLD_S: Final = 60.0  # a hold ends by itself, since the process that asked for it may have failed
-TOKEN_SIZE_MAX: Final = 36  # DynamoDB: of a ClientRequestToken
-WRITTEN_MAX: Final = 100  # requests may name any number of tables that do not exist
 
-ANYTHING: Final = "*"
-"""Among the names of written tables, it stands for a change that is not just one of items."""
+_log = Logger("trinamo.sandboxes")
 
 Purpose = Literal["create", "checkpoint", "reset", "end"]
 
@@ -41,18 +44,24 @@ class SandboxSpec:
     """The Region of the initial tables that name none."""
     checkpoint: int = 0
     """The number of its last checkpoint."""
-    resets: int = 0
+    generation: int = 0
 
 
 class Sandbox:
     """Passes on the requests of a sandbox, and can hold them back while its tables are copied or replaced."""
 
-    def __init__(self, spec: SandboxSpec, clock: Clock, watcher: "Watcher | None") -> None:
+    def __init__(
+        self, spec: SandboxSpec, contents: Contents, clock: Clock, watcher: "Watcher | None"
+    ) -> None:
         self.spec = spec
         self.watcher = watcher
         self.requests = 0
-        self.written: set[str] = set()
-        """The names of the tables that requests may have changed since the last checkpoint or reset."""
+        self.contents = contents
+        self.generation = Generation(spec.generation)
+        self.checkpoints_of = 0
+        """The last generation that this process has begun. In any other, its checkpoints are out of date."""
+        self.control_lock = trio.Lock()
+        """Held during each control request for the sandbox."""
         self.has_ended = False
         self._clock = clock
         self._used = clock.monotonic()
@@ -60,6 +69,7 @@ class Sandbox:
             trio.CancelScope, None
         ] = {}  # ordered, so that the simulator can repeat a run
         self._held_until = 0.0
+        self._endings = 0  # how often a reset or the end has begun
         self._changed = trio.Event()
 
     def __repr__(self) -> str:
@@ -80,28 +90,61 @@ class Sandbox:
             following = partial(self.watcher.layer, following)
         request.sandbox_name = self.spec.name
         self.requests += not request.background
-        self._renew_token(request)
-        written, is_over = _written_by(request), False
+        self.generation.renew_token(request)
         with trio.CancelScope() as scope:
             self._in_progress[scope] = None
             try:
-                answer = await following(request)
-                is_over = _has_known_outcome(request, answer)
-                return answer
+                return await self.perform(following, request)
             finally:
                 del self._in_progress[scope]
-                # A write that may still be on its way must find its table replaced.
-                is_simple = not written or (is_over and len(self.written) < WRITTEN_MAX)
-                self.written |= written if is_simple else {ANYTHING}
                 self._notify()
         return self._interruption()
 
-    def _renew_token(self, request: ApiRequest) -> None:
-        """A test may use the idempotency token of an earlier one. A reset that keeps the tables does not free that."""
-        token = request.parameters.get("ClientRequestToken")
-        if self.spec.resets and isinstance(token, str) and 0 < len(token) <= TOKEN_SIZE_MAX:
-            digest = hashlib.sha256(f"{self.spec.resets}/{token}".encode()).hexdigest()
-            request.parameters["ClientRequestToken"] = digest[:TOKEN_SIZE_MAX]
+    async def perform(self, following: Handle, request: ApiRequest) -> bytes | ApiError:
+        """Perform any request for tables of the sandbox, also that of a layer or of another account. It is never held back."""
+        contents = self.contents
+        if request.large:  # parsing its statements would hold up other clients
+            await run_in_turn(lambda: request.accesses)
+        try:
+            await contents.provide(needed_by(request, contents.pending) if contents.pending else ())
+        except BadControlRequest as error:
+            _log.warning("request failed", sandbox=self.spec.id, reason=str(error))
+            return ApiError(service_unavailable().code, str(error), status=503)
+        unlisted = contents.pending_in(request.region) if request.operation == "ListTables" else ()
+        generation, is_known = self.generation, False
+        ticket = generation.begin(_written_by(request))
+        try:
+            answer = await following(request)
+            is_known = _has_known_outcome(request, answer)
+        finally:
+            generation.end(ticket, is_known=is_known)
+            self._notify()
+        return with_pending(request, answer, unlisted) if unlisted and isinstance(answer, bytes) else answer
+
+    def begin_fast(self, request: ApiRequest, table: str, done: Done) -> Done | None:
+        """Return the `Done` with which a request takes the fast path, or None if it needs `answer`."""
+        is_arn = ":" in table  # only the general path isolates accounts
+        if self.watcher is not None or self._held_until or is_arn or table in self.contents.pending:
+            return None
+        request.sandbox_name = self.spec.name
+        ticket = self.generation.begin(() if request.operation == "GetItem" else (table,))
+        return partial(self._end_fast, self.generation, ticket, self._endings, done)
+
+    def _end_fast(
+        self,
+        generation: Generation,
+        ticket: object,
+        endings: int,
+        done: Done,
+        result: bytes | ApiError | None,
+    ) -> None:
+        has_failed = isinstance(result, ApiError) and result.status >= 500
+        generation.end(ticket, is_known=not has_failed)
+        if endings != self._endings and (result is None or has_failed):
+            result = self._interruption()  # the general path or the SDK would repeat it in the next test
+        self.requests += result is not None and generation is self.generation
+        self._notify()
+        done(result)
 
     def _interruption(self) -> ApiError:
         """SDKs retry neither error. A retry would write into the tables of the next test."""
@@ -111,6 +154,7 @@ class Sandbox:
         """Hold back new requests until `release`, and wait for those in progress. A reset or the end cancels those that take long."""
         self._held_until = self._clock.monotonic() + HOLD_S
         self.has_ended |= purpose == "end"
+        self._endings += purpose in ("reset", "end")
         await self._drain()
         if purpose in ("reset", "end"):
             for scope in self._in_progress:
@@ -123,7 +167,7 @@ class Sandbox:
 
     async def _drain(self) -> None:
         with self._clock.cancel_scope(self._clock.monotonic() + DRAIN_S):
-            while self._in_progress:
+            while self._in_progress or self.generation.in_progress:
                 await self._changed.wait()
 
     def _notify(self) -> None:
@@ -132,13 +176,8 @@ class Sandbox:
         changed.set()
 
 
-def _written_by(request: ApiRequest) -> set[str]:
-    row = row_of(request.operation)
-    if row.effect is Effect.NONE:
-        return set()
-    if Trait.ITEMS not in row.traits or request.large:  # reading a large request would hold up other clients
-        return {ANYTHING}
-    return {part.table.name for part in request.accesses if part.table is not None}
+def _written_by(request: ApiRequest) -> Collection[str]:
+    return () if row_of(request.operation).effect is Effect.NONE else named_by(request)
 
 
 def _has_known_outcome(request: ApiRequest, answer: bytes | ApiError) -> bool:

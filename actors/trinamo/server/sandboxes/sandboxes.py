@@ -10,28 +10,32 @@ import base64
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import asynccontextmanager, suppress
 from typing import TYPE_CHECKING, Final
-from weakref import WeakKeyDictionary
 
 import attrs
 import trio
 
 from trinamo.access.namespaces import SANDBOX_PREFIX
+from trinamo.base import OperatingError
 from trinamo.base.log import Logger
 from trinamo.gateway.control_routes import BadControlRequest, Tree
 from trinamo.gateway.http.keyring import SANDBOX_KEY_PREFIX
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
+from trinamo.server.control.live_cluster import live_node
 from trinamo.server.control.snapshots import reset_catalog
 from trinamo.server.sandboxes.contents import Contents
+from trinamo.server.sandboxes.generation import ANYTHING
 from trinamo.server.sandboxes.local import LocalSandboxes, SandboxedCluster
 from trinamo.server.sandboxes.reports import report_of
-from trinamo.server.sandboxes.sandbox import ANYTHING, HOLD_S, Purpose, Sandbox, SandboxSpec
+from trinamo.server.sandboxes.sandbox import HOLD_S, Purpose, Sandbox, SandboxSpec
+from trinamo.server.sandboxes.seeds import Seeds
 from trinamo.world import system_random
 
 if TYPE_CHECKING:
     from trinamo.server.init.tables import InitialTable
 
 SANDBOXES_MAX: Final = 256  # four for each core of a large machine; each table costs memory on three nodes
+CHECKPOINTS_MAX: Final = 32  # an adapter needs one for each level of nested suites
 TTL_S: Final = 900.0  # longer than a pause in a debugger
 SWEEP_S: Final = 1.0
 SWEEP_MAX_S: Final = 10.0
@@ -48,7 +52,6 @@ class Sandboxes:
     """The sandboxes of a process. Its public methods act on all processes, and raise `BadControlRequest`."""
 
     def __init__(self, cluster: SandboxedCluster) -> None:
-        self.initial_tables: Sequence[InitialTable] = ()
         self.on_report: list[Callable[[Tree], None]] = []
         """Called with the report of each sandbox that is reset or ends."""
         self._cluster = cluster
@@ -60,13 +63,26 @@ class Sandboxes:
         self._local = LocalSandboxes(cluster)
         self._everywhere = self._local.everywhere
         self._sandboxes = self._local.by_id
-        self._contents: WeakKeyDictionary[Sandbox, Contents] = WeakKeyDictionary()
+        self.around_engine = self._local.around_engine
+        self.for_each_generation = self._local.for_each_generation
 
     def __repr__(self) -> str:
         return f"<Sandboxes {len(self._sandboxes)}>"
 
     def __contains__(self, id_: object) -> bool:
         return id_ in self._sandboxes
+
+    @property
+    def initial_tables(self) -> Sequence["InitialTable"]:
+        return self._local.seeds.tables
+
+    @initial_tables.setter
+    def initial_tables(self, tables: Sequence["InitialTable"]) -> None:
+        self._local.seeds = Seeds(tables)
+
+    def with_pending_tables(self) -> dict[str, Contents]:
+        """Return the contents of the sandboxes that have not used all their initial tables, by id."""
+        return {id_: each.contents for id_, each in self._sandboxes.items() if each.contents.pending}
 
     async def create(
         self, *, name: str = "", ttl_s: float = TTL_S, advice: bool = True, region: str | None = None
@@ -93,8 +109,9 @@ class Sandboxes:
         )
         await self._everywhere("add", spec=attrs.asdict(spec))
         try:
-            async with self._held(spec.id, "create") as contents:
-                await contents.create()
+            async with self._held(spec.id, "create") as (sandbox, _):
+                sandbox.contents.postpone(sandbox.contents.seeds.by_name)
+                await self._provide_early(sandbox.contents)
         except BadControlRequest:
             await self._everywhere("remove", id_=spec.id)
             raise
@@ -137,11 +154,18 @@ class Sandboxes:
 
     async def checkpoint(self, id_: str) -> int:
         """Keep the present tables for later resets, and return the number of this checkpoint."""
-        async with self._held(id_, "checkpoint") as contents:
-            if contents.last != self._find(id_).spec.checkpoint:
-                raise _lost()
-            await contents.push()
-            await self._everywhere("release", id_=id_, checkpoint=contents.last)
+        async with self._held(id_, "checkpoint") as (sandbox, in_doubt):
+            contents = sandbox.contents
+            if sandbox.spec.checkpoint >= CHECKPOINTS_MAX:
+                raise BadControlRequest(
+                    f"the sandbox already has {CHECKPOINTS_MAX} checkpoints; a reset to an earlier checkpoint removes "
+                    "the later checkpoints"
+                )
+            _require_checkpoint(sandbox, sandbox.spec.checkpoint)
+            await live_node(self._cluster).catalog.refresh()
+            await contents.push(sandbox.spec.checkpoint)
+            contents.distrust(in_doubt)
+            await self._begin_generation(sandbox, checkpoint=contents.last)
             return contents.last
 
     async def reset(
@@ -160,24 +184,32 @@ class Sandboxes:
         """
         if keep and checkpoint is not None:
             raise BadControlRequest("a reset takes either keep or checkpoint, not both")
-        async with self._held(id_, "reset") as contents:
-            last = self._find(id_).spec.checkpoint
-            number = last if checkpoint is None else checkpoint
-            if number > last:
-                raise BadControlRequest(
-                    f"the last checkpoint of the sandbox is {last}, so there is no {number}"
-                )
-            if number and contents.last != last:
-                raise _lost()
+        async with self._held(id_, "reset") as (sandbox, in_doubt):
+            number = sandbox.spec.checkpoint if checkpoint is None else checkpoint
+            _require_checkpoint(sandbox, number)
+            # Without a quorum, this refuses the reset before anything has changed.
+            await live_node(self._cluster).catalog.refresh()
             report = await self.report(id_, is_final=True, outcome=outcome, test=test, keep=keep)
-            if contents.last != last or self._leaves_traces():
-                contents.mark_changed()
-            await self._clear(id_)
+            # Reads spend capacity too, and only a new table has all of it again.
+            sandbox.contents.distrust({ANYTHING} if self._cluster.config.throttling else in_doubt)
+            may_revert = not self._keeps_old_items()
+            await self._remove_faults(id_)
             if not keep:
-                await contents.return_to(number)
-            resets = self._find(id_).spec.resets + 1
-            await self._everywhere("release", id_=id_, checkpoint=number, name=name, resets=resets)
+                await sandbox.contents.return_to(number, may_revert=may_revert)
+            await self._provide_early(sandbox.contents)
+            await self._cluster.usage.clear(id_)
+            await self._cluster.permissions.reset(id_, keep_keys=True)
+            await self._begin_generation(sandbox, checkpoint=number, name=name, is_reset=True)
             return report
+
+    async def _begin_generation(self, sandbox: Sandbox, **changes: object) -> None:
+        number = sandbox.checkpoints_of = sandbox.spec.generation + 1
+        await self._everywhere("release", id_=sandbox.spec.id, generation=number, **changes)
+
+    async def _provide_early(self, contents: Contents) -> None:
+        """Other processes do not know which tables are pending, so with several processes none stays pending."""
+        if self._cluster.processes is not None:
+            await contents.provide(contents.pending)
 
     async def delete(self, id_: str, outcome: str | None = None, test: str | None = None) -> Tree:
         """End a sandbox and its keys, and return its report."""
@@ -200,7 +232,7 @@ class Sandboxes:
         """Take the sandboxes of the other processes."""
         for each in await self.show():
             await self._local.add(each["spec"])
-            self._sandboxes[each["spec"]["id"]].written.add(ANYTHING)  # this process has forgotten the writes
+            self._sandboxes[each["spec"]["id"]].generation.in_doubt.add(ANYTHING)  # its writes are forgotten
 
     async def run(self) -> None:
         """Let idle sandboxes expire, and remove tables that were left over, until cancelled."""
@@ -251,46 +283,48 @@ class Sandboxes:
         return self._sandboxes[id_]
 
     @asynccontextmanager
-    async def _held(self, id_: str, purpose: Purpose) -> AsyncIterator[Contents]:
-        """Hold back the requests of a sandbox, and other control requests for it."""
-        sandbox, cluster, clock = self._find(id_), self._cluster, self._cluster.clock
-        if (contents := self._contents.get(sandbox)) is None:
-            contents = Contents(cluster, sandbox.spec, self.initial_tables, cluster.config.data)
-            self._contents[sandbox] = contents
-        async with contents.lock:
+    async def _held(self, id_: str, purpose: Purpose) -> AsyncIterator[tuple[Sandbox, set[str]]]:
+        """Hold back the requests of a sandbox, and other control requests for it. Also yield its tables in doubt."""
+        sandbox, clock = self._find(id_), self._cluster.clock
+        async with sandbox.control_lock:
             self._find(id_)
             try:
                 with clock.cancel_scope(clock.monotonic() + HOLD_S) as limit:
-                    contents.mark_changed(await self._local.hold_everywhere(id_, purpose))
-                    yield contents
+                    yield sandbox, await self._local.hold_everywhere(id_, purpose)
                 if limit.cancelled_caught:
                     raise BadControlRequest(f"the sandbox {id_} was not ready within {HOLD_S:.0f} seconds")
+            except OperatingError as error:
+                raise BadControlRequest(f"the {purpose} failed: {error}") from error
             finally:
                 with trio.CancelScope(shield=True):
                     await self._everywhere("release", id_=id_)
 
-    def _leaves_traces(self) -> bool:
-        """Whether tables keep more of a test than its items: spent capacity, values for stale reads, or entries of a lagging GSI."""
-        return self._cluster.config.throttling or any(
+    def _keeps_old_items(self) -> bool:
+        """Whether a fault could show the items that a revert replaces: in stale reads, or in a GSI that goes on lagging."""
+        return any(
             each.name == "stale_reads" or (each.name == "index_lag" and "account" not in each.fields)
             for each in self._cluster.faults.active
         )
 
-    async def _clear(self, id_: str) -> None:
-        """Remove the faults and the usage of a sandbox."""
+    async def _remove_faults(self, id_: str) -> None:
         faults = self._cluster.faults
         if [faults.remove(each.id) for each in faults.active if each.fields.get("account") == id_]:
             await faults.share()
-        await self._cluster.usage.clear(id_)
 
     async def _remove_remains(self, id_: str) -> None:
-        await self._clear(id_)
+        await self._remove_faults(id_)
+        await self._cluster.usage.clear(id_)
         await self._cluster.permissions.reset(id_, keep_keys=False)
         await self._cluster.permissions.stop_acting(id_)
         await reset_catalog(self._cluster, id_)
 
 
-def _lost() -> BadControlRequest:
-    return BadControlRequest(
-        "the checkpoints were lost with the process that took them; reset to checkpoint 0"
-    )
+def _require_checkpoint(sandbox: Sandbox, number: int) -> None:
+    last = sandbox.spec.checkpoint
+    if number > last:
+        raise BadControlRequest(f"the last checkpoint of the sandbox is {last}, so there is no {number}")
+    is_current = sandbox.checkpoints_of == sandbox.spec.generation and number <= sandbox.contents.last
+    if number and not is_current:
+        raise BadControlRequest(
+            "the checkpoints were lost with the process that took them; reset to checkpoint 0"
+        )

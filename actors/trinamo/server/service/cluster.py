@@ -77,7 +77,9 @@ class Cluster:
             alone=alone, bounds=bounds, consumed=lambda since: self.usage.consumed(since)
         )
         self.wall_clock = WallClock(self, settled=self.node_config.settled)
-        self.usage: ClusterUsage = ClusterUsage(self, self.wall_clock, config.prices)
+        self.usage: ClusterUsage = ClusterUsage(
+            self, self.wall_clock, config.prices, self.node_config.sandboxes.known
+        )
         self.meter = self.usage.meter
         self.barrier = RequestBarrier()
         self.injector = FaultInjector(self.clock, self.chaos_random(), lambda: self.nodes)
@@ -105,6 +107,7 @@ class Cluster:
             self, authenticates=config.auth is not None, older_wording=config.wording == "older"
         )
         self.sandboxes: Sandboxes = Sandboxes(self)
+        self.layers.set_engine(partial(self.sandboxes.around_engine, self.engine.answer))
 
     def __repr__(self) -> str:
         return f"<Cluster {self.config.summary(len(self.slots))}>"

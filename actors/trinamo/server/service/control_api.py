@@ -21,6 +21,7 @@ from trinamo.server.layers.authorization.routes import authorize, permission_rou
 from trinamo.server.layers.callers import with_callers
 from trinamo.server.layers.chaos.routes import chaos_routes
 from trinamo.server.rpc import CONTROL, Processes
+from trinamo.server.sandboxes.other_routes import OtherRoutes
 from trinamo.server.sandboxes.routes import sandbox_routes
 from trinamo.server.service.cluster import Cluster
 from trinamo.server.service.fault_routes import fault_routes
@@ -50,7 +51,8 @@ def routes_of(cluster: Cluster) -> RouteTable:
         *chaos_routes(cluster.layers),
         *permission_routes(cluster.permissions),
     ]
-    routes = RouteTable(features, needs_nodes if cluster.own_nodes is None else None)
+    prepared = map(OtherRoutes(cluster, cluster.sandboxes).with_tables, features)
+    routes = RouteTable(prepared, needs_nodes if cluster.own_nodes is None else None)
     for path, view in cluster.engine.views.items():
         routes.replace("GET", path, view)
     return routes

@@ -92,15 +92,24 @@ class Permissions:
         return {"AccessKeyId": key, "SecretAccessKey": secret}
 
     async def act_as(self, request: ControlRequest) -> Tree:
-        """The same body. From now on that principal stands in for all keys without one, or for those of the signer's account."""
-        scope = request.account or _EVERY_ACCOUNT
+        """The same body. From now on that principal stands in for all keys without one, or for those of one account."""
+        described = self._described("acting", request)
+        scope = self.acting_scope(request.account, described["account"]) or _EVERY_ACCOUNT
+        if self.entrance.keyring.has_ended(scope):
+            raise BadControlRequest(f"the sandbox {scope} has ended")
         before = self._acting[scope][0] if scope in self._acting else None
-        if not await self._change(acting={scope: self._described("acting", request)}):
+        if not await self._change(acting={scope: described}):
             await self._change(acting={scope: before})
             raise BadControlRequest(
                 "a process is not responding, and would not authorize its requests: try again"
             )
         return {}
+
+    def acting_scope(self, signer: str | None, named: object) -> str | None:
+        """Return the only account that a request about acting affects: that of its signer, or of the sandbox that it names."""
+        if signer is None and isinstance(named, str) and self._namespace.is_sandbox(named):
+            return named
+        return signer
 
     async def stop_acting(self, signer: str | None) -> Tree:
         await self._change(acting=dict.fromkeys([signer] if signer else [_EVERY_ACCOUNT, *self._acting]))

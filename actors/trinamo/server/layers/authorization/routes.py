@@ -1,12 +1,16 @@
 """The control requests for keys, acting principals and the least policy. A signer acts only within its account."""
 
-from trinamo.gateway.control_routes import Route, Scope, Signer, Tree
+from trinamo.gateway.control_routes import ControlRequest, Route, Scope, Signer, Tree
 from trinamo.gateway.http.protocol import DYNAMODB, ApiRequest, JudgedRequest
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.authorization.permissions import Permissions
 
 
 def permission_routes(permissions: Permissions) -> list[Route]:
+    async def stop_acting(request: ControlRequest) -> Tree:
+        scope = permissions.acting_scope(request.account, request.parameters.get("account"))
+        return await permissions.stop_acting(scope)
+
     return [
         Route(
             "POST",
@@ -25,7 +29,7 @@ def permission_routes(permissions: Permissions) -> list[Route]:
         Route(
             "DELETE",
             "acting",
-            lambda request: permissions.stop_acting(request.account),
+            stop_acting,
             Scope.OWN_ACCOUNT,
             summary="Ends the policy of `POST acting`.",
         ),

@@ -1,0 +1,57 @@
+"""Waits until every copy of some tables has their items, so that a test finds its fixtures with an eventually consistent read."""
+
+from collections.abc import Iterable
+from contextlib import suppress
+from typing import Any, Final
+
+from trinamo.base import PartitionId, WrongEpoch
+from trinamo.base.log import Logger
+from trinamo.cluster import TableRecord
+from trinamo.cluster.filling import wait_for_index
+from trinamo.model.tables.specs import TableStatus
+from trinamo.node.node import Node
+from trinamo.partition.messages.transactions import ReadPrepared
+from trinamo.partition.replica.replica import STALE_MAX_S
+from trinamo.server.control.live_cluster import LiveCluster, everywhere, live_node
+
+POLL_S: Final = 0.005
+
+_log = Logger("trinamo.cluster")
+
+
+async def wait_for_copies(cluster: LiveCluster, tables: Iterable[TableRecord]) -> None:
+    """Wait for the GSIs that no fault delays, and in realistic mode for all followers. Raises operating errors."""
+    node = live_node(cluster)
+    entries: list[tuple[int, int]] = []
+    for table in [each for each in tables if each.is_visible and each.status is not TableStatus.DELETING]:
+        with suppress(WrongEpoch):  # the table was removed or split meanwhile
+            await _wait_for_indexes(node, table)
+            for route in () if node.config.settled else table.all_partitions:
+                at_leader = await node.router.call(route, ReadPrepared(route.epoch))
+                entries.append((route.partition, at_leader.applied))
+    if entries:
+        await everywhere(cluster, "wait applied", entries=entries)
+
+
+async def _wait_for_indexes(node: Node, table: TableRecord) -> None:
+    for index in table.indexes:
+        if index.status is TableStatus.ACTIVE and not node.delays_index(table.address, index.name):
+            for route in table.partitions:
+                await wait_for_index(node.router, route, index.index_id)
+
+
+async def wait_applied(cluster: LiveCluster, parameters: dict[str, Any]) -> None:
+    """Wait until the replicas of this process have applied some `entries`. A replica that lags for longer serves no reads."""
+    clock = cluster.clock
+    deadline = clock.monotonic() + STALE_MAX_S
+    for partition, entry in parameters["entries"]:
+        while any(_lacks(node, partition, entry) for node in cluster.nodes):
+            if clock.monotonic() >= deadline:
+                _log.info("stopped waiting for a follower", partition=partition, limit_s=STALE_MAX_S)
+                return
+            await clock.sleep_until(clock.monotonic() + POLL_S)
+
+
+def _lacks(node: Node, partition: PartitionId, entry: int) -> bool:
+    replica = node.host.replicas.get(partition)
+    return replica is not None and replica.state.applied.index < entry

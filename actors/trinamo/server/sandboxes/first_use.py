@@ -1,0 +1,56 @@
+"""Which pending tables of a sandbox a request needs. No client may notice that a table was pending."""
+
+from collections.abc import Collection, Iterable
+from typing import TYPE_CHECKING, Final
+
+import orjson
+
+from trinamo.access.operations import Trait, row_of
+from trinamo.gateway.http.protocol import ApiRequest
+from trinamo.model.requests.limits import LIST_TABLES_MAX
+
+if TYPE_CHECKING:
+    from trinamo.server.init.tables import InitialTable
+
+_NEED_NO_TABLE: Final = frozenset(
+    {
+        "DescribeEndpoints",
+        "DescribeLimits",
+        "ListBackups",
+        "ListBulkOperations",
+        "ListExports",
+        "ListImports",
+        "ListTables",
+    }
+)
+
+
+def named_by(request: ApiRequest) -> set[str]:
+    return {part.name if part.table is None else part.table.name for part in request.accesses}
+
+
+def needed_by(request: ApiRequest, pending: Collection[str]) -> Collection[str]:
+    """A request that does not clearly name its tables gets all of them."""
+    if Trait.ITEMS in row_of(request.operation).traits or request.operation in _NEED_NO_TABLE:
+        return named_by(request)
+    if isinstance(scaled := request.parameters.get("ResourceId"), str) and not request.accesses:
+        return scaled.split("/")[1:2] or pending
+    is_clear = request.accesses and all(part.table is not None for part in request.accesses)
+    return named_by(request) if is_clear else pending
+
+
+def with_pending(request: ApiRequest, response: bytes, pending: Iterable[str]) -> bytes:
+    """Add names to a page of ListTables."""
+    page = orjson.loads(response)
+    after = request.parameters.get("ExclusiveStartTableName") or ""
+    limit = int(request.parameters.get("Limit") or LIST_TABLES_MAX)
+    names = sorted({*page["TableNames"], *(name for name in pending if name > after)})
+    page["TableNames"] = names[:limit]
+    if len(names) > limit:
+        page["LastEvaluatedTableName"] = names[limit - 1]
+    return orjson.dumps(page)
+
+
+def changes_with_time(table: "InitialTable") -> bool:
+    """Whether it has a stream, or a later setting such as TTL, PITR or auto scaling."""
+    return bool(table.updates or table.replicas.others or table.creation.get("StreamSpecification"))

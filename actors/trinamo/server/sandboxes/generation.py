@@ -1,0 +1,48 @@
+"""A generation of a sandbox: the time from its creation, a checkpoint or a successful reset to the next of these.
+
+It owns whatever could change the response to a later request, except for the tables. A new generation begins empty, so nothing
+has to be cleared.
+"""
+
+import hashlib
+from collections.abc import Callable, Collection
+from typing import Final
+
+import attrs
+
+from trinamo.gateway.http.protocol import ApiRequest
+from trinamo.server.layers.chain import Layer
+
+TOKEN_SIZE_MAX: Final = 36  # DynamoDB: of a ClientRequestToken
+IN_DOUBT_MAX: Final = 100  # requests may name any number of tables that do not exist
+
+ANYTHING: Final = "*"
+"""Among the names of tables, it stands for all."""
+
+
+@attrs.define(eq=False)
+class Generation:
+    number: int
+    layers: dict[Callable[[], Layer], Layer] = attrs.Factory(dict)
+    """Its own instance of each layer that remembers requests, by the function that makes that layer."""
+    in_progress: dict[object, Collection[str]] = attrs.Factory(dict)
+    """The requests that have not ended, each with the names of the tables that it may write."""
+    in_doubt: set[str] = attrs.Factory(set)
+    """The tables that a write may still reach, because its outcome is unknown. A reset must replace them."""
+
+    def begin(self, written: Collection[str]) -> object:
+        """Note a request, and return the argument for `end`."""
+        self.in_progress[ticket := object()] = written
+        return ticket
+
+    def end(self, ticket: object, *, is_known: bool) -> None:
+        written = self.in_progress.pop(ticket)
+        if not is_known:
+            self.in_doubt.update(written if len(self.in_doubt) < IN_DOUBT_MAX else (ANYTHING,))
+
+    def renew_token(self, request: ApiRequest) -> None:
+        """Keep idempotency tokens apart from those of other generations. A reset that keeps the tables does not free them."""
+        token = request.parameters.get("ClientRequestToken")
+        if self.number and isinstance(token, str) and 0 < len(token) <= TOKEN_SIZE_MAX:
+            digest = hashlib.sha256(f"{self.number}/{token}".encode()).hexdigest()
+            request.parameters["ClientRequestToken"] = digest[:TOKEN_SIZE_MAX]

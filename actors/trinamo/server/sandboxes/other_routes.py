@@ -1,0 +1,68 @@
+"""Gives the control requests of other features the pending tables of sandboxes, as `first_use` does for requests of the API."""
+
+from collections.abc import Collection
+from functools import partial
+from typing import Final
+
+import attrs
+
+from trinamo.gateway.control_routes import ControlRequest, Route, Tree
+from trinamo.server.sandboxes.contents import Contents
+from trinamo.server.sandboxes.first_use import changes_with_time
+from trinamo.server.sandboxes.local import SandboxedCluster
+from trinamo.server.sandboxes.sandboxes import Sandboxes
+
+_USE_TABLES: Final = {
+    "GET": ("changes", "cluster", "past", "regions"),
+    "POST": ("clock", "faults", "reset", "restore", "snapshot", "split"),
+}
+_LAGS: Final = ("index_lag", "stale_reads")
+_REGION_FAULTS: Final = ("partition_regions", "region_outage", "replication_lag")
+
+
+@attrs.frozen
+class OtherRoutes:
+    _cluster: SandboxedCluster
+    _sandboxes: Sandboxes
+
+    def with_tables(self, route: Route) -> Route:
+        """Return a route that first creates the tables that it needs."""
+        uses_tables = route.path in _USE_TABLES.get(route.method, ())
+        return attrs.evolve(route, handler=partial(self._perform, route)) if uses_tables else route
+
+    async def _perform(self, route: Route, request: ControlRequest) -> Tree:
+        for id_, contents in self._sandboxes.with_pending_tables().items():
+            if id_ in self._sandboxes and request.confined_to in (None, id_):
+                await contents.provide(await self._needed(route.path, request, id_, contents))
+        result = await route.handler(request)
+        if route.path == "cluster" and request.confined_to is None:
+            result["tables"] += self._pending_tables()
+        return result
+
+    async def _needed(
+        self, path: str, request: ControlRequest, id_: str, contents: Contents
+    ) -> Collection[str]:
+        given, seeds = request.parameters, contents.seeds
+        account = request.confined_to or given.get("sandbox") or given.get("account")
+        if path == "clock":
+            return [each.name for each in seeds.tables if changes_with_time(each)]
+        if isinstance(snapshot := given.get("snapshot") or given.get("id"), str):
+            return contents.pending if await self._cluster.snapshots.is_of(snapshot, id_) else ()
+        named = [name for name in seeds.by_name if name == given.get("table")] or contents.pending
+        if path != "faults":
+            return named if account == id_ else ()
+        # The initial items are older than a fault, so it must not delay them.
+        if account in (None, id_) and given.get("verb") in _LAGS:
+            return named
+        is_regional = given.get("verb") in _REGION_FAULTS
+        return [each.name for each in seeds.tables if is_regional and each.replicas.others]
+
+    def _pending_tables(self) -> list[Tree]:
+        """They have no id and no partitions yet."""
+        records = {address for node in self._cluster.nodes[:1] for address in node.view.tables}
+        return [
+            {"id": "", **table._asdict(), "status": "ACTIVE", "history_bytes": 0}
+            for contents in self._sandboxes.with_pending_tables().values()
+            for table in contents.pending_tables()
+            if table not in records
+        ]

@@ -1,0 +1,106 @@
+"""The initial tables of all sandboxes. Their items are validated and encoded only once."""
+
+from collections.abc import Mapping, Sequence
+from copy import deepcopy
+from functools import partial
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+import attrs
+import trio
+
+from trinamo.base import DeadlineExceeded
+from trinamo.cluster import TableRecord
+from trinamo.gateway.database import Put, Table
+from trinamo.gateway.operations.items import put_item
+from trinamo.model.requests.shapes import read_request
+from trinamo.model.tables.specs import TableAddress
+from trinamo.node.node import Node
+from trinamo.partition.reads.reads import ROWS_PER_SLICE
+from trinamo.world import Clock
+
+if TYPE_CHECKING:
+    from trinamo.server.init.tables import InitialTable
+
+UNPROCESSED_PAUSE_S: Final = 0.02
+
+Rows = Mapping[bytes, Put]
+
+
+class Moment(NamedTuple):
+    """A time on the wall clock, and on the timeline of writes."""
+
+    wall: float
+    timestamp_us: int
+
+
+class Seeds:
+    def __init__(self, tables: Sequence["InitialTable"] = ()) -> None:
+        self.tables = tables
+        self.by_name: dict[str, list[InitialTable]] = {}
+        """Several Regions may have a table of the same name."""
+        for table in tables:
+            self.by_name.setdefault(table.name, []).append(table)
+        self._rows: dict[int, Rows] = {}  # by the id() of a table
+
+    async def create(
+        self, node: Node, clock: Clock, address: TableAddress, since: Moment
+    ) -> dict[TableAddress, Rows]:
+        """Create the tables of one name as if they had existed `since` then, and return their items.
+
+        The requests pass neither layers nor faults, and are no usage. Raises `ValueError` and operating errors.
+        """
+        from trinamo.server.init.loader import InitialLoader
+
+        created: dict[TableAddress, Rows] = {}
+
+        async def fill(initial: "InitialTable", region: str) -> None:
+            table = await node.database.tables.get(address._replace(region=region))
+            rows = created[table.address] = await self._rows_of(initial, table)
+            await _write(node, clock, table, list(rows.values()))
+
+        loader = InitialLoader(node.handle, clock, address.region, account=address.account, fill=fill)
+        await loader.load(self.by_name[address.name])
+        if not created:  # the loader gives no items to a table that exists
+            raise DeadlineExceeded(f"an earlier attempt to create the table {address.name} ended late")
+        await _backdate_histories(node, address, since)
+        return created
+
+    async def _rows_of(self, initial: "InitialTable", table: Table) -> Rows:
+        if id(initial) not in self._rows:
+            rows = {}
+            for number, item in enumerate(initial.items, 1):
+                request = read_request(put_item.SHAPE, {"TableName": initial.name, "Item": deepcopy(item)})
+                put = put_item.make_put(request, put_item.check(request), table)
+                rows[put.key] = Put(put.key, put.item, put.size)
+                if number % ROWS_PER_SLICE == 0:
+                    await trio.lowlevel.checkpoint()
+            self._rows[id(initial)] = rows
+        return self._rows[id(initial)]
+
+
+async def _write(node: Node, clock: Clock, table: Table, puts: Sequence[Put]) -> None:
+    for start in range(0, len(puts), ROWS_PER_SLICE):
+        left = puts[start : start + ROWS_PER_SLICE]
+        while None in (results := await node.database.items.write_many(table, left)):
+            left = [put for put, result in zip(left, results, strict=True) if result is None]
+            await clock.sleep_until(clock.monotonic() + UNPROCESSED_PAUSE_S)
+
+
+async def _backdate_histories(node: Node, address: TableAddress, since: Moment) -> None:
+    """Let a test restore to a time before its first request. The items were written before PITR began, so they have no history."""
+
+    def with_history() -> list[TableRecord]:
+        owned = node.view.owned_by(address.account)
+        return [each for each in owned if each.spec.name == address.name and each.keeps_history]
+
+    while any(each.history_is_pending for each in with_history()):
+        await node.view.wait_change()
+    for table in with_history():
+        await node.catalog.update(table.table_id, partial(_backdated, since))
+
+
+def _backdated(since: Moment, table: TableRecord) -> TableRecord:
+    if table.spec.recovery is None:
+        return table
+    spec = attrs.evolve(table.spec, recovery=attrs.evolve(table.spec.recovery, enabled_at=since.wall))
+    return attrs.evolve(table, spec=spec, history_since_us=since.timestamp_us)
