@@ -127,7 +127,7 @@ class Contents:
             async with self._lock:
                 if name in self.pending:
                     await self._create_with_retries(name)
-                    del self.pending[name]
+                    self.pending.pop(name, None)
 
     async def _create_with_retries(self, name: str) -> None:
         clock, reason = self._cluster.clock, f"it took more than {CREATION_MAX_S:.0f} seconds"
@@ -136,9 +136,12 @@ class Contents:
                 try:
                     if attempt or self._tables(name):
                         await self._remove({name})
-                    return await self._create(name)
+                    if name in self.pending:  # otherwise the sandbox has ended
+                        await self._create(name)
                 except (ValueError, OperatingError) as error:
                     reason = str(error)
+                else:
+                    return
         raise BadControlRequest(f"the table {name} of the sandbox was not created: {reason}")
 
     async def _create(self, name: str) -> None:

@@ -30,6 +30,11 @@ class Generation:
     in_doubt: set[str] = attrs.Factory(set)
     """The tables that a write may still reach, because its outcome is unknown. A reset must replace them."""
 
+    @property
+    def unsettled(self) -> set[str]:
+        """The tables that are in doubt, or are being written."""
+        return self.in_doubt.union(*self.in_progress.values())
+
     def begin(self, written: Collection[str]) -> object:
         """Note a request, and return the argument for `end`."""
         self.in_progress[ticket := object()] = written

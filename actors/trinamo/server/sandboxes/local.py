@@ -163,6 +163,7 @@ class LocalSandboxes:
         self._keyring.remove_sandbox(sandbox.spec.key)
         self._cluster.snapshots.remove_of(id_)
         sandbox.has_ended = True
+        sandbox.contents.pending.clear()
         sandbox.release()
         if not self.by_id:
             self._cluster.layers.set(Place.SANDBOXES, None)
@@ -177,7 +178,7 @@ class LocalSandboxes:
         if (sandbox := self.by_id.get(id_)) is None:
             return [ANYTHING]  # the process has started again, and has forgotten the writes
         await sandbox.hold(purpose)
-        return sorted(sandbox.generation.in_doubt.union(*sandbox.generation.in_progress.values()))
+        return sorted(sandbox.generation.unsettled)
 
     async def _release(self, id_: str, is_reset: bool = False, **changes: Any) -> None:
         if (sandbox := self.by_id.get(id_)) is None:

@@ -190,6 +190,7 @@ class Sandboxes:
             # Without a quorum, this refuses the reset before anything has changed.
             await live_node(self._cluster).catalog.refresh()
             report = await self.report(id_, is_final=True, outcome=outcome, test=test, keep=keep)
+            in_doubt |= sandbox.generation.unsettled  # chaos goes on writing until it has the report
             # Reads spend capacity too, and only a new table has all of it again.
             sandbox.contents.distrust({ANYTHING} if self._cluster.config.throttling else in_doubt)
             may_revert = not self._keeps_old_items()
@@ -207,8 +208,11 @@ class Sandboxes:
         await self._everywhere("release", id_=sandbox.spec.id, generation=number, **changes)
 
     async def _provide_early(self, contents: Contents) -> None:
-        """Other processes do not know which tables are pending, so with several processes none stays pending."""
-        if self._cluster.processes is not None:
+        """Leave no table pending if other processes would not know that, or if a fault would delay its items at the first use."""
+        lags = any(
+            "lag_ms" in each.fields and "account" not in each.fields for each in self._cluster.faults.active
+        )
+        if lags or self._cluster.processes is not None:
             await contents.provide(contents.pending)
 
     async def delete(self, id_: str, outcome: str | None = None, test: str | None = None) -> Tree:

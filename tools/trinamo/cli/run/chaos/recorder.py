@@ -1,15 +1,13 @@
 """The layer that sorts the requests of one execution by test."""
 
-import functools
 from collections import Counter
-from collections.abc import Awaitable, Hashable, Mapping
+from collections.abc import Hashable, Mapping
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 import attrs
 import click
 import orjson
 
-from trinamo.access.accesses import writes_items
 from trinamo.chaos.runs import Tree
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
@@ -97,9 +95,8 @@ class Recorder:
             account.paused_s += idle_s
         account.idle_since = None
         self._bytes += len(orjson.dumps(request.parameters))
-        handle = functools.partial(self._perform, following)
         try:
-            answer = await trace.answer(handle, request, sender_of(caller, self._sources), caller.call)
+            answer = await trace.answer(following, request, sender_of(caller, self._sources), caller.call)
         finally:
             account.idle_since = now()
         self._bytes += len(answer) if isinstance(answer, bytes) else 0
@@ -126,11 +123,6 @@ class Recorder:
                 trace.passed = {"passed": True, "failed": False}.get(report["outcome"])
                 trace.flaw = "skipped" if report["outcome"] == "skipped" else trace.flaw
 
-    def _perform(self, handle: Handle, request: ApiRequest) -> Awaitable[bytes | ApiError]:
-        """A reset restores only the tables that its sandbox has seen written, so it must see the writes of chaos too."""
-        is_own_write = request.background and writes_items(request.accesses)
-        return self._cluster.sandboxes.answer(handle, request) if is_own_write else handle(request)
-
     def _test_of(self, account: _Account, caller: Caller, request: ApiRequest) -> TestId:
         if caller.test not in account.tests:
             kind = TestId(caller.test, request.account in self._cluster.sandboxes)
@@ -140,7 +132,7 @@ class Recorder:
             test = account.tests[caller.test] = kind._replace(occurrence=self._occurrences[kind])
             self._occurrences[kind] += 1
             journal = Journal(lambda: account.paused_s)
-            journal.engine = functools.partial(self._perform, self._cluster.layers.engine)
+            journal.engine = self._cluster.layers.engine
             journal.entries += [each._replace(at=account.paused_s) for each in account.seeds]
             self.traces[test] = Trace(
                 journal, (self._targets or {}).get(test), self._usual.get(test), account.labels
