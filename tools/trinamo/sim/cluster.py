@@ -95,7 +95,7 @@ class SimulatedCluster:
         )
         cluster = self._cluster = Cluster(config, bounds=knobs.bounds, clock=SimulatedClock(), machines=self)
         self._engine = cluster.require_nodes()
-        cluster.sandboxes.initial_tables = [INITIAL]
+        cluster.sandboxes.initial_tables = INITIAL
         cluster.node_config = attrs.evolve(cluster.node_config, sink=lambda _: self._kinesis)
         self._control = make_router(cluster, ControlPolicy(), lambda: ServerStatistics(0, 0, 0, 0, 0, 0))
         self.catalog = CatalogView(Topology.of_new_cluster(()))
@@ -295,7 +295,7 @@ class SimulatedCluster:
             answer: bytes | ApiError | None
             is_fast = self._is_turn_of_fast_path() and operation in FAST_OPERATIONS
             if parameters.get(ACCESS_KEY, "").startswith(SANDBOX_KEY_PREFIX):
-                answer = await self._perform_in_sandbox(request, gateway)
+                answer = await self._perform_in_sandbox(request, gateway, is_fast)
             elif ACCESS_KEY in parameters:
                 request = JudgedRequest(
                     operation, service, parameters, DEFAULT_ACCOUNT, region, key=parameters[ACCESS_KEY]
@@ -310,14 +310,17 @@ class SimulatedCluster:
             raise answer
         return answer
 
-    async def _perform_in_sandbox(self, request: ApiRequest, gateway: Node | None) -> bytes | ApiError:
+    async def _perform_in_sandbox(
+        self, request: ApiRequest, gateway: Node | None, is_fast: bool
+    ) -> bytes | ApiError:
         entrance, parameters = self._cluster.permissions.entrance, request.parameters
         caller = entrance.keyring.identify(parameters[ACCESS_KEY], request.region)
         assert caller is not None
         admitted = entrance.admit(request.operation, request.service, parameters, caller, large=False)
         if isinstance(admitted, ApiError):
             return admitted
-        return await self._cluster.sandboxes.answer(
+        answer = await self._try_fast_path(admitted, gateway) if is_fast else None
+        return answer or await self._cluster.sandboxes.answer(
             partial(self._engine.router.answer, gateway=gateway), admitted
         )
 

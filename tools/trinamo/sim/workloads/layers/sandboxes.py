@@ -1,6 +1,7 @@
 """The sandboxes workload: each client creates sandboxes, writes to them, takes checkpoints, resets them, and ends or abandons them.
 
-1. A sandbox has its initial item and its acknowledged writes. It has nothing of another sandbox, or of the time before a reset.
+1. A sandbox has its initial items and its acknowledged writes. It has nothing of another sandbox, or of the time before a reset.
+   That includes writes whose outcome was unknown.
 2. No request for the ARN of another sandbox's table is performed, and no request with the key of a deleted sandbox.
 3. When the clients have stopped, all sandboxes expire, and their tables are removed.
 """
@@ -19,8 +20,14 @@ from trinamo.sim.workloads.requests import ACCESS_KEY, REGION, Done, Outcome, Re
 from trinamo.sim.workloads.workload import Workload, declare
 
 TABLE: Final = "boxed"
-INITIAL: Final = InitialTable(Source(TABLE), TABLE, None, declare(TABLE, "k"), (), [{"k": {"S": "initial"}}])
-"""The `--init` table of a simulated cluster. Only sandboxes get it."""
+STREAMED: Final = "streamed"  # a reset replaces this table, and reverts the other
+_STREAM: Final = {"StreamSpecification": {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}}
+INITIAL: Final = tuple(
+    InitialTable(Source(name), name, None, declare(name, "k") | more, (), [{"k": {"S": f"{name}/initial"}}])
+    for name, more in ((TABLE, {}), (STREAMED, _STREAM))
+)
+"""The `--init` tables of a simulated cluster. Only sandboxes get them. Each key begins with the name of its table."""
+_INITIAL_KEYS: Final = frozenset(f"{each.name}/initial" for each in INITIAL)
 TTL_S: Final = 4.0
 PATIENCE_S: Final = 8.0
 EXPIRED_WITHIN_S: Final = 20.0
@@ -36,8 +43,11 @@ class Box:
 
     id: str
     key: str
-    items: set[str] = attrs.Factory(lambda: {"initial"})
-    checkpoints: list[set[str]] = attrs.Factory(lambda: [{"initial"}])
+    items: set[str] = attrs.Factory(lambda: set(_INITIAL_KEYS))
+    checkpoints: list[tuple[frozenset[str], frozenset[str]]] = attrs.Factory(
+        lambda: [(_INITIAL_KEYS, frozenset())]
+    )
+    """The `items` and `in_doubt` of each."""
     in_doubt: set[str] = attrs.Factory(set)
     """The writes of unknown outcome."""
 
@@ -65,12 +75,12 @@ class Sandboxes(Workload):
                 await self._scan(client, node, box)
             case "checkpoint":
                 if await self._control(client, f"sandboxes/{box.id}/checkpoint"):
-                    box.checkpoints.append(set(box.items))
+                    box.checkpoints.append((frozenset(box.items), frozenset(box.in_doubt)))
             case "reset":
                 number = self.context.rng.randrange(len(box.checkpoints))
                 if await self._control(client, f"sandboxes/{box.id}/reset", checkpoint=number):
                     del box.checkpoints[number + 1 :]
-                    box.items = set(box.checkpoints[-1])
+                    box.items, box.in_doubt = map(set, box.checkpoints[-1])
                     await self._scan(client, node, box)
             case "foreign":
                 other = self.context.rng.choice(list(self._boxes.values()))
@@ -112,7 +122,9 @@ class Sandboxes(Workload):
         )
 
     async def _open(self, client: str) -> Box | None:
-        if made := await self._control(client, "sandboxes", ttl=TTL_S):
+        if made := await self._control(
+            client, "sandboxes", ttl=TTL_S, advice=self.context.rng.random() < 0.25
+        ):
             self._boxes[client] = Box(made["id"], made[ACCESS_KEY])
         return self._boxes.get(client)
 
@@ -130,28 +142,35 @@ class Sandboxes(Workload):
             self._boxes.pop(client, None)
         return outcome
 
+    def _draw_table(self) -> str:
+        return self.context.rng.choice((TABLE, TABLE, STREAMED))
+
     async def _put(self, client: str, node: NodeId, box: Box) -> bool:
-        key = f"{box.id}/{self.sender.next_moment()}"
-        outcome = await self._send(client, node, box, "PutItem", TableName=TABLE, Item={"k": {"S": key}})
+        table = self._draw_table()
+        key = f"{table}/{box.id}/{self.sender.next_moment()}"
+        outcome = await self._send(client, node, box, "PutItem", TableName=table, Item={"k": {"S": key}})
         if not isinstance(outcome, Refused):
             (box.items if isinstance(outcome, Done) else box.in_doubt).add(key)
         return isinstance(outcome, Done)
 
     async def _remove(self, client: str, node: NodeId, box: Box) -> None:
-        key = self.context.rng.choice(sorted(box.items | {"initial"}))
-        outcome = await self._send(client, node, box, "DeleteItem", TableName=TABLE, Key={"k": {"S": key}})
+        key = self.context.rng.choice(sorted(box.items | _INITIAL_KEYS))
+        table = key.partition("/")[0]
+        outcome = await self._send(client, node, box, "DeleteItem", TableName=table, Key={"k": {"S": key}})
         if isinstance(outcome, Done):
             box.items.discard(key)
         elif not isinstance(outcome, Refused):
             box.in_doubt.add(key)
 
     async def _scan(self, client: str, node: NodeId, box: Box) -> bool:
-        outcome = await self._send(client, node, box, "Scan", TableName=TABLE, ConsistentRead=True)
+        table = self._draw_table()
+        outcome = await self._send(client, node, box, "Scan", TableName=table, ConsistentRead=True)
         if outcome == Refused("ResourceNotFoundException"):
             self.violations.append(f"the sandbox {box.id} has lost its table")
         if not isinstance(outcome, Done):
             return False
         seen = {item["k"]["S"] for item in outcome.answer["Items"]} - box.in_doubt
-        if seen != box.items - box.in_doubt:
-            self.violations.append(f"the sandbox {box.id} has {sorted(seen)}, not {sorted(box.items)}")
+        expected = {key for key in box.items - box.in_doubt if key.startswith(table)}
+        if seen != expected:
+            self.violations.append(f"the sandbox {box.id} has {sorted(seen)}, not {sorted(expected)}")
         return True
