@@ -187,3 +187,11 @@ def test_numbers_of_replicas_are_compared() -> None:
 @pytest.mark.parametrize("file", ["plot.txt", "missing/plot.svg"])
 def test_a_plot_that_cannot_be_written_is_refused_before_the_measurement(file: str) -> None:
     assert CliRunner().invoke(bench, ["latency", "--plot", file]).exit_code == 2
+
+
+def test_sandboxes_measures_a_file_and_both_resets(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("trinamo.bench.benchmarks.sandboxes.ITEMS", 2)
+    result = CliRunner().invoke(bench, ["sandboxes", "--others", "2", "--rounds", "1", "--json"])
+    rows = json.loads(result.stdout)[TRINAMO]
+    assert list(rows) == ["file of 5 tests on 3 tables", "reset alone", "reset beside 2 sandboxes"]
+    assert rows["file of 5 tests on 3 tables"] > 0

@@ -142,7 +142,7 @@ class Sandboxes:
         """
         name = self._find(id_).spec.name
         parts = list(filter(None, await self._everywhere("report", id_=id_, is_final=is_final)))
-        report = {"id": id_, "name": name, "test": test or name, "outcome": outcome}
+        report: Tree = {"id": id_, "name": name, "test": test or name, "outcome": outcome}
         report |= await report_of(id_, parts, self._cluster.usage)
         if keep:
             report["keep"] = True

@@ -1,5 +1,6 @@
 """Benchmarks of whole programs: applications, clients and test suites."""
 
+import json
 from functools import partial
 from pathlib import Path
 from typing import Final
@@ -10,6 +11,7 @@ from rich.console import Console
 from trinamo.bench import report
 from trinamo.bench.benchmarks import chaos as chaos_benchmark
 from trinamo.bench.benchmarks import program, suites
+from trinamo.bench.benchmarks import sandboxes as sandboxes_benchmark
 from trinamo.bench.benchmarks import trading as trading_benchmark
 from trinamo.bench.benchmarks import vitest as vitest_benchmark
 from trinamo.bench.commands.measuring import ITEMS_MAX, measuring
@@ -154,4 +156,28 @@ def chaos(folder: Path, arguments: tuple[str, ...], rounds_: int) -> None:
         click.echo(f"{name:12} {before:7.2f} s without, {after:7.2f} s with: {after / before:.1f} times")
 
 
-COMMANDS: Final = (trading, client, workload, testing, vitest, chaos)
+@click.command(epilog=examples("trinamo bench sandboxes --others 10 --rounds 1"))
+@options.number("--others", 1, 250, 200, "The number of other sandboxes beside a reset.")
+@options.also
+@options.rounds
+@options.as_json
+def sandboxes(others: int, also: tuple[Path, ...], rounds_: int, as_json: bool) -> None:
+    """Measure the server's CPU time for a test file in a large project, and for a reset beside other sandboxes."""
+    with measuring() as progress:
+        found = {
+            systems.source_of(each)[0]: sandboxes_benchmark.measure(each, others, rounds_, progress)
+            for each in (None, *also)
+        }
+    if as_json:
+        click.echo(json.dumps(found, indent=2))
+        return
+    table = report.plain_table("CPU milliseconds of the server")
+    table.add_column("step")
+    for name in found:
+        table.add_column(name, justify="right")
+    for row in found[TRINAMO]:
+        table.add_row(row, *(f"{each[row]:,.1f}" for each in found.values()))
+    Console().print(table)
+
+
+COMMANDS: Final = (trading, client, workload, testing, vitest, sandboxes, chaos)

@@ -38,13 +38,19 @@ class Caller:
     def __repr__(self) -> str:
         return f"<Caller {self._system.name}>"
 
-    def __call__(self, operation: str, body: Mapping[str, Any], service: str = DYNAMODB) -> dict[str, Any]:
+    def __call__(
+        self,
+        operation: str,
+        body: Mapping[str, Any],
+        service: str = DYNAMODB,
+        key: str = "AKIAIOSFODNN7EXAMPLE",
+    ) -> dict[str, Any]:
         headers = {
             "Content-Type": "application/x-amz-json-1.0",
             "X-Amz-Target": f"{service}.{operation}",
             "X-Amz-Date": "20260101T000000Z",
             "Authorization": (
-                "AWS4-HMAC-SHA256 Credential=AKIAIOSFODNN7EXAMPLE/20260101/us-east-1/dynamodb/aws4_request, "
+                f"AWS4-HMAC-SHA256 Credential={key}/20260101/us-east-1/dynamodb/aws4_request, "
                 f"SignedHeaders=content-type;host;x-amz-date;x-amz-target, Signature={'9f' * 32}"
             ),
         }
@@ -54,14 +60,18 @@ class Caller:
         """Return the answer of `GET /_trinamo/<name>`."""
         return self._exchange(name, f"/_trinamo/{name}", None, {})
 
+    def control(self, method: str, name: str, **body: Any) -> dict[str, Any]:
+        headers = {"Content-Type": "application/json"}
+        return self._exchange(name, f"/_trinamo/{name}", orjson.dumps(body), headers, method)
+
     def _exchange(
-        self, operation: str, path: str, body: bytes | None, headers: Mapping[str, str]
+        self, operation: str, path: str, body: bytes | None, headers: Mapping[str, str], method: str = "POST"
     ) -> dict[str, Any]:
         exchange = self._http.exchange(
             self._origin,
             {"Host": str(self._origin), **headers},
             body or b"",
-            method="GET" if body is None else "POST",
+            method="GET" if body is None else method,
             path=path,
             seconds_max=ANSWER_SECONDS_MAX,
         )
