@@ -48,7 +48,7 @@ def table(header: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
 def cell(text: str) -> str:
     """Keep code in backticks, and escape the characters of plain text that Markdown would read."""
     parts = " ".join(text.split()).split("`")
-    parts[::2] = [re.sub(r"[|*]", r"\\\g<0>", each).replace("<", "&lt;") for each in parts[::2]]
+    parts[::2] = [re.sub(r"[|*\[\]]", r"\\\g<0>", each).replace("<", "&lt;") for each in parts[::2]]
     parts[1::2] = [each.replace("|", "` or `") for each in parts[1::2]]
     return "`".join(parts)
 
@@ -156,7 +156,7 @@ def rules() -> Iterator[str]:
     rows = []
     for kind, explanation in kinds:
         aliases = names(each for each in spellings if each != kind and kind in event_names(each))
-        rows.append((f"[`{kind}`](#{kind})", explanation.event, aliases))
+        rows.append((f"`{kind}`", explanation.event, aliases))
     yield table(("Behavior", "The outcome is wrong when", "Aliases"), rows)
     for kind, explanation in kinds:
         yield from (f"### {kind}", explanation.why, f"**Fix:** {explanation.fix}")
