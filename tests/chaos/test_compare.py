@@ -3,9 +3,12 @@
 import pytest
 
 from trinamo.chaos.compare import Noise
+from trinamo.chaos.experiments import Call, Subject
 from trinamo.chaos.fillers import Likeness, filler
+from trinamo.chaos.plans import USUAL, Plan
 from trinamo.chaos.results import Result
 from trinamo.chaos.runs import Address, ItemId, Request, Row, Run, Sender, Site
+from trinamo.chaos.suite import Suite
 from trinamo.model.tables.specs import table_address
 
 RETURNED = "results", "returned"
@@ -91,3 +94,15 @@ def test_tables_with_one_label_are_one_table():
 def test_fillers_have_keys_of_their_own(key):
     one, other = (filler({"id": key}, number, Likeness.OTHER_KEY, ["id"], []) for number in (1, 2))
     assert key != one["id"] != other["id"]
+
+
+@pytest.mark.parametrize(("later", "differs"), [(101, False), (100, True)])
+def test_a_later_control_run_tells_a_clock_from_a_difference(later, differs):
+    call, disturbed = Call(Suite(), Subject("test", "entry", ())), Plan(redelivers=True)
+    for plan, second in (USUAL, 100), (USUAL, 100), (disturbed, 101):
+        call.add(plan, returning(second))
+    comparison = call.compare(disturbed)
+    assert next(comparison) == USUAL
+    with pytest.raises(StopIteration) as end:
+        comparison.send(returning(later))
+    assert bool(end.value.value) == differs
