@@ -9,6 +9,8 @@ Resources:
     Properties:
       Runtime: nodejs22.x
       Handler: src/stock.reserve
+      Policies:
+        - DynamoDBCrudPolicy: { TableName: !Ref Stock }
       Environment:
         Variables:
           STOCK_TABLE: !Ref Stock
