@@ -52,7 +52,15 @@ def sam(lend, **others):
 
 
 def check(
-    folder, files, request=DELETE, at="src/loans.py:1:lend", *, environment=None, chosen=(), expiry=None
+    folder,
+    files,
+    request=DELETE,
+    at="src/loans.py:1:lend",
+    *,
+    environment=None,
+    chosen=(),
+    expiry=None,
+    is_mocked=False,
 ):
     Project(folder, CODE | files)
     suite, (operation, parameters) = Suite(), request
@@ -68,7 +76,7 @@ def check(
                 Sender(lines),
                 parameters,
                 parts,
-                schema=TableSchema.of(indexed()),
+                schema=None if is_mocked else TableSchema.of(indexed()),
                 expiry=expiry,
             )
         ]

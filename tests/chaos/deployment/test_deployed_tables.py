@@ -72,6 +72,22 @@ def test_a_table_is_matched_by_its_variable_or_by_a_key_that_no_other_table_has(
     )
 
 
+@pytest.mark.parametrize(
+    ("sent", "expected"),
+    [
+        (DELETE, "advice"),
+        (QUERY, "advice"),
+        (("DeleteItem", {"TableName": "books", "Key": {"isbn": {"N": "1"}}}), ""),
+        (("Query", QUERY[1] | {"IndexName": "by-year"}), ""),
+        (("Scan", {"TableName": "books"}), ""),
+    ],
+)
+def test_a_mocked_table_is_matched_by_a_key_or_an_index_that_no_other_table_has(tmp_path, sent, expected):
+    lend, unnamed = function(allow("GetItem")), table(TableName=None)
+    assert level(tmp_path, sam(lend, Books=unnamed), sent, is_mocked=True) == expected
+    assert level(tmp_path, sam(lend, Books=unnamed, Drafts=unnamed), sent, is_mocked=True) == ""
+
+
 def test_discovery_skips_what_is_not_deployed_and_lists_what_is_broken(tmp_path):
     [template] = sam(ALL).values()
     files = {f"{folder}/stack.json": template for folder in ("infra", "tests", "node_modules/a", ".aws-sam")}

@@ -86,7 +86,7 @@ class Audit:
             if part.table is None or part.suffix or part.action is Action.CREATE:
                 continue
             local = self._local(request, part)
-            match = match_of(self.deployment, local, runners)
+            match = match_of(self.deployment, local, part, runners)
             if match is None:
                 self._skip(f"the table {local.name} (it matches no single deployed table)")
                 continue
@@ -104,7 +104,7 @@ class Audit:
     def pair_of(self, request: Request) -> tuple[TablePair, bool] | None:
         """Return the first table of a request with its one deployed table, and whether that is certain."""
         local, runners = self._local(request, request.accesses[0]), self.runners(request.site.lines)
-        match = match_of(self.deployment, local, runners)
+        match = match_of(self.deployment, local, request.accesses[0], runners)
         if match is None or len(pairs := self._pairs(local, match)) != 1:
             return None
         return pairs[0], self._is_own(match, runners) and pairs[0].table.is_certain

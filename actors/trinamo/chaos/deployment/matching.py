@@ -3,6 +3,7 @@
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
+from trinamo.access.accesses import Access
 from trinamo.access.schemas import TableSchema
 from trinamo.chaos.deployment.model import DeployedFunction, DeployedTable, Deployment, Runners
 from trinamo.chaos.deployment.names import has_unknown
@@ -25,16 +26,16 @@ class Match(NamedTuple):
     is_certain: bool
 
 
-def match_of(deployment: Deployment, local: LocalTable, runners: Runners) -> Match | None:
+def match_of(deployment: Deployment, local: LocalTable, part: Access, runners: Runners) -> Match | None:
     templates = {each.template for each in runners.functions}
-    for found in _matches(deployment, local, runners):
+    for found in _matches(deployment, local, part, runners):
         if found.tables:
             near = [each for each in found.tables if each.template in templates]
             return found._replace(tables=near or found.tables)
     return None
 
 
-def _matches(deployment: Deployment, local: LocalTable, runners: Runners) -> Iterator[Match]:
+def _matches(deployment: Deployment, local: LocalTable, part: Access, runners: Runners) -> Iterator[Match]:
     """Yield the best evidence first."""
 
     def named(names: Iterable[str]) -> list[DeployedTable]:
@@ -59,11 +60,21 @@ def _matches(deployment: Deployment, local: LocalTable, runners: Runners) -> Ite
     yield Match([each for each in alike if each.label == local.name], "name", True)
     if len(of_others := values(deployment.functions)) == 1:
         yield Match(named(of_others), "environment variable", False)
+    if local.schema is None:
+        alike = [each for each in deployment.tables if each.schema and _fits(part, each.schema)]
     if len({each.label for each in alike}) > 1 and local.schema and (indexes := local.schema.indexes):
         alike = [each for each in alike if each.schema and each.schema.indexes.keys() == indexes.keys()]
     is_one_table = len({each.name for each in alike}) == 1
     if is_one_table or len({each.place() for each in alike}) == 1:  # a module may be used for each stage
-        yield Match(alike, "key schema", False)
+        yield Match(alike, "index" if part.index and not local.schema else "key schema", False)
+
+
+def _fits(part: Access, schema: TableSchema) -> bool:
+    """A mocked table has no schema, so only the index or the key in a request can identify it."""
+    if part.index:
+        return part.index in schema.indexes
+    key = part.members.get("Key") or {}
+    return {(name, code) for name, value in key.items() for code in value} == set(_key(schema))
 
 
 def _key(schema: TableSchema | None) -> list[tuple[str, str | None]]:
