@@ -1,7 +1,7 @@
 import { FAILED, IF_NEW, Refused, at, change, db, indexed, load, row, under } from "./common.js";
 
-function _keys(owner) {
-  return { RequestItems: { shop: { Keys: ["a", "b"].map((sk) => ({ pk: owner, sk })), ConsistentRead: true } } };
+function _keys(owner, sks = ["a", "b"]) {
+  return { RequestItems: { shop: { Keys: sks.map((sk) => ({ pk: owner, sk })), ConsistentRead: true } } };
 }
 
 function _complete(response) {
@@ -35,6 +35,30 @@ export async function pairAfterSorting(owner) {
 
 export async function pairByKey(owner) {
   return Object.fromEntries(_complete(await db.batchGet(_keys(owner))).map((item) => [item.sk, item.price]));
+}
+
+export async function padOnlyAnEmptyBatch(owner) {
+  const items = _complete(await db.batchGet(_keys(owner))).sort((one, other) => one.sk.localeCompare(other.sk));
+  return items.length ? items.map((item) => item.price) : [null, null];
+}
+
+export async function padOnlyTheFirstBatch(owner) {
+  const prices = [];
+  for (const sk of ["a", "b"]) {
+    prices.push(..._complete(await db.batchGet(_keys(owner, [sk]))).map((item) => item.price));
+    if (!prices.length) prices.push(null);
+  }
+  return prices;
+}
+
+export async function padEachKey(owner) {
+  const items = _complete(await db.batchGet(_keys(owner)));
+  return ["a", "b"].map((sk) => items.find((item) => item.sk === sk)?.price ?? null);
+}
+
+export async function listTheExistingItems(owner) {
+  const items = _complete(await db.batchGet(_keys(owner)));
+  return items.map((item) => item.price).sort();
 }
 
 export async function createBlindly(owner) {

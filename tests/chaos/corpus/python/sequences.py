@@ -1,8 +1,8 @@
 from .common import IF_NEW, Failed, Refused, at, change, db, indexed, load, row, under
 
 
-def _keys(owner):
-    return {"shop": {"Keys": [{"pk": owner, "sk": sk} for sk in "ab"], "ConsistentRead": True}}
+def _keys(owner, sks="ab"):
+    return {"shop": {"Keys": [{"pk": owner, "sk": sk} for sk in sks], "ConsistentRead": True}}
 
 
 def _complete(response):
@@ -40,6 +40,28 @@ def pair_after_sorting(owner):
 
 def pair_by_key(owner):
     return {item["sk"]: item["price"] for item in _complete(db.batch_get_item(RequestItems=_keys(owner)))}
+
+
+def pad_only_an_empty_batch(owner):
+    items = sorted(_complete(db.batch_get_item(RequestItems=_keys(owner))), key=lambda item: item["sk"])
+    return [item["price"] for item in items] or [None, None]
+
+
+def pad_only_the_first_batch(owner):
+    prices = []
+    for sk in "ab":
+        items = _complete(db.batch_get_item(RequestItems=_keys(owner, [sk])))
+        prices = [*prices, *(item["price"] for item in items)] or [None]
+    return prices
+
+
+def pad_each_key(owner):
+    prices = {item["sk"]: item["price"] for item in _complete(db.batch_get_item(RequestItems=_keys(owner)))}
+    return [prices.get(sk) for sk in "ab"]
+
+
+def list_the_existing_items(owner):
+    return sorted(item["price"] for item in _complete(db.batch_get_item(RequestItems=_keys(owner))))
 
 
 def create_blindly(owner):

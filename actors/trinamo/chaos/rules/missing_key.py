@@ -1,0 +1,71 @@
+"""Finds a list that has a placeholder for some missing keys of a BatchGetItem, but not for others.
+
+A placeholder shows that the caller matches the list to its keys by position. A list of only the existing items is correct.
+"""
+
+from collections.abc import Iterator
+from functools import partial
+from typing import Final
+
+import attrs
+
+from trinamo.chaos.arguments import Place, places
+from trinamo.chaos.experiments import Call, Check, Experiment, Rule, Verdict
+from trinamo.chaos.plans import Perform, Plan, Steps
+from trinamo.chaos.rules.result_order import RESULT_ORDER
+from trinamo.chaos.runs import Address, Request, Run
+from trinamo.model.requests.errors import ApiError
+
+
+@attrs.frozen
+class _Missing:
+    """Leaves out the first `count` items of a response, as if they did not exist."""
+
+    address: Address
+    count: int
+
+    def respond(self, request: Request, run: Run) -> Steps:
+        answer = yield Perform()
+        if request.address != self.address or isinstance(answer, ApiError):
+            return answer
+        return answer | {
+            "Responses": {table: items[self.count :] for table, items in answer["Responses"].items()}
+        }
+
+
+def checks(call: Call) -> Iterator[Check]:
+    for read in (each for each in call.first_requests() if each.operation == "BatchGetItem"):
+        batches = [each for each in call.usual.requests if each.site == read.site]
+        keys = sum(len(each.accesses) for each in batches)
+        is_complete = sum(len(each.found) for each in batches) == keys
+        lists = [place for place, length in _lengths(call.usual).items() if length == keys]
+        if keys > 1 and is_complete and lists:
+            yield Check(
+                RESULT_ORDER, read, partial(_examine, call, batches, lists[0]), ("missing", len(batches) > 1)
+            )
+
+
+def _lengths(run: Run) -> dict[Place, int]:
+    """Measure the lists of a result. A list within another list belongs to one item, so it is left out."""
+    lists = ((place, each) for place, each in places(run.result.value) if isinstance(each, list))
+    return {place: len(each) for place, each in lists if int not in map(type, place)}
+
+
+def _examine(call: Call, batches: list[Request], place: Place) -> Experiment:
+    first, keys = batches[0], _lengths(call.usual)[place]
+    emptied = yield from call.run(Plan(_Missing(first.address, len(first.found))))
+    if emptied.result.failed or _lengths(emptied).get(place) != keys:
+        return None
+    last = batches[-1]
+    for batch, count in (first, 1), (last, 1), (last, len(last.found)):
+        run = yield from call.run(Plan(_Missing(batch.address, count)))
+        if not run.result.failed and _lengths(run).get(place) == keys - count:
+            text = (
+                f"batch {batch.address.ordinal + 1} lacked {count} of its items, and the result had the length {keys - count} for {keys} keys;"
+                " other missing items get a placeholder, so the positions no longer match"
+            )
+            return Verdict(batch, text, confirmed=False)
+    return None
+
+
+RULE: Final = Rule(checks)
