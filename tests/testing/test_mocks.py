@@ -79,6 +79,17 @@ def passes_on(table, expression):
 def accepted(table):
     table.get_item(Key={"ship": "Fram"}, ProjectionExpression="status")  # chaos: accept invalid_request
 
+def unprojected(table):
+    ship = table.get_item(Key={"ship": "Fram"}, ProjectionExpression="port")["Item"]
+    return None if ship.get("tons", 0) > 400 else ship["port"]
+def unprojected_in_page(table):
+    return [ship["tons"] for ship in table.scan(ProjectionExpression="port", Limit=5)["Items"]]
+def projected(table):
+    ship = table.get_item(Key={"ship": "Fram"}, ProjectionExpression="port, #t", ExpressionAttributeNames={"#t": "tons"})["Item"]
+    return ship if ship["tons"] > 400 else None
+def returns_unrelated_item(table):
+    return table.get_item(Key={"ship": "Fram"}, ProjectionExpression="crew")["Item"]
+
 def forbidden(resource):
     resource.Table("books").delete_item(Key={"isbn": "1"})
 def allowed(resource):
@@ -98,11 +109,13 @@ def page():
     return {"Items": [{"port": "Oslo", "ship": "Fram", "tons": 402}]}
 
 @pytest.mark.parametrize("name", '''one_page all_pages other_filter filtered_first first whole_key returns_cursor hands_on_cursor
-    hands_on_items writes_once writes_all reads_once reads_all reserved_word placeholders accepted handler'''.split())
+    hands_on_items writes_once writes_all reads_once reads_all reserved_word placeholders accepted handler
+    unprojected unprojected_in_page projected returns_unrelated_item'''.split())
 def test_mock(name):
     mock = MagicMock()
     mock.query.return_value = page()
     mock.scan.side_effect = [page()]
+    mock.get_item.return_value = {"Item": page()["Items"][0]}
     mock.batch_write_item.return_value = {}
     mock.batch_get_item.return_value = {"Responses": {"ships": [{"tons": {"N": "402"}}, {"tons": {"N": "292"}}]}}
     getattr(app, name)(mock)
@@ -161,6 +174,8 @@ def test_only_the_faulty_twins_get_findings(result):
         "writes_once": {"unprocessed_items"},
         "reads_once": {"unprocessed_keys"},
         "reserved_word": {"invalid_request"},
+        "unprojected": {"unprojected_attribute"},
+        "unprojected_in_page": {"unprojected_attribute"},
         "forbidden": {"missing_permission"},
     }, result.output
 

@@ -130,6 +130,25 @@ class NothingFound:
         return {name: nothing[name] for name in answer if name in nothing}
 
 
+@attrs.frozen
+class Projected:
+    """Leaves only some attributes in the items that a site reads."""
+
+    site: Site
+    names: frozenset[str]
+
+    def respond(self, request: Request, run: Run) -> Steps:
+        answer = yield Perform()
+        if request.site != self.site or isinstance(answer, ApiError):
+            return answer
+        if "Items" in answer:
+            return answer | {"Items": list(map(self._project, answer["Items"]))}
+        return answer | {"Item": self._project(answer["Item"])} if "Item" in answer else answer
+
+    def _project(self, item: Tree) -> Tree:
+        return {name: value for name, value in item.items() if name in self.names}
+
+
 def outage() -> ApiError:
     """Return the error that is left after all retries. With the status 400, no SDK spends time or its retry quota on it."""
     error = errors.internal_server_error()

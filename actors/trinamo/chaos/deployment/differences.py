@@ -75,7 +75,7 @@ class TablePair:
                 is_certain=True,
             )
         if projected := self.narrower_projection(name):
-            missing = _named(part, "ProjectionExpression", "FilterExpression") - projected
+            missing = named_attributes(part, "ProjectionExpression", "FilterExpression") - projected
             if missing or part.members.get("Select") == "ALL_ATTRIBUTES":
                 text = (
                     f"does not project {_listed(sorted(missing)) or 'all attributes'} into the index {name}"
@@ -89,7 +89,9 @@ class TablePair:
         if key == own or any(has_unknown(each) or self.deployment.is_configurable(each) for each in new):
             return
         if part.action is Action.SELECT:
-            used = _named(part, "KeyConditionExpression") | set(part.members.get("KeyConditions") or ())
+            used = named_attributes(part, "KeyConditionExpression") | set(
+                part.members.get("KeyConditions") or ()
+            )
             is_rejected = key[0] not in used or not used <= set(key)
         else:
             used = set(attributes_of(part))
@@ -133,7 +135,7 @@ def _projected(schema: TableSchema, index: IndexSchema) -> frozenset[str] | None
     )
 
 
-def _named(part: Access, *members: str) -> set[str]:
+def named_attributes(part: Access, *members: str) -> set[str]:
     found: set[str] = set()
     for member in members:
         if text := part.members.get(member):

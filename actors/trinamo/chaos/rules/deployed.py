@@ -4,30 +4,11 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
-import attrs
-
 from trinamo.chaos.deployment.audit import EXPLANATIONS, PERMISSION, TABLE
 from trinamo.chaos.deployment.model import DeployedTable
 from trinamo.chaos.experiments import Call, Check, Experiment, Rule, Verdict
-from trinamo.chaos.plans import FailedCondition, NothingFound, Outage, Perform, Plan, Steps
-from trinamo.chaos.runs import Request, Run, Sender, Site
-from trinamo.model.requests.errors import ApiError
-
-
-@attrs.frozen
-class Projected:
-    """Leaves only some attributes in the items that a site reads."""
-
-    site: Site
-    names: frozenset[str]
-
-    def respond(self, request: Request, run: Run) -> Steps:
-        answer = yield Perform()
-        if request.site != self.site or isinstance(answer, ApiError) or "Items" not in answer:
-            return answer
-        return answer | {
-            "Items": [{name: item[name] for name in item if name in self.names} for item in answer["Items"]]
-        }
+from trinamo.chaos.plans import FailedCondition, NothingFound, Outage, Plan, Projected
+from trinamo.chaos.runs import Request, Sender
 
 
 def checks(call: Call) -> Iterator[Check]:

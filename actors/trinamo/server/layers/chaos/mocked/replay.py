@@ -15,6 +15,7 @@ from trinamo.access.pages import fixed_attributes, start_of
 from trinamo.access.schemas import TableSchema
 from trinamo.chaos.experiments import Subject
 from trinamo.chaos.results import Result
+from trinamo.chaos.rules.unprojected_attribute import surplus
 from trinamo.chaos.runs import Answer, Changes, ItemId, Request, Row, Tree
 from trinamo.chaos.suite import Suite
 from trinamo.gateway.http.protocol import ApiRequest, Handle
@@ -38,6 +39,8 @@ def made_up_schema(request: Request) -> TableSchema | None:
     response = request.response
     if request.operation in PAGED:
         is_usable = "Items" in response or "Count" in response
+    elif request.operation == "GetItem":
+        is_usable = bool(surplus(request))
     else:
         is_usable = request.operation == "BatchWriteItem" or "Responses" in response
         is_usable &= not (response.get("UnprocessedItems") or response.get("UnprocessedKeys"))

@@ -13,6 +13,7 @@ from trinamo.chaos.evidence import finding_of
 from trinamo.chaos.experiments import Call, Subject, Verdict
 from trinamo.chaos.rules import KINDS
 from trinamo.chaos.rules.invalid_request import INVALID
+from trinamo.chaos.rules.unprojected_attribute import UNPROJECTED, surplus
 from trinamo.chaos.runs import Request, Site
 from trinamo.chaos.suite import Suite
 from trinamo.findings.model import Finding
@@ -43,7 +44,7 @@ class MockedSuite(Suite):
         named = [each for each in requests if not any(_is_unnamed(part) for part in each.accesses)]
         valid = [each for each in named if not error_of(each.operation, each.parameters)]
         self._real.check_deployment(valid, subject.test, can_confirm=False)
-        kinds = (PAGES | BATCHES).intersection(subject.kinds)
+        kinds = (PAGES | BATCHES | {UNPROJECTED}).intersection(subject.kinds)
         varied = [each for each in requests if kinds and made_up_schema(each)]
         self.observe(varied)
         self.coverage.skip((each.site for each in varied), obstacle or "unreached")
@@ -53,13 +54,13 @@ class MockedSuite(Suite):
                 self.coverage.skipped.setdefault(name_of(request.site), "mock")
             else:
                 self.coverage.examined.add(name_of(request.site))
-        if obstacle or not varied or not self.is_new_path(requests):
+        if obstacle or not varied or not self.is_new_path(requests, frozenset(map(surplus, varied))):
             return None
         return attrs.evolve(subject, kinds=kinds, original=requests, arguments=None)
 
     def add(self, site: Site, finding: Finding) -> None:
         super().add(site, finding)
-        if finding.kind == INVALID or not self._has_table(name_of(site)):
+        if finding.kind in (INVALID, UNPROJECTED) or not self._has_table(name_of(site)):
             advice = attrs.evolve(
                 finding,
                 confirmed=False,
