@@ -153,7 +153,8 @@ class SdkRouter:
             return client  # the test has put a proxy before the cluster
         if cluster is not None and not transports.is_async(client) and not transports.is_replaced(client):
             return transports.in_process(client, cluster)
-        return transports.without_proxy(client) if self._in_process else client
+        direct = transports.without_proxy(client) if self._in_process else client
+        return transports.like_moto(direct) if active_moto() else direct
 
     def _is_kept(self, endpoint: str) -> bool:
         """Whether it is a server of the test: named in the code, on this machine, at a port that the system chose."""

@@ -2,6 +2,7 @@
 
 from collections.abc import Callable
 from contextlib import closing
+from functools import partial
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any
 
@@ -11,6 +12,7 @@ from botocore.exceptions import ConnectionClosedError, EndpointConnectionError, 
 from botocore.httpsession import ProxyConfiguration, URLLib3Session
 
 from trinamo.testing.environment import KEY
+from trinamo.testing.routing.async_responses import is_conversion_patched, send_like_moto
 
 if TYPE_CHECKING:
     from trinamo.testing.threaded import ThreadCluster
@@ -94,6 +96,14 @@ def without_proxy(client: Any) -> Any:
     if not getattr(getattr(session, "_proxy_config", None), "_proxies", None):
         return client
     return _with_endpoint(client, http_session=_copy(session, _proxy_config=ProxyConfiguration()))
+
+
+def like_moto(client: Any) -> Any:
+    """Return a client whose responses suit an aiobotocore that is patched for moto."""
+    if not is_async(client) or is_replaced(client) or not is_conversion_patched():
+        return client
+    send = partial(send_like_moto, client._endpoint.http_session)
+    return _with_endpoint(client, http_session=SimpleNamespace(send=send))
 
 
 def guarded(client: Any, moto: Callable[..., Any] | None) -> Any:

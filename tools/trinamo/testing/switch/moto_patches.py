@@ -42,6 +42,8 @@ def followed_by(follower: Follower) -> Iterator[None]:
 @functools.cache
 def _patch_moto() -> None:
     patch_when_imported("moto.core.base_backend", _watch_resets, "tables outlive their mock")
+    for name in _BACKENDS:
+        patch_when_imported(name, _watch_own_reset, "tables outlive their mock")
     patch_when_imported("moto", _check_resets, "tables outlive their mock")
     patch_when_imported("botocore.handlers", _watch_requests, "PynamoDB 5 is not routed")
     patch_when_imported(
@@ -55,9 +57,8 @@ def _check_resets(moto: Any) -> None:
         _ = moto.core.base_backend.BackendDict.reset
 
 
-def _watch_resets(module: Any) -> None:
-    """moto 4 resets the backends of one service. moto 5 resets all that were used, and its DynamoDB never is."""
-    reset_one = module.BaseBackend.reset
+def _watch_backend(backend_class: Any) -> None:
+    reset_one = backend_class.reset
 
     @functools.wraps(reset_one)
     def reset_backend(backend: Any) -> None:
@@ -65,7 +66,18 @@ def _watch_resets(module: Any) -> None:
         if _follower is not None and type(backend).__module__ in _BACKENDS:
             _follower.on_reset()
 
-    module.BaseBackend.reset = reset_backend
+    backend_class.reset = reset_backend
+
+
+def _watch_own_reset(module: Any) -> None:
+    """The backend of moto 3 does not call the `reset` of its base class."""
+    if "reset" in vars(module.DynamoDBBackend):
+        _watch_backend(module.DynamoDBBackend)
+
+
+def _watch_resets(module: Any) -> None:
+    """moto 4 resets the backends of one service. moto 5 resets all that were used, and its DynamoDB never is."""
+    _watch_backend(module.BaseBackend)
     reset_all = getattr(getattr(module, "BackendDict", None), "reset", None)
     if reset_all is None:
         return

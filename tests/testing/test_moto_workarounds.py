@@ -1,0 +1,75 @@
+"""Suites for moto that have adapted a library to it, or that use an older moto."""
+
+import pytest
+
+from testing.fresh_project import pytest_run, write
+
+pytestmark = pytest.mark.slow
+
+ADAPTED = """
+import asyncio, inspect, types
+import pytest
+from aiobotocore import endpoint
+from aiobotocore.session import get_session
+from moto import mock_aws
+from tables import put, table
+
+convert = endpoint.convert_to_response_dict
+
+def wrapping(response, model):
+    content = asyncio.sleep(0, response.content)
+    return convert(types.SimpleNamespace(headers={}, status_code=response.status_code, content=content), model)
+
+def editing(response, model):
+    if not inspect.isawaitable(response._content):  # aiobotocore converts a response twice
+        response._content = asyncio.ensure_future(asyncio.sleep(0, response.content))
+    return convert(response, model)
+
+async def reading(response, model):
+    return {"headers": {}, "status_code": response.status_code, "body": response.raw.read()}
+
+def watching(response, model):
+    return convert(response, model)
+
+async def use():
+    async with get_session().create_client("dynamodb", "eu-north-1") as client:
+        with pytest.raises(client.exceptions.ResourceNotFoundException):
+            await put(client, "boats")
+        await client.create_table(**table("boats"))
+        await put(client, "boats")
+        return await client.scan(TableName="boats", Limit=1)
+
+@pytest.mark.parametrize("patch", [wrapping, editing, reading, watching])
+def test_boats(monkeypatch, patch):
+    monkeypatch.setattr(endpoint, "convert_to_response_dict", patch)
+    with mock_aws():
+        assert asyncio.run(use())["LastEvaluatedKey"] == {"id": {"S": "a"}}  # moto has no cursor here
+"""
+
+OWN_RESET = {
+    "moto/__init__.py": "__version__ = '3.1.0'",
+    "moto/dynamodb/models.py": "class DynamoDBBackend:\n    def reset(self): ...",
+    "test_boats.py": """
+import boto3
+from moto.dynamodb.models import DynamoDBBackend
+from tables import names, table
+
+def test_boats():
+    client = boto3.client("dynamodb", "eu-north-1")
+    client.create_table(**table("boats"))
+    DynamoDBBackend().reset()
+    assert names(client) == []
+""",
+}
+
+
+def test_aiobotocore_works_after_it_was_patched_for_the_responses_of_moto(tmp_path):
+    write(tmp_path, {"test_boats.py": ADAPTED})
+    output = pytest_run(tmp_path, "--trinamo")
+    assert "\n4 passed" in output, output
+
+
+def test_tables_end_with_a_backend_that_has_its_own_reset(tmp_path):
+    write(tmp_path, OWN_RESET)
+    output = pytest_run(tmp_path, "--trinamo")
+    assert "\n1 passed" in output, output

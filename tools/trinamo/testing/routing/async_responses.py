@@ -1,0 +1,35 @@
+"""Responses for an aiobotocore that the tests have patched for moto.
+
+moto's responses are synchronous, so such suites replace `convert_to_response_dict`. The replacement cannot read a real response.
+"""
+
+import sys
+from collections.abc import Generator
+from types import SimpleNamespace
+from typing import Any
+
+from botocore.awsrequest import AWSResponse
+
+
+class _Body(bytes):
+    """The patch reads it as bytes, and the rest of aiobotocore awaits it."""
+
+    def __await__(self) -> Generator[None, None, bytes]:
+        yield from ()
+        return bytes(self)
+
+
+def is_conversion_patched() -> bool:
+    module = sys.modules["aiobotocore.endpoint"]
+    convert = getattr(module, "convert_to_response_dict", None)
+    return convert is not None and getattr(convert, "__globals__", None) is not vars(module)
+
+
+async def send_like_moto(session: Any, request: Any) -> AWSResponse:
+    real = await session.send(request)
+    body = _Body(await real.content)
+    headers = [(name.encode(), value.encode()) for name, value in real.headers.items()]
+    raw = SimpleNamespace(read=lambda: body, raw_headers=headers)
+    response = AWSResponse(real.url, real.status_code, real.headers, raw)
+    response._content = body
+    return response
