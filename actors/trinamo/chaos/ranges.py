@@ -34,7 +34,9 @@ def cursor_attributes(read: Request) -> tuple[str, ...]:
 
 def is_filtered(read: Request) -> bool:
     """In a SELECT, a condition on anything but a key is a filter."""
-    return has_filter(read.parameters) or not tested_attributes(read) <= set(cursor_attributes(read))
+    if read.accesses[0].statement is None:
+        return has_filter(read.parameters)
+    return not tested_attributes(read) <= set(cursor_attributes(read))
 
 
 def made_up_item(read: Request) -> Tree:
