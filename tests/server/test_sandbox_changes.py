@@ -71,3 +71,17 @@ async def test_a_write_in_doubt_is_remembered_across_a_checkpoint(autojump_clock
         await box.do("checkpoint")
         await box.do("reset", checkpoint=0)
         assert created(box).get("plain") != before
+
+
+async def test_the_usage_lists_a_table_alike_before_and_after_its_first_use(autojump_clock):
+    async with sandbox() as box:
+
+        async def tables():
+            return (await box.control("GET", "usage", account=box.id))["tables"]
+
+        before = await tables()
+        assert created(box) == {}
+        for name in (await box.ListTables())["TableNames"]:
+            await box.DescribeTable(TableName=name)
+        await box.do("reset")
+        assert before == await tables() != []

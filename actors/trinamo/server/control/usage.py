@@ -1,6 +1,6 @@
 """The usage of a cluster: the meters of all its processes together (docs/usage.md)."""
 
-from collections.abc import Collection, Container, Iterable, Sequence
+from collections.abc import Callable, Collection, Container, Iterable, Sequence
 from typing import Any, Final
 
 from trinamo.cluster.records import TableRecord
@@ -15,7 +15,7 @@ from trinamo.usage.charges import Resource, Units
 from trinamo.usage.costs import RUNS, estimate
 from trinamo.usage.meter import RECORDINGS_MAX, Meter, selector
 from trinamo.usage.prices import PRICES, Prices
-from trinamo.usage.report import add_series, report_of
+from trinamo.usage.report import BillingSettings, add_series, report_of
 from trinamo.usage.snapshot import PARTS, Snapshot, Sums
 
 LOAD_KEPT_S: Final = 20 * 60.0  # auto scaling looks back for 15 minutes, and a new leader for two more
@@ -40,6 +40,8 @@ class ClusterUsage:
             "record usage": self._record_here,
         }
         self.capacities = CapacityHistory()
+        self.pending: Callable[[str | None], Iterable[tuple[Resource, BillingSettings]]] = lambda _: ()
+        """Returns the tables and GSIs that a sandbox, or any sandbox, gets only at their first use."""
         self._cluster = cluster
         self._wall_clock = wall_clock
         self._node: Node | None = None
@@ -109,6 +111,9 @@ class ClusterUsage:
             if record.is_visible and not record.is_journal and selects(Resource(record.address))
             for resource, found in self.capacities.settings(record, now)
         }
+        settings = (
+            dict(each for each in self.pending(selection.get("account")) if selects(each[0])) | settings
+        )
         report = report_of(snapshot, settings, now)
         if series:
             add_series(report, snapshot, settings)

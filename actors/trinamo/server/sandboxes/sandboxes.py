@@ -7,7 +7,7 @@
 """
 
 import base64
-from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Sequence
 from contextlib import asynccontextmanager, suppress
 from typing import TYPE_CHECKING, Final
 
@@ -29,6 +29,8 @@ from trinamo.server.sandboxes.local import LocalSandboxes, SandboxedCluster
 from trinamo.server.sandboxes.reports import report_of
 from trinamo.server.sandboxes.sandbox import HOLD_S, Purpose, Sandbox, SandboxSpec
 from trinamo.server.sandboxes.seeds import Seeds
+from trinamo.usage.charges import Resource
+from trinamo.usage.report import BillingSettings
 from trinamo.world import system_random
 
 if TYPE_CHECKING:
@@ -65,6 +67,7 @@ class Sandboxes:
         self._sandboxes = self._local.by_id
         self.around_engine = self._local.around_engine
         self.for_each_generation = self._local.for_each_generation
+        cluster.usage.pending = self._pending_settings
 
     def __repr__(self) -> str:
         return f"<Sandboxes {len(self._sandboxes)}>"
@@ -83,6 +86,12 @@ class Sandboxes:
     def with_pending_tables(self) -> dict[str, Contents]:
         """Return the contents of the sandboxes that have not used all their initial tables, by id."""
         return {id_: each.contents for id_, each in self._sandboxes.items() if each.contents.pending}
+
+    def _pending_settings(self, account: str | None) -> Iterator[tuple[Resource, BillingSettings]]:
+        for id_ in self._sandboxes if account is None else {account} & self._sandboxes.keys():
+            contents = self._sandboxes[id_].contents
+            for address in contents.pending_tables():
+                yield from contents.seeds.billing_of(address)
 
     async def create(
         self, *, name: str = "", ttl_s: float = TTL_S, advice: bool = True, region: str | None = None

@@ -1,6 +1,6 @@
 """The initial tables of all sandboxes. Their items are validated and encoded only once."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from copy import deepcopy
 from functools import partial
 from typing import TYPE_CHECKING, Final, NamedTuple
@@ -16,6 +16,8 @@ from trinamo.model.requests.shapes import read_request
 from trinamo.model.tables.specs import TableAddress
 from trinamo.node.node import Node
 from trinamo.partition.reads.reads import ROWS_PER_SLICE
+from trinamo.usage.charges import Resource
+from trinamo.usage.report import BillingSettings, Capacity
 from trinamo.world import Clock
 
 if TYPE_CHECKING:
@@ -41,6 +43,18 @@ class Seeds:
         for table in tables:
             self.by_name.setdefault(table.name, []).append(table)
         self._rows: dict[int, Rows] = {}  # by the id() of a table
+
+    def billing_of(self, address: TableAddress) -> Iterator[tuple[Resource, BillingSettings]]:
+        """Yield the settings of a table that is not created yet, and of its GSIs."""
+        creation = max(self.by_name[address.name], key=lambda each: each.region == address.region).creation
+        for owner in creation, *(creation.get("GlobalSecondaryIndexes") or ()):
+            units, limits = owner.get("ProvisionedThroughput") or {}, owner.get("OnDemandThroughput") or {}
+            capacity = Capacity(
+                0.0, units.get("ReadCapacityUnits") or None, units.get("WriteCapacityUnits") or None
+            )
+            maximums = limits.get("MaxReadRequestUnits"), limits.get("MaxWriteRequestUnits")
+            settings = BillingSettings(creation.get("TableClass"), [capacity], *maximums, ())
+            yield Resource(address, owner.get("IndexName", "")), settings
 
     async def create(
         self, node: Node, clock: Clock, address: TableAddress, since: Moment
