@@ -55,6 +55,7 @@ CASES = {
         Case("only_show", CORRECT, ACCOUNT, before=CHANGED, returns=70),
         Case("guard_with_a_stale_read", "stale_reads", before=CHANGED, returns=False, also="race"),
         Case("stale_read_with_a_lock", CORRECT, LOCKED, ["Prof"], before=[("stale_read_with_a_lock", "Ms")]),
+        Case("obey_a_setting", "stale_reads?", [{"sk": "closed", "price": 0}], table="catalog", returns=REFUSED),
         Case("copy_elsewhere", "stale_reads?", ACCOUNT, before=CHANGED),
         Case("unique_by_index", "index_lag", MEMBER, returns=REFUSED, also="race"),
         Case("log_a_failed_lookup", CORRECT, MEMBER, returns="a"),

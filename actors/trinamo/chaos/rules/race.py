@@ -191,7 +191,7 @@ def _judge(call: Call, pair: _Pair, pause: Address, late: list[Request]) -> Expe
     is_at_fault = pair.is_same_function or (bool(overwrites) and not compares_values(write))
     # An item is rarely deleted while it is in use.
     is_revived = any(
-        id_ in write.items and not new.item for id_, (_, new) in changes_of(raced.of("B")).items()
+        id_ in items_written(late) and not new.item for id_, (_, new) in changes_of(raced.of("B")).items()
     )
     is_certain &= pair.is_same_function or not (is_revived or only_delete([write]))
     if clock := _stopped_clock(write):

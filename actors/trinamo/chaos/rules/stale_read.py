@@ -100,6 +100,7 @@ def _harm(
     if writes > expected:
         # A cache that is filled again looks the same, except that the usual call has returned the cached value.
         is_certain = is_index or usual.result.failed or usual.result.is_empty or not writer.is_test_code
+        is_certain &= not (writer.is_test_code and _is_read_only(call, run, read))
         if not call.knows_results:  # a write elsewhere may only record that the caller was rejected
             is_certain = bool(difference.tables) and _writes_what_it_checked(run, read)
         return (
@@ -115,6 +116,13 @@ def _harm(
     # A call that stores what an index shows, such as a report, could not have read better.
     is_report = is_index and writes == expected and not overwrites and replaced <= usually
     return None if is_report else ("the call wrote different data", overwrites and writes == expected)
+
+
+def _is_read_only(call: Call, run: Run, read: Request) -> bool:
+    """Whether the code never writes to a table, as with settings. Its items are then much older in production than in a test."""
+    table = table_of(read.accesses[0])
+    elsewhere = call.suite.writes_to(table.name, Action.PUT, Action.UPDATE, Action.DELETE)
+    return not any(elsewhere) and all(id_.table != table for id_ in run.changes)
 
 
 def _writes_what_it_checked(run: Run, read: Request) -> bool:

@@ -61,3 +61,8 @@ export class Directory {
     return (await db.query({ ...indexed(owner), Limit: 5 })).Items.map((item) => item.sk);
   }
 }
+
+export async function obeyASetting(owner) {
+  if ((await db.get({ ...at(owner, "closed"), TableName: "catalog" })).Item) throw new Refused("the order was not stored");
+  await db.put(row(owner, {}));
+}

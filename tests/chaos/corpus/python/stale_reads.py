@@ -65,3 +65,9 @@ class Directory:
     def insert_and_list(self, owner):
         db.put_item(**row(owner, {"sk": str(uuid4()), "email": owner}))
         return [item["sk"] for item in db.query(**indexed(owner), Limit=5)["Items"]]
+
+
+def obey_a_setting(owner):
+    if "Item" in db.get_item(**at(owner, "closed") | {"TableName": "catalog"}):
+        raise Refused("the order was not stored")
+    db.put_item(**row(owner, {}))
