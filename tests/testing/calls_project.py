@@ -210,7 +210,7 @@ def pay_once(guest, cents):
         new = item | {"paid": item["paid"] + cents, "version": item["version"] + 1}
         new["payments"] = [*item.get("payments", ()), payment]
         with suppress(Failed):
-            table.put_item(Item=new, ConditionExpression=Attr("version").eq(item["version"]))  # growing_item?
+            table.put_item(Item=new, ConditionExpression=Attr("version").eq(item["version"]))  # growing-item?
             return
 
 

@@ -22,7 +22,7 @@ def hotel(tmp_path_factory, request):
 
 
 def test_exactly_the_marked_lines_are_reported_with_their_kind_and_level(hotel):
-    marked = re.findall(r"^(.*  # (\w+\??))$", FILES["store.py"], re.MULTILINE)
+    marked = re.findall(r"^(.*  # ([\w-]+\??))$", FILES["store.py"], re.MULTILINE)
     found = [(each.code, each.kinds[0] + "?" * (not each.confirmed)) for each in hotel.findings]
     assert sorted(found) == sorted(marked), hotel.output
 

@@ -6,7 +6,7 @@ from itertools import groupby
 from typing import Final
 
 from trinamo.access.accesses import Access
-from trinamo.chaos.behaviours import Explanation
+from trinamo.chaos.behaviours import GROWING_ITEM, Explanation
 from trinamo.chaos.contrasts import contrasted
 from trinamo.chaos.experiments import Call, Verdict
 from trinamo.chaos.facts import shortened, untyped
@@ -16,6 +16,7 @@ from trinamo.findings.model import Finding, Step, comment_sign
 REQUEST_LENGTH_MAX: Final = 260
 STEPS_MAX: Final = 8  # of one caller in a row
 
+_EARLIER_IDS: Final = {GROWING_ITEM: "growing-item"}  # baselines and SARIF know it by the adviser's id
 _NOISE: Final = ("ClientRequestToken", "ReturnConsumedCapacity")
 
 
@@ -41,6 +42,7 @@ def finding_of(call: Call, kind: str, explanation: Explanation, verdict: Verdict
         actual=actual,
         table=request.accesses[0].name if request.accesses else "",
         test=call.subject.test,
+        rule=_EARLIER_IDS.get(kind, ""),
         accept=f"{comment_sign(lines[0].path)} chaos: accept {kind}" if lines else "",
     )
 
