@@ -73,6 +73,7 @@ nav:
       - Faults: faults.md
       - Advice: advice.md
       - Tests that mock the SDK: mocks.md
+      - Results on real projects: real-projects.md
   - Check capacity, cost and permissions:
       - Capacity and throttling: capacity.md
       - Auto scaling: auto-scaling.md
