@@ -12,7 +12,7 @@ from pathlib import Path
 import boto3
 import pytest
 
-from trinamo.cli.main import run
+from trinamo.cli.main import run, trinamo
 from trinamo.cli.serve.dev import dev
 
 IMAGE = Path(__file__).resolve().parents[2] / "tools/image"
@@ -33,7 +33,7 @@ IMAGE = Path(__file__).resolve().parents[2] / "tools/image"
     ],
 )
 def test_options_are_translated(line, expected):
-    found = dev.make_context("dev", line.split()).params
+    found = dev.make_context("dev", line.split(), **trinamo.context_settings).params
     assert {name: found.get(name) for name in expected} == expected
 
 

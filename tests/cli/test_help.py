@@ -61,7 +61,7 @@ def test_the_help_groups_all_faults():
         ("fault throtle", "Did you mean 'throttle'?"),
         ("fault fail-aftr", "Did you mean 'fail-after'?"),  # an older name, not its opposite fail-before
         ("dev --trottling", "No such option '--trottling'. Did you mean '--throttling'?"),
-        ("dev -port=1", "No such option '-port'. Did you mean '--port'?"),
+        ("dev -nodes=0", "No such option '-nodes'. Did you mean '--nodes'?"),
         ("dev --zoo", "See 'trinamo dev --help'."),
         ("run --procesess", "See 'trinamo run --help'."),  # `run` rejects --processes
         ("table list --endpoint-url x", "Did you mean '--endpoint'?"),

@@ -78,7 +78,7 @@ def flags_of(context: click.Context) -> list[tuple[str, str]]:
 def flags() -> Iterator[str]:
     yield "# Commands and flags"
     yield "[The command line](../cli.md) explains how to use them. Each command's `--help` also has examples."
-    contexts = list(commands(click.Context(trinamo, info_name="trinamo")))
+    contexts = list(commands(click.Context(trinamo, info_name="trinamo", **trinamo.context_settings)))
     uses = Counter(row for context in contexts for row in flags_of(context))
     common = [row for row, count in uses.items() if count >= COMMON_USES]
     yield "## Common flags"
