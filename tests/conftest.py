@@ -68,8 +68,14 @@ def pytest_runtest_setup(item: Any) -> None:
 def _botocore_models_are_shared():
     """Each new session would parse the same JSON files again, which takes longer than most tests."""
     with pytest.MonkeyPatch.context() as patch:
-        load = functools.cache(JSONFileLoader().load_file)
-        patch.setattr(JSONFileLoader, "load_file", lambda _loader, file_path: load(file_path))
+        read = JSONFileLoader().load_file
+        cached = functools.cache(read)
+
+        def load(_loader, file_path):
+            """A client edits the routes in its model of S3, and moto needs the original ones."""
+            return (read if "/s3/" in file_path else cached)(file_path)
+
+        patch.setattr(JSONFileLoader, "load_file", load)
         yield
 
 
