@@ -6,6 +6,7 @@ from structlog.testing import capture_logs
 from cluster.clusters import crash, leads, node, running, until
 from supervisor.splits import create, fill, key_of, names, record
 from trinamo.cluster import Catalog
+from trinamo.cluster.table_placement import TablePlacement
 from trinamo.supervisor.feed.retention import Retention
 from trinamo.supervisor.loop.messages import SUPERVISOR, CatalogUpdated, NodeFellSilent, PartitionIsLarge
 from trinamo.supervisor.supervisor import Supervisor
@@ -45,6 +46,8 @@ async def test_the_leader_of_the_system_partition_begins_the_split_of_a_large_pa
         return await begin(catalog, *arguments)
 
     monkeypatch.setattr(Catalog, "begin_split", begin_split)
+    # The id decides the placement, and some random ids give all three leaders to n1.
+    monkeypatch.setattr(TablePlacement, "draw_id", lambda _: "00000000-0000-4000-8000-000000000001")
     async with running(partitions=3, spread_leaders=True, split_bytes=250) as cluster:
         await create(cluster)
         assert {route.replicas[0] for route in record(cluster).partitions} != {"n1"}
