@@ -74,8 +74,11 @@ def make(call: Call, check: Check) -> Trial[None]:
             suite.add(verdict.request.site, finding_of(call, check.kind, KINDS[check.kind], verdict))
         suite.tried[check.key] += call.runs - runs > CHEAP_RUNS_MAX
         suite.coverage.kinds.add(str(check.kind))
-        suite.coverage.unfinished.pop(name, None)
+        suite.abandoned[name].discard(check.key)
+        if not suite.abandoned[name] or suite.is_proven(check.kind, check.request.site):
+            suite.coverage.unfinished.pop(name, None)
     except Abandoned as reason:
+        suite.abandoned[name].add(check.key)
         suite.coverage.unfinished[name] = str(reason)
     except Exception as error:  # noqa: BLE001  # a bug in one rule must not stop the others
         suite.coverage.errors.add(f"{name}: {error!r}")

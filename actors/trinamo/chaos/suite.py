@@ -3,7 +3,7 @@
 An adapter shows all ordinary calls to `Suite.observe` before it has any call examined.
 """
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Collection, Hashable, Iterator, Mapping, Sequence
 from typing import Final
 
@@ -28,6 +28,8 @@ class Suite:
         self.coverage = Coverage()
         self.audit = Audit(Deployment(), self.coverage, (), {})
         self.tried: Counter[Hashable] = Counter()
+        self.abandoned: defaultdict[str, set[Hashable]] = defaultdict(set)
+        """The keys of the checks that each entry of `coverage.unfinished` stands for."""
         self.finding_items: set[Site] = set()
         """The reads that have returned an item in some test."""
         self.resumed: set[Site] = set()
