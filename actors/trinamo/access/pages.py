@@ -17,6 +17,7 @@ CURSORS: Final = ("LastEvaluatedKey", "NextToken")
 
 _FILTERS: Final = ("FilterExpression", "QueryFilter", "ScanFilter")
 _PLACEHOLDER: Final = re.compile(r"[#:]\w+")
+_SKIPPED_MAX: Final = 16  # items that a statement reads but does not return or count
 
 
 def has_cursor(response: Tree) -> bool:
@@ -35,6 +36,13 @@ def has_filter(request: Tree) -> bool:
 
 def count_of(response: Tree) -> int:
     return int(response.get("Count", len(response.get("Items", ()))))
+
+
+def limits_ending_at(response: Tree) -> list[int]:
+    """Return the values of Limit to try, in order, to get the same page with a cursor after its last item."""
+    count = count_of(response)
+    limits = [response["ScannedCount"]] if "ScannedCount" in response else range(count, count + _SKIPPED_MAX)
+    return [each for each in limits if each]
 
 
 def equated(expression: str, request: Tree) -> set[str]:

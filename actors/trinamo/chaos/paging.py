@@ -10,7 +10,7 @@ from typing import Final
 import attrs
 
 from trinamo.access.accesses import Action, table_of
-from trinamo.access.pages import CURSORS, count_of, fixed_attributes, has_cursor, start_of
+from trinamo.access.pages import CURSORS, count_of, fixed_attributes, has_cursor, limits_ending_at, start_of
 from trinamo.access.statements import attributes_of
 from trinamo.chaos.behaviours import LIMIT_MAX, Behaviour
 from trinamo.chaos.experiments import Call, Trial, Verdict
@@ -26,10 +26,6 @@ REAL: Final = 0
 PAGE_SIZE: Final = 1 << 20  # DynamoDB
 SAME_PAGE_MAX: Final = 3  # a loop that forgets ExclusiveStartKey would otherwise never end
 IGNORED: Final = "the call neither read the next page nor passed the cursor on"
-
-_SKIPPED_MAX: Final = (
-    16  # items that a statement reads and does not return, which its response does not count
-)
 
 
 def cursor_of(read: Request) -> object:
@@ -139,8 +135,7 @@ def _numbered(cursor: Tree, attribute: str, number: int) -> Tree:
 def _cursor_after(read: Request, page: Tree) -> Generator[Ask, Answer, Tree]:
     """Return the members of the database's cursor after a page. There are none if the page has read no item."""
     count = count_of(page)
-    limits = [page["ScannedCount"]] if "ScannedCount" in page else range(count, count + _SKIPPED_MAX)
-    for limit in () if has_cursor(page) else filter(None, limits):
+    for limit in () if has_cursor(page) else limits_ending_at(page):
         limited = yield Ask(read.operation, read.parameters | {"Limit": limit})
         if not isinstance(limited, ApiError) and count_of(limited) >= count:
             page = limited

@@ -5,16 +5,13 @@ A page of one item keeps it and gets a cursor, as when 1 MB is reached at the la
 """
 
 from collections.abc import Callable
-from typing import Final
 
 import orjson
 
-from trinamo.access.pages import count_of, has_cursor, reads_one_item
+from trinamo.access.pages import count_of, has_cursor, limits_ending_at, reads_one_item
 from trinamo.access.schemas import TableSchema
 from trinamo.server.layers.chaos.engine import Downstream, Result, Tree
 from trinamo.server.layers.effects import limited
-
-_SKIPPED_MAX: Final = 16  # items that a statement reads and does not return, which its answer does not count
 
 
 def can_be_empty(answer: Tree) -> bool:
@@ -38,8 +35,7 @@ async def short_page(engine: Downstream, answer: Tree, schema: TableSchema) -> R
 async def with_cursor(engine: Downstream, answer: Tree) -> Tree | None:
     """Return a whole page with a cursor after its last item. None if it has read no item. Raises `ApiError`."""
     request, count = engine.request, count_of(answer)
-    limits = [answer["ScannedCount"]] if "ScannedCount" in answer else range(count, count + _SKIPPED_MAX)
-    for limit in filter(None, limits):
+    for limit in limits_ending_at(answer):
         page = await engine.ask(request.operation, limited(request.parameters, limit))
         if count_of(page) >= count:
             return page if has_cursor(page) else None
