@@ -1,7 +1,6 @@
 """Collection, caches, logging, clocks, and the summary of a run. The main process of pytest-xdist loads only this file."""
 
 import fcntl
-import functools
 import gc
 import inspect
 import time
@@ -11,12 +10,12 @@ from typing import Any
 import pytest
 import structlog
 import time_machine
-from botocore.loaders import JSONFileLoader
 from hypothesis import settings
 
 import toolchains
 from dynamodb.facts import facts
 from trinamo.base.log import load_structlog
+from trinamo.testing.routing.model_cache import share_models
 
 _passed: set[str] = set()
 _held: set[str] = set()
@@ -67,16 +66,7 @@ def pytest_runtest_setup(item: Any) -> None:
 @pytest.fixture(scope="session", autouse=True)
 def _botocore_models_are_shared():
     """Each new session would parse the same JSON files again, which takes longer than most tests."""
-    with pytest.MonkeyPatch.context() as patch:
-        read = JSONFileLoader().load_file
-        cached = functools.cache(read)
-
-        def load(_loader, file_path):
-            """A client edits the routes in its model of S3, and moto needs the original ones."""
-            return (read if "/s3/" in file_path else cached)(file_path)
-
-        patch.setattr(JSONFileLoader, "load_file", load)
-        yield
+    share_models()
 
 
 @pytest.fixture
