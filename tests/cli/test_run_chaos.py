@@ -101,12 +101,14 @@ def test_the_fixed_twin_has_no_confirmed_finding(project):
 
 
 def test_the_command_of_a_finding_repeats_only_that_finding(project):
-    first = project.chaos("test_take", "test_credit", flags=["--chaos-only=race,fail_after", "--advice"])
+    flags = ["--chaos-only=race,fail_after", "--advice", "--html", "all.html"]
+    first = project.chaos("test_take", "test_credit", flags=flags)
     assert {kind for _, kind in reported(first)} == {"race", "lost_answer"}, first.stderr
     [command] = re.findall(r"repeat: +(.*--chaos-only race.*)", first.stderr)
     again = project.trinamo(*shlex.split(command)[1:])
     assert (again.returncode, reported(again)) == (1, {each for each in reported(first) if "race" in each})
     assert "1 finding: 1 confirmed" in again.stderr
+    assert "lost_answer" in (project.folder / "all.html").read_text(), "the full report is kept"
 
 
 @pytest.mark.parametrize("tells", ["sandboxes outcomes", "sandboxes"])

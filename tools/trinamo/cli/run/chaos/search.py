@@ -332,6 +332,7 @@ _SWITCHES_NOT_REPEATED: Final = ("--", "--update-baseline", "--advice", "--usage
 _NOT_REPEATED: Final = (
     "--chaos-only",
     "--chaos-test",
+    "--html",
     "--sarif",
     "--baseline",
     "--policy-file",
