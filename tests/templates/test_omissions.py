@@ -180,6 +180,10 @@ STAGED = {
 }
 
 
+def test_the_account_of_the_tests_is_no_unused_parameter(tmp_path):
+    assert Project(tmp_path, {"t.json": STAGED}).read(**{"AWS::AccountId": "210987654321"}).notes == []
+
+
 def test_a_parameter_that_nothing_needs_is_named(tmp_path):
     project = Project(tmp_path, {"t.json": STAGED})
     assert project.read(stage="test").notes == ["no table needs the parameter stage"]

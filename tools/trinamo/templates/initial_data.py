@@ -73,9 +73,8 @@ def read_initial(declared: Iterable[Declared], given: Given, *, shared: bool = F
     except ValueError as error:
         raise ValueError(printable(str(error))) from error
     if not all(isinstance(each, Mapping) for each in declared):  # a project's parameters are for its files
-        found.notes.extend(
-            f"no table needs the parameter {name}" for name in parameters if name not in parameters.used
-        )
+        known = parameters.used | {"AWS::AccountId"}  # the pytest plugin passes its account to every file
+        found.notes.extend(f"no table needs the parameter {name}" for name in parameters if name not in known)
     return found
 
 
