@@ -135,6 +135,20 @@ def test_trinamo_run_passes_the_chosen_template_on_to_pytest(tmp_path):
     assert_findings(tmp_path, "py", done.stdout + done.stderr)
 
 
+def test_trinamo_run_passes_its_parameters_on_to_pytest(tmp_path):
+    write(tmp_path, "py", PYTHON, {"pytest.ini": "[pytest]\n", "test_app.py": PYTEST})
+    path = tmp_path / "template.json"
+    template = json.loads(path.read_text().replace('"dynamodb:*"', '{"Ref": "Allowed"}'))
+    template["Parameters"] = {"Allowed": {"Type": "String", "Default": "dynamodb:GetItem"}}
+    path.write_text(json.dumps(template))
+    flags = f"--init tables.json --parameter Allowed=dynamodb:* --sarif {SARIF}"
+    flags += " --chaos-only missing_permission,table_mismatch"
+    command = [Path(sys.executable).with_name("trinamo"), "run", *flags.split(), "--"]
+    command += [sys.executable, "-m", "pytest", "-q"]
+    done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
+    assert_findings(tmp_path, "py", done.stdout + done.stderr)
+
+
 @pytest.mark.parametrize("runner", ["vitest", "jest"])
 def test_javascript_gets_the_same_findings(tmp_path, workspace, runner):  # noqa: F811 - the fixture
     load = 'import {} from "{}";' if runner == "vitest" else 'const {} = require("{}");'

@@ -1,8 +1,10 @@
 """Gives the check against the deployment its templates, and the tables of the ordinary run."""
 
+import json
 import os
 from collections.abc import Collection
 from contextlib import suppress
+from pathlib import Path
 
 import pytest
 
@@ -22,11 +24,17 @@ def deploy(suite: Suite, config: pytest.Config, kinds: Collection[str]) -> None:
         return
     try:
         pairs = (each.partition("=") for each in config.getini("dynamodb_parameters"))
-        parameters = {name.strip(): value.strip() for name, _, value in pairs}
+        parameters = {name.strip(): value.strip() for name, _, value in pairs} | _parameters_of_run()
         deployment = read_deployment(config.rootpath, config.getini("dynamodb_deployment"), parameters)
     except (TypeError, ValueError) as error:
         raise pytest.UsageError(f"dynamodb_deployment: {error}") from None
     suite.deploy(deployment, kinds, os.environ)
+
+
+def _parameters_of_run() -> dict[str, str]:
+    """Return the values of `trinamo run --parameter`."""
+    folder = os.environ.get("TRINAMO_HANDOVER")
+    return json.loads(Path(folder, "parameters").read_bytes()) if folder else {}
 
 
 class LocalTables:

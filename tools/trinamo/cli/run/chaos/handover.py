@@ -41,6 +41,8 @@ async def hand_over(
     findings: list[Finding] = []
     with tempfile.TemporaryDirectory() as folder:
         await trio.Path(folder, "tests").write_text(json.dumps(wishes.chaos_test))
+        # The setting dynamodb_parameters would make the plugin take the project for one that uses Trinamo.
+        await trio.Path(folder, "parameters").write_text(json.dumps(dict(wishes.template_parameters)))
         environment = {
             "PYTEST_ADDOPTS": f"{os.environ.get('PYTEST_ADDOPTS', '')} {shlex.join(options)}",
             "TRINAMO_HANDOVER": folder,
