@@ -1,6 +1,7 @@
 """Values: from Python to DynamoDB's JSON and back."""
 
 from decimal import Decimal
+from enum import Enum
 from typing import Any
 
 import pytest
@@ -44,6 +45,11 @@ def test_a_value_is_read_as_it_was_written(value: Any) -> None:
 )
 def test_each_type_has_its_json(value: Any, attribute: dict[str, Any]) -> None:
     assert to_attribute(value) == attribute
+
+
+def test_a_member_of_a_string_enum_is_its_value() -> None:
+    paid = Enum("Status", {"PAID": "paid"}, type=str)["PAID"]
+    assert to_item({"now": paid, "ever": {paid}}) == {"now": {"S": "paid"}, "ever": {"SS": ["paid"]}}
 
 
 @pytest.mark.parametrize(

@@ -75,7 +75,7 @@ def number(text: str) -> int | Decimal:
 def _to(value: Any, floats: bool, path: tuple[str | int, ...]) -> AttributeValue:
     match value:
         case str():
-            return {"S": str(value)}
+            return {"S": str.__str__(value)}  # str() returns the name of an enum member
         case bool():  # before int, since a bool is an int
             return {"BOOL": value}
         case int() | Decimal() | float():
