@@ -37,6 +37,11 @@ def test_fixture(dynamodb_cluster):
 def test_beside_moto():
     boto3.client("s3", "us-east-1").create_bucket(Bucket="invoices")
     use_table()
+    db = boto3.client("dynamodb", "us-east-1")
+    db.update_continuous_backups(TableName="orders", PointInTimeRecoverySpecification={"PointInTimeRecoveryEnabled": True})
+    arn = db.describe_table(TableName="orders")["Table"]["TableArn"]
+    db.export_table_to_point_in_time(TableArn=arn, S3Bucket="invoices")
+    assert db.list_exports()["ExportSummaries"][0]["ExportStatus"] == "COMPLETED"
 
 def test_help_of_every_command(capsys):
     from trinamo.cli.main import run, trinamo
@@ -128,7 +133,11 @@ def test_the_plugin_the_server_and_the_commands_run_with_the_lowest_versions(tmp
     pip = sys.executable, "-m", "pip", "--python", python
     run(*pip, "install", "--quiet", "--no-compile", *map(lowest, DEPENDENCIES), *OF_THE_USER, folder=project)
 
-    assert "4 passed" in run(python, "-m", "pytest", "-q", "-p", "trinamo.testing.plugin", folder=project)
+    printed = run(
+        python, "-m", "pytest", "-q", "-p", "trinamo.testing.plugin", "--dynamodb-usage", folder=project
+    )
+    assert "4 passed" in printed
+    assert "test_orders.py::test_fixture" in printed
     (tmp_path / "test_moto.py").write_text(MOTO_TEST)
     switched = "-p", "trinamo.testing.plugin", "--trinamo", "test_moto.py"
     assert "2 passed" in run(python, "-m", "pytest", "-q", *switched, folder=tmp_path)

@@ -70,9 +70,11 @@ class ServerStore:
             read_timeout=_READ_S,
             retries={"mode": "standard", "total_max_attempts": _ATTEMPTS},
             s3={"addressing_style": "path"},
-            request_checksum_calculation="when_required",  # many other servers lack the newer checksums
             defaults_mode="legacy",  # "auto" would ask the instance metadata service
         )
+        # Many other servers lack the newer checksums. botocore has them, and this option, since 1.36.
+        if hasattr(config, "request_checksum_calculation"):
+            config = config.merge(Config(request_checksum_calculation="when_required"))
         return Session().create_client(
             "s3",
             get("AWS_REGION") or get("AWS_DEFAULT_REGION") or "us-east-1",

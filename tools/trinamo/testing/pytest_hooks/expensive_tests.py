@@ -97,7 +97,7 @@ class ExpensiveTests:
             return f"{amount:>14}{numbers}  {name}"
 
         write(f"{'a million runs':>14}{''.join(f'{title:>13}' for title in _COLUMNS.values())}  test")
-        for name, used in ranked if config.get_verbosity() > 0 else ranked[:SHOWN]:
+        for name, used in ranked if config.getoption("verbose") > 0 else ranked[:SHOWN]:
             write(line(name, [used]))
         if len(ranked) > 1:
             write(line(f"all {len(ranked):,} tests", list(self._tests.values())))
