@@ -8,8 +8,18 @@ import attrs
 from trinamo.findings.blame import READS, Blame, depth_of, family_of, places, read_and_write
 from trinamo.findings.model import Finding, Location
 
-_WORST: Final = ("race", "index_lag", "lost_answer", "unprocessed_items", "duplicate_records", "stale_reads")
-"""The kinds that leave wrong data in a table."""
+_OF_DEPLOYMENT: Final = ("table_mismatch", "missing_permission")
+"""The kinds whose fix is in a template. They can make every call fail."""
+_WORST: Final = (
+    *_OF_DEPLOYMENT,
+    "race",
+    "index_lag",
+    "lost_answer",
+    "unprocessed_items",
+    "duplicate_records",
+    "stale_reads",
+)
+"""After those come the kinds that leave wrong data in a table."""
 
 
 @attrs.frozen
@@ -68,13 +78,13 @@ class Group:
 
 
 def bugs_of(findings: Sequence[Finding]) -> list[Group]:
-    """Return the bugs, worst first. Advice is listed under a worse finding at the same line."""
+    """Return the bugs, worst first. Advice is listed under a worse finding at the same line, unless only one is about a template."""
     blame = Blame(findings)
     bugs: list[Group] = []
-    by_place: dict[str, int] = {}
+    by_place: dict[tuple[str, bool], int] = {}
     groups = (Group(tuple(each), blame.depth(each[0])) for each in _connected(findings, blame))
     for group in sorted(groups, key=_harm):
-        index = by_place.setdefault(group.place, len(bugs))
+        index = by_place.setdefault((group.place, group.first.kind in _OF_DEPLOYMENT), len(bugs))
         if index == len(bugs) or group.first.confirmed or group.line is None:
             bugs.append(group)
         else:
