@@ -170,3 +170,26 @@ def test_text_of_users_stays_text_in_html():
     parser.feed(html_text(report_of([finding]), [markup], [markup]).encode().decode())
     assert ("figure" in tags, "img" in tags) == (True, False)
     assert '"></style><img src=x>\\ud800' in texts
+
+
+@pytest.mark.parametrize("kind", ["race", "stale_reads"])
+def test_advice_in_a_baseline_does_not_hide_a_confirmed_bug(kind):
+    advice = attrs.evolve(BOOK, kind=kind, confirmed=False)
+    of_advice, of_bug = (Baseline.parse(report_of([each]).as_baseline().dump()) for each in (advice, BOOK))
+    assert [bug.first for bug in report_of([BOOK], of_advice).new()] == [BOOK]
+    assert report_of([advice], of_advice).new() == report_of([advice], of_bug).new() == []
+
+
+def test_baseline_keeps_the_higher_level_of_a_line():
+    for order in permutations([BOOK, attrs.evolve(BOOK, confirmed=False)]):
+        [entry] = json.loads(report_of(order).as_baseline().dump())["findings"]
+        assert entry["level"] == "confirmed"
+
+
+def test_advice_about_the_deployment_is_not_listed_under_another_bug():
+    kinds = "empty_pages", "table_mismatch", "missing_permission"
+    bugs = report_of([found(each, "rows:3", confirmed=False) for each in kinds]).new()
+    assert [[each.kind for each in bug.findings] for bug in bugs] == [
+        ["table_mismatch", "missing_permission"],
+        ["empty_pages"],
+    ]

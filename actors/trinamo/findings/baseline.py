@@ -1,7 +1,8 @@
 """The findings that a team already knows, so that only new ones fail a run.
 
 An entry has no line number, so it survives edits elsewhere in the file. It names the direct caller, because otherwise one
-known finding in a shared wrapper would hide the bugs of all its future callers.
+known finding in a shared wrapper would hide the bugs of all its future callers. It has a level, because advice often remains at the
+line of a fixed bug, and must not hide that bug's return.
 """
 
 import json
@@ -48,20 +49,28 @@ class Identity(NamedTuple):
 
 
 class Baseline:
-    def __init__(self, entries: Iterable[Identity] = ()) -> None:
-        self._entries = frozenset(entries)
+    def __init__(self, entries: Iterable[tuple[Identity, bool]] = ()) -> None:
+        """Each identity comes with whether its finding was confirmed."""
+        self._is_confirmed: dict[Identity, bool] = {}
+        for entry, is_confirmed in entries:
+            self._is_confirmed[entry] = is_confirmed or self._is_confirmed.get(entry, False)
         self._by_code: dict[str, list[Identity]] = {}
-        for entry in self._entries:
+        for entry in self._is_confirmed:
             self._by_code.setdefault(entry.code, []).append(entry)
 
     def __contains__(self, finding: Finding) -> bool:
         return any(
-            entry.covers(each) for each in _identities(finding) for entry in self._by_code.get(each.code, ())
+            entry.covers(each) and (self._is_confirmed[entry] or not finding.confirmed)
+            for each in _identities(finding)
+            for entry in self._by_code.get(each.code, ())
         )
 
     def dump(self) -> str:
         """Return the text of the file. It is sorted, so that it changes only when the findings do."""
-        entries = [each._asdict() for each in sorted(self._entries)]
+        entries = [
+            entry._asdict() | {"level": "confirmed" if is_confirmed else "advice"}
+            for entry, is_confirmed in sorted(self._is_confirmed.items())
+        ]
         return json.dumps({"version": VERSION, "findings": entries}, indent=2) + "\n"
 
     @classmethod
@@ -79,11 +88,14 @@ class Baseline:
         raise ValueError(f"the file is not a baseline of version {VERSION}")
 
 
-def _entry(fields: dict[str, Any]) -> Identity:
+def _entry(fields: dict[str, Any]) -> tuple[Identity, bool]:
+    """An entry of version 0.4 has no level, and hides findings of both levels."""
+    fields = {"level": "confirmed", **fields}
+    is_confirmed = {"confirmed": True, "advice": False}[fields.pop("level")]
     entry = Identity(**fields)
     if not all(isinstance(fields[name], str) for name in ("path", "caller")):
         raise TypeError
-    return entry
+    return entry, is_confirmed
 
 
 def _identities(finding: Finding) -> Iterator[Identity]:

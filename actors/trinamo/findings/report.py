@@ -43,4 +43,6 @@ class Report:
 
     def as_baseline(self) -> Baseline:
         findings = *self._new, *self._known
-        return Baseline(Identity.of(each.with_paths(self.roots.in_repository)) for each in findings)
+        return Baseline(
+            (Identity.of(each.with_paths(self.roots.in_repository)), each.confirmed) for each in findings
+        )
