@@ -4,6 +4,7 @@ Tests in sandboxes do not affect each other, so each meets a plan in every execu
 """
 
 import json
+import os
 import shlex
 import sys
 import tempfile
@@ -325,7 +326,8 @@ class Search:
                 kept.append(each)
             skips_value = is_dropped and "=" not in each
         own = ["--chaos-only", finding.kind, *(["--chaos-test", finding.test] if finding.test else [])]
-        return shlex.join(["trinamo", "run", *kept, *own, "--", *self._command.arguments])
+        program = ["npx", "trinamo"] if "TRINAMO_LAUNCHED" in os.environ else ["trinamo"]
+        return shlex.join([*program, "run", *kept, *own, "--", *self._command.arguments])
 
 
 _SWITCHES_NOT_REPEATED: Final = ("--", "--update-baseline", "--advice", "--usage", "--policy")

@@ -1,6 +1,6 @@
 """Says what chaos has examined and what it has not."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from pathlib import Path
 from typing import Final
 
@@ -36,9 +36,18 @@ def lines_of(
             yield f"  skipped {counted(len(names), 'test')} that {text}"
             yield from (f"    {name}" for name in names[:LISTED_MAX] if name)
     yield from coverage.lines()
-    if not all(each.has_sandbox for each in tests):
+    if executions > 1 and not all(each.has_sandbox for each in tests):
         yield "  without sandboxes, an execution disturbs only one request (docs/sandboxes.md)"
-    if not all(site.lines for each in tests.values() for site in each.sites):
+    yield from _missing_lines(tests.values())
+
+
+def _missing_lines(tests: Collection[Trace]) -> Iterator[str]:
+    unknown = {site: each.name for each in tests for site in each.sites if not site.lines}
+    if unknown and any(site.lines for each in tests for site in each.sites):
+        yield f"  chaos knows no line of code for {counted(len(unknown), 'request site')}, and finds fewer bugs there"
+        named = sorted({site.operation + (test and f" in {test}") for site, test in unknown.items()})
+        yield from (f"    {each}" for each in named[:LISTED_MAX])
+    elif unknown:
         yield f"  without the header {HEADER}, chaos cannot tell test code from other code, and finds fewer bugs"
         if Path("package.json").is_file():
             yield "  for Vitest, Jest, Mocha, AVA and node:test, the npm package trinamo adds sandboxes and the header (docs/javascript.md)"
