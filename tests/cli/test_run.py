@@ -135,6 +135,15 @@ def test_a_baseline_hides_known_findings_and_a_failed_run_does_not_replace_it(tm
 
 
 @pytest.mark.slow
+def test_on_request_only_advice_outside_the_baseline_fails_the_run(tmp_path):
+    flags, baseline = ("--advice", "--fail-on-advice"), ("--baseline", "known.json")
+    failed = ended("add()", *flags)
+    assert (failed.returncode, "error: this run fails for its advice" in failed.stderr) == (1, True)
+    assert ended("add()", *flags, *baseline, "--update-baseline").returncode == 0
+    assert ended("add()", *flags, *baseline).returncode == 0
+
+
+@pytest.mark.slow
 def test_a_report_about_no_requests_fails_the_run():
     plain, asked = ended(""), ended("", "--advice")
     assert (plain.returncode, asked.returncode) == (0, 1)
@@ -279,6 +288,7 @@ print(client.describe_table(TableName="Orders")["Table"]["TableArn"].split(":")[
         ([""], "specify the command to run"),
         (["--processes", "true"], "--processes does not work with `trinamo run`"),
         (["--chaos", "--chaos-rate", "0", "true"], "--chaos-rate works only with `trinamo dev`"),
+        (["--fail-on-advice", "true"], "--fail-on-advice needs --advice or --chaos"),
         (["--update-baseline", "true"], "--update-baseline needs --baseline FILE"),
         (["--baseline", "b", "--update-baseline", "true"], "--baseline filters findings"),
         (["--advice", "--baseline", "b", "true"], "--baseline b: the file does not exist"),

@@ -105,3 +105,12 @@ def test_a_run_that_examined_nothing_fails_and_keeps_the_baseline(project):
     assert "1 passed" in output
     assert "error: --dynamodb-chaos examined no test" in output
     assert "error: --dynamodb-advice examined no test" in output
+
+
+def test_on_request_only_advice_outside_the_baseline_fails_the_run(project):
+    flags = "--dynamodb-advice", "--dynamodb-fail-on-advice", "--dynamodb-baseline=known.json"
+    assert run(project, *flags, "--dynamodb-update-baseline")[0] == 0
+    assert run(project, *flags)[0] == 0
+    (project / "bank.py").write_text(BANK + FEE)
+    status, output = run(project, *flags)
+    assert (status, "error: this run fails for its advice" in output) == (1, True), output

@@ -137,6 +137,12 @@ def totals(groups: Sequence[Group]) -> str:
     return f"{counted(len(groups), 'finding')}: {confirmed} confirmed, {len(groups) - confirmed} advice"
 
 
+def advice_errors(groups: Sequence[Group], flag: str) -> list[str]:
+    """Return why a run fails under the `flag` that rejects advice. Write the SARIF file first, since the run itself is complete."""
+    has_advice = not all(each.first.confirmed for each in groups)
+    return [f"this run fails for its advice, because of {flag}"] if has_advice else []
+
+
 def counted(count: int, noun: str) -> str:
     return f"{count:,} {noun}{'s' * (count != 1)}"
 

@@ -119,6 +119,11 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         help="Replace the baseline file with the findings of this run, and fail no test for them.",
     )
     group.addoption(
+        "--dynamodb-fail-on-advice",
+        action="store_true",
+        help="Also fail the run for advice that is not in the baseline.",
+    )
+    group.addoption(
         "--dynamodb-usage",
         action="store_true",
         help="List the tests that would cost the most on AWS. With -v, list all tests.",
@@ -179,7 +184,7 @@ def _configure_finders(config: pytest.Config) -> None:
             advice = sandbox_advice.SandboxAdviceHooks(_run_of(config).shared, _caller_headers(config, url))
         config.pluginmanager.register(advice, "trinamo-advice")
         finders.append(advice)
-    for name in ("sarif", "html", "baseline", "update-baseline"):
+    for name in ("sarif", "html", "baseline", "update-baseline", "fail-on-advice"):
         given = getattr(config.option, f"dynamodb_{name.replace('-', '_')}", None)
         if not finders and (given is True or isinstance(given, str)):
             raise pytest.UsageError(f"--dynamodb-{name} needs --dynamodb-chaos or --dynamodb-advice")

@@ -28,6 +28,7 @@ _OWN_SECTIONS: Final = {
         "--sarif",
         "--baseline",
         "--update-baseline",
+        "--fail-on-advice",
         "--test-code",
         "--policy-file",
         "--prices",
@@ -39,7 +40,7 @@ _SECTIONS: Final = {**_OWN_SECTIONS, **DEV_SECTIONS, "Common options": _OWN_SECT
 _HELP: Final = {
     "port": "The port to listen on. [default: a free port]",
     "advice": "Report mistakes and waste in the requests.",
-    "chaos": "Rerun the command under conditions that occur on AWS, such as short pages and stale reads, and report the failures.",
+    "chaos": "Execute the command again with races, stale reads, short pages, lost responses and more, and report the bugs.",
     "chaos_seed": "The seed for faults and other random choices. The same seed and requests give the same choices. [default: random]",
 }
 
@@ -69,6 +70,7 @@ _HELP: Final = {
 @click.option("--console", is_flag=True, help="After the summary, keep the web console open until Ctrl-C.")
 @click.option("--baseline", type=_FILE, help="Report only findings that are not in this file.")
 @click.option("--update-baseline", is_flag=True, help="Write all findings to the --baseline file.")
+@click.option("--fail-on-advice", is_flag=True, help="Also fail for advice that is not in the baseline.")
 @click.option(
     "--test-code",
     multiple=True,

@@ -17,7 +17,7 @@ from trinamo.cli.run.wishes import Wishes
 from trinamo.findings.details import tree_of
 from trinamo.findings.model import Finding, Location
 from trinamo.findings.report import Report
-from trinamo.findings.text import counted, report_lines, totals
+from trinamo.findings.text import advice_errors, counted, report_lines, totals
 from trinamo.server.layers.report_files import html_text, roots_of, sarif_text
 
 if TYPE_CHECKING:
@@ -100,6 +100,8 @@ class Summary:
             self._give_policy(status)
         self._write_findings(status)
         groups = self._report.new()
+        if wishes.fail_on_advice and not wishes.update_baseline:
+            self.problems += advice_errors(groups, "--fail-on-advice")
         if groups:
             click.echo(err=True)
             for text, is_heading, is_red in report_lines(groups, "--html FILE"):

@@ -36,6 +36,7 @@ class Wishes:
     """The files of `--init`."""
     baseline: Path | None = None
     update_baseline: bool = False
+    fail_on_advice: bool = False
     test_code: Sequence[str] = ()
     known: Baseline = attrs.field(init=False)
     """The findings in `baseline`."""
@@ -66,6 +67,8 @@ class Wishes:
             raise click.UsageError("--update-baseline needs --baseline FILE")
         if self.baseline is not None and not (self.chaos or self.advice):
             raise click.UsageError("--baseline filters findings, so it needs --advice or --chaos")
+        if self.fail_on_advice and not (self.chaos or self.advice):
+            raise click.UsageError("--fail-on-advice needs --advice or --chaos")
 
     @property
     def test_files(self) -> TestCode:
