@@ -1,6 +1,7 @@
 """The same handlers under pytest, Vitest and Jest. Each has a twin that gets no finding."""
 
 import json
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -147,6 +148,7 @@ def test_trinamo_run_passes_its_parameters_on_to_pytest(tmp_path):
     command += [sys.executable, "-m", "pytest", "-q"]
     done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
     assert_findings(tmp_path, "py", done.stdout + done.stderr)
+    assert "without sandboxes" not in done.stderr, "that hint is only about reruns"
 
 
 @pytest.mark.parametrize("runner", ["vitest", "jest"])
@@ -168,3 +170,23 @@ def test_javascript_gets_the_same_findings(tmp_path, workspace, runner):  # noqa
     write(tmp_path, "js", code, files)
     _, output = _run_javascript(tmp_path, runner, workspace, chaos=True)
     assert_findings(tmp_path, "js", output)
+
+
+BRANCHING = """\
+import os, boto3
+def handler(steps):
+    books = boto3.resource("dynamodb").Table(os.environ["BOOKS"])
+    books.put_item(Item={"isbn": "1", "author": "a", "title": "t"})
+    found = books.query(IndexName="by-author", KeyConditionExpression="author = :a", ExpressionAttributeValues={":a": "a"})
+    if steps > 0:
+        books.get_item(Key={"isbn": "2"})
+    if steps > 1:
+        books.get_item(Key={"isbn": found["Items"][0]["FIELD"]})
+"""
+
+
+def test_projection_is_tried_on_each_path_through_a_handler(tmp_path):
+    tests = PYTEST.partition("    assert")[0] + "    for steps in range(3):\n        app.handler(steps)\n"
+    write(tmp_path, "py", BRANCHING, {"pytest.ini": "[pytest]\n", "test_app.py": tests})
+    _, output = _finish(_start_pytest(tmp_path, chaos=True))
+    assert re.findall(r"(?m)^(\S+): .*\[table_mismatch\]$", output) == ["src/faulty.py:5"], output

@@ -8,7 +8,7 @@ from trinamo.chaos.deployment.audit import EXPLANATIONS, PERMISSION, TABLE
 from trinamo.chaos.deployment.model import DeployedTable
 from trinamo.chaos.experiments import Call, Check, Experiment, Rule, Verdict
 from trinamo.chaos.plans import FailedCondition, NothingFound, Outage, Plan, Projected
-from trinamo.chaos.runs import Request, Sender
+from trinamo.chaos.runs import Request, Sender, path_of
 
 
 def checks(call: Call) -> Iterator[Check]:
@@ -25,7 +25,8 @@ def checks(call: Call) -> Iterator[Check]:
             pair, is_certain = found
             names = pair.narrower_projection(index)
             if names and any(item.keys() - names for item in request.found):
-                yield Check(TABLE, request, partial(_project, call, request, names, pair.table, is_certain))
+                experiment = partial(_project, call, request, names, pair.table, is_certain)
+                yield Check(TABLE, request, experiment, path_of(call.usual.requests))
 
 
 def _take_error_paths(call: Call, request: Request) -> Experiment:
