@@ -127,7 +127,8 @@ def _hidden(call: Call, request: Request, plan: Plan) -> Trial[str | None]:
 def _ends_as_if_rejected(call: Call, request: Request, plan: Plan) -> Trial[bool]:
     if not call.knows_results or request.is_read or not has_condition(request):
         return False
-    if _passes_on((yield from call.run(plan)).result) or not (yield from call.compare(plan)):
+    run = yield from call.run(plan)
+    if _passes_on(run.result) or run.result.is_crash or not (yield from call.compare(plan)):
         return False
     return not (yield from call.compare(plan, Plan(FailedCondition(request.site))))
 
