@@ -110,6 +110,11 @@ class Request:
         return self.site.operation
 
     @property
+    def label(self) -> str:
+        """The operation, with its line if that is known."""
+        return self.operation + "".join(f" at {line}" for line in self.site.lines[:1])
+
+    @property
     def response(self) -> Tree:
         """Empty after an error."""
         return {} if isinstance(self.answer, ApiError) else self.answer

@@ -39,7 +39,7 @@ def _examine(call: Call, first: Request, write: Request) -> Experiment:
     again = run.results["B"]
     if not run.result.failed or not changes_of(run.of("A")) or written(run.of("B")):
         return None
-    text = f"the {write.operation} failed after the {first.operation} had taken effect; every further attempt {shortened(again.text)}"
+    text = f"the {write.operation} failed after the {first.label} had taken effect; every further attempt {shortened(again.text)}"
     text += "" if again.failed else ", and does not make that write"
     return Verdict(write, text, confirmed=False, related=[first.sender])
 
