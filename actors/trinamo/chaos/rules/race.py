@@ -114,7 +114,9 @@ def _with_partners(call: Call) -> Iterator[Check]:
         overlaps = theirs & own_items or any(each.items & own_writes for each in partner.requests)
         if not theirs or not (overlaps or (is_near and any(id_.table in ranges for id_ in theirs))):
             continue
-        is_same = partner.entry == call.subject.entry
+        # A decorator or a router is the entry of many functions.
+        shares_a_site = not {each.site for each in own}.isdisjoint(each.site for each in partner.requests)
+        is_same = partner.entry == call.subject.entry and shares_a_site
         # The earlier call may be why this call rejects its caller, or may have passed a check that it would now fail.
         for position in [partner.position] * is_near + [None] * bool(own_writes):
             for pair, first, second in (
@@ -178,6 +180,8 @@ def _judge(call: Call, pair: _Pair, pause: Address, late: list[Request]) -> Expe
         text = "both callers pass a check that only one of them passes in either order"
         # To delete an item twice is usually harmless, and so is work that is done twice with the same effect.
         is_certain = not only_delete(late[:1]) and _is_rejected(call, serial[0], raced)
+        if only_delete(late[:1]):
+            text += "; this is a bug if the item may be used only once, like a token or a job"
     elif pair.is_same_function and not only_delete(late):
         text, is_certain = (
             "both callers pass the check and write, so a change in between would be lost",
@@ -197,10 +201,20 @@ def _judge(call: Call, pair: _Pair, pause: Address, late: list[Request]) -> Expe
     if clock := _stopped_clock(write):
         text += f"; the condition on {clock} holds only because the clock has not moved"
         is_certain = False
-    where = "".join(f" at {line}" for line in read.site.lines[:1])
     others = [each.sender for each in raced.of("B") if each.wrote]
-    text = f"B ran after A's {read.operation}{where}, and {text}"
+    rival = "B" if pair.is_same_function else _name_of_b(raced)
+    text = f"{rival} ran after A's {read.label}, and {text}"
     return Verdict(write, text, is_certain and is_at_fault, (serial[0], raced), read, others)
+
+
+def _name_of_b(raced: Run) -> str:
+    """Name B by its outermost function that A does not have."""
+    of_a, of_b = (
+        [(line.path, line.function) for each in raced.of(caller) for line in reversed(each.site.lines)]
+        for caller in "AB"
+    )
+    name = next((name for path, name in of_b if name and (path, name) not in of_a), None)
+    return f"B, a call of {name}," if name else "B"
 
 
 def _stopped_clock(write: Request) -> str | None:
