@@ -1,9 +1,12 @@
 """Turns a verdict into a finding, with the request, the steps of a race and the two outcomes."""
 
 import json
-from collections.abc import Iterator
+import re
+from collections.abc import Iterator, Mapping
 from itertools import groupby
-from typing import Final
+from typing import Any, Final
+
+import attrs
 
 from trinamo.access.accesses import Access
 from trinamo.chaos.behaviours import GROWING_ITEM, Explanation
@@ -18,6 +21,9 @@ STEPS_MAX: Final = 8  # of one caller in a row
 
 _EARLIER_IDS: Final = {GROWING_ITEM: "growing-item"}  # baselines and SARIF know it by the adviser's id
 _NOISE: Final = ("ClientRequestToken", "ReturnConsumedCapacity")
+_CONSTANTS: Final = {"None": "null", "True": "true", "False": "false"}
+_TOKEN: Final = re.compile(r"""'(?:[^'\\]|\\.)*'?|"(?:[^"\\]|\\.)*"?|raises .*|[\w.-]+""", re.DOTALL)
+"""A string, which may have been cut off, an error with its message, or a word."""
 
 
 def finding_of(call: Call, kind: str, explanation: Explanation, verdict: Verdict) -> Finding:
@@ -26,6 +32,10 @@ def finding_of(call: Call, kind: str, explanation: Explanation, verdict: Verdict
     origin = verdict.origin.sender.lines if verdict.origin else ()
     related = dict.fromkeys((*origin, *(line for each in verdict.related for line in each.lines)))
     expected, actual = contrasted(*compared, call.noise) if compared else ((), ())
+    steps = tuple(_steps(compared[1])) if compared and compared[1].of("B") else ()
+    if lines and not lines[0].path.endswith(".py"):
+        expected, actual = (tuple(map(_with_json_constants, each)) for each in (expected, actual))
+        steps = tuple(attrs.evolve(each, text=_with_json_constants(each.text)) for each in steps)
     return Finding(
         str(kind),
         verdict.confirmed,
@@ -37,7 +47,7 @@ def finding_of(call: Call, kind: str, explanation: Explanation, verdict: Verdict
         origin=origin,
         related=tuple(each for each in related if not each.in_test and each not in lines),
         request=_shown(request) if request.parameters else "",
-        steps=tuple(_steps(compared[1])) if compared and compared[1].of("B") else (),
+        steps=steps,
         expected=expected,
         actual=actual,
         table=request.accesses[0].name if request.accesses else "",
@@ -45,6 +55,10 @@ def finding_of(call: Call, kind: str, explanation: Explanation, verdict: Verdict
         rule=_EARLIER_IDS.get(kind, ""),
         accept=f"{comment_sign(lines[0].path)} chaos: accept {kind}" if lines else "",
     )
+
+
+def _with_json_constants(text: str) -> str:
+    return _TOKEN.sub(lambda found: _CONSTANTS.get(found[0], found[0]), text)
 
 
 def _shown(request: Request) -> str:
@@ -70,13 +84,19 @@ def _summary(request: Request) -> str:
     if request.error:
         return f"fails with {request.error.code}"
     if writes := [part for part in request.accesses if part.writes]:
-        return "; ".join(map(_write_text, writes))
+        return "; ".join(_write_text(request, each) for each in writes)
     if request.parameters.get("Select") == "COUNT":
         return f"counts {len(request.found)} items"
-    return f"reads {', '.join(str(untyped(item)) for item in request.found) or 'no item'}"
+    return f"reads {', '.join(_item_text(request, item) for item in request.found) or 'no item'}"
 
 
-def _write_text(part: Access) -> str:
+def _item_text(request: Request, item: Mapping[str, Any]) -> str:
+    """The key comes first, because the end of a long item is cut off."""
+    key = request.schema.key if request.schema else ()
+    return str(untyped({**{name: item[name] for name in key if name in item}, **item}))
+
+
+def _write_text(request: Request, part: Access) -> str:
     """An update expression is shown with its names and values filled in."""
     members = part.members
     text = str(members.get("UpdateExpression") or members.get("Statement") or "")
@@ -87,4 +107,4 @@ def _write_text(part: Access) -> str:
         (values | (members.get("ExpressionAttributeNames") or {})).items(), reverse=True
     ):
         text = text.replace(name, value)
-    return f"{part.action.lower()}s {untyped(part.attributes or {})} {text}".strip()
+    return f"{part.action.lower()}s {_item_text(request, part.attributes or {})} {text}".strip()

@@ -1,0 +1,94 @@
+"""A finding shows what a reader needs: the keys of items, both writes, and values as the code's language writes them."""
+
+import pytest
+
+from testing.chaos_runs import run
+from testing.fresh_project import write
+from trinamo.chaos.behaviours import Explanation
+from trinamo.chaos.evidence import finding_of
+from trinamo.chaos.experiments import Call, Subject, Verdict
+from trinamo.chaos.results import Result
+from trinamo.chaos.runs import Address, Request, Run, Sender, Site
+from trinamo.chaos.suite import Suite
+from trinamo.findings.model import Location
+
+VALUE = Result([None, True, "None", "it's False"])
+
+
+@pytest.mark.parametrize(
+    ("path", "result", "text"),
+    [
+        ("a.py", VALUE, "returns [None, True, 'None', \"it's False\"]"),
+        ("a.ts", VALUE, "returns [null, true, 'None', \"it's False\"]"),
+        ("a.ts", Result("reasons [None]", "Canceled"), "raises Canceled: reasons [None]"),
+    ],
+)
+def test_constants_are_those_of_the_language(path, result, text):
+    request = Request(Address(Site((), "PutItem")), Sender((Location(path, 1),)), {}, ())
+    verdict = Verdict(request, "", compared=(Run(results={"A": Result(1)}), Run(results={"A": result})))
+    finding = finding_of(Call(Suite(), Subject("test", "f", ())), "race", Explanation("", "", ""), verdict)
+    assert finding.actual == (f"the call {text}",)
+
+
+APP = """\
+import boto3
+
+def rooms():
+    return boto3.resource("dynamodb").Table("rooms")
+
+def route(handler):
+    def wrapper(name):
+        return handler(name)
+    return wrapper
+
+@route
+def book(name):
+    if rooms().get_item(Key={"id": name}, ConsistentRead=True)["Item"]["open"]:
+        rooms().put_item(Item={"terms": "x" * 300, "id": "booking"})
+
+@route
+def close(name):
+    if "Item" not in rooms().get_item(Key={"id": "booking"}, ConsistentRead=True):
+        rooms().update_item(Key={"id": name}, AttributeUpdates={"open": {"Value": False}})
+
+def build(name):
+    rooms().put_item(Item={"id": name, "open": True}, ConditionExpression="attribute_not_exists(id)")
+    rooms().put_item(Item={"id": "plan"})
+
+def add(name, context=None):
+    try:
+        rooms().put_item(Item={"id": name}, ConditionExpression="attribute_not_exists(id)")
+    except Exception:
+        return {"statusCode": 500, "body": context.aws_request_id}
+"""
+TESTS = """
+import app, pytest, tables
+
+@pytest.mark.dynamodb(tables=[tables.table("rooms")])
+def test_room():
+    app.build("attic")
+    app.book("attic")
+    app.close("attic")
+    app.add("cellar")
+"""
+
+
+def findings(folder, code, kind):
+    write(folder, {"app.py": code, "test_app.py": TESTS})
+    return run(folder, f"--dynamodb-chaos-only={kind}")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("decorator", ["", "@route"])
+def test_shared_decorator_does_not_make_two_functions_one(tmp_path, decorator):
+    result = findings(tmp_path, APP.replace("@route", decorator), "race")
+    [race] = (each for each in result.findings if each.function == "book")
+    assert not race.confirmed
+    assert "B, a call of close, ran after" in race.text
+    assert "puts {'id': 'booking', 'terms':" in result.output
+
+
+@pytest.mark.slow
+def test_half_done_names_both_writes_and_a_crash_swallows_no_error(tmp_path):
+    [finding] = findings(tmp_path, APP, "half_done,swallowed_error").findings
+    assert "after the PutItem at app.py:22 had taken effect" in finding.text
