@@ -248,3 +248,15 @@ def test_a_request_without_a_line_is_named_if_others_have_the_header(project):
 def test_after_the_launcher_of_the_npm_package_a_command_begins_with_npx(project, monkeypatch):
     monkeypatch.setenv("TRINAMO_LAUNCHED", "[]")
     assert "repeat:   npx trinamo run " in project.chaos("test_take", flags=["--chaos-only=race"]).stderr
+
+
+def test_sandboxes_are_recommended_only_for_reruns(project):
+    hint, flag = "without sandboxes", "--chaos-only=short_pages"
+    assert hint in project.chaos("counting", flags=[flag], tells="").stderr
+    (project.folder / "app.py").write_text(
+        "import boto3\ndef count(): return boto3.client('dynamodb').scan(TableName='shop')['Count']"
+    )
+    (project.folder / "test_app.py").write_text("import app\ndef test_empty(): assert app.count() == 0")
+    command = sys.executable, "-m", "pytest", "test_app.py"
+    summary = project.trinamo("run", "--init=shop.json", flag, "--", *command).stderr
+    assert ("1 request site in 1 extra execution" in summary, hint in summary) == (True, False), summary

@@ -148,7 +148,6 @@ def test_trinamo_run_passes_its_parameters_on_to_pytest(tmp_path):
     command += [sys.executable, "-m", "pytest", "-q"]
     done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
     assert_findings(tmp_path, "py", done.stdout + done.stderr)
-    assert "without sandboxes" not in done.stderr, "that hint is only about reruns"
 
 
 @pytest.mark.parametrize("runner", ["vitest", "jest"])
