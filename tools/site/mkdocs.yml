@@ -59,9 +59,10 @@ nav:
       - JavaScript and TypeScript: javascript.md
       - Chaos: chaos.md
       - Findings, SARIF and baselines: findings.md
-      - Containers and CI: ci.md
+      - Continuous integration: ci.md
   - Run your tests:
       - Python and pytest: testing.md
+      - Tables that only moto accepts: moto-tables.md
       - Java: java.md
       - Go: go.md
       - Any command with trinamo run: run.md
@@ -89,6 +90,7 @@ nav:
       - Export and import: export-import.md
   - Run a server:
       - The server: server.md
+      - Containers: containers.md
       - The console: console.md
       - The command line: cli.md
       - Nodes on several machines: nodes.md

@@ -1,4 +1,4 @@
-"""Lets `trinamo dev` take the command line of DynamoDB Local, beside its own options (docs/ci.md)."""
+"""Lets `trinamo dev` take the command line of DynamoDB Local, beside its own options (docs/containers.md)."""
 
 import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
