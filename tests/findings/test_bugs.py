@@ -193,3 +193,11 @@ def test_advice_about_the_deployment_is_not_listed_under_another_bug():
         ["table_mismatch", "missing_permission"],
         ["empty_pages"],
     ]
+
+
+@pytest.mark.parametrize("change", [{"level": "warning"}, {"note": "known"}, {"path": None}])
+def test_error_names_the_invalid_entry_of_a_baseline(change):
+    tree = json.loads(report_of([BOOK]).as_baseline().dump())
+    tree["findings"].append(tree["findings"][0] | change)
+    with pytest.raises(ValueError, match="entry 2 has a missing, unknown or invalid field"):
+        Baseline.parse(json.dumps(tree))

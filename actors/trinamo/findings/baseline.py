@@ -15,6 +15,8 @@ from trinamo.findings.model import Finding
 
 VERSION: Final = 1
 
+_INVALID: Final = f"the file is not a baseline of version {VERSION}"
+
 
 class Identity(NamedTuple):
     """For a finding without a line, `path` is the name of its table."""
@@ -82,10 +84,18 @@ class Baseline:
             raise ValueError(f"line {error.lineno} is not valid JSON") from None
         try:
             if tree["version"] == VERSION:
-                return cls(_entry(each) for each in tree["findings"])
+                return cls(_entries(tree["findings"]))
         except (KeyError, TypeError):
             pass
-        raise ValueError(f"the file is not a baseline of version {VERSION}")
+        raise ValueError(_INVALID)
+
+
+def _entries(findings: Iterable[Any]) -> Iterator[tuple[Identity, bool]]:
+    for number, fields in enumerate(findings, 1):
+        try:
+            yield _entry(fields)
+        except (KeyError, TypeError):
+            raise ValueError(f"{_INVALID}: entry {number} has a missing, unknown or invalid field") from None
 
 
 def _entry(fields: dict[str, Any]) -> tuple[Identity, bool]:
