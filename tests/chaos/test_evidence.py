@@ -92,3 +92,31 @@ def test_shared_decorator_does_not_make_two_functions_one(tmp_path, decorator):
 def test_half_done_names_both_writes_and_a_crash_swallows_no_error(tmp_path):
     [finding] = findings(tmp_path, APP, "half_done,swallowed_error").findings
     assert "after the PutItem at app.py:22 had taken effect" in finding.text
+
+
+BATCH_AND_LIST = """\
+import boto3
+db = boto3.resource("dynamodb")
+rooms = db.Table("rooms")
+
+def build(name):
+    puts = [{"PutRequest": {"Item": {"id": each, "guests": []}}} for each in (name, "hall")]
+    left = db.batch_write_item(RequestItems={"rooms": puts})["UnprocessedItems"]
+    if left:
+        db.batch_write_item(RequestItems=left)
+        return left["Key"]
+
+def book(name):
+    earlier = rooms.get_item(Key={"id": name})["Item"]["guests"]
+    guests = [{"name": each["name"]} for each in earlier] + [{"name": "x" * 100, "is_new": True}]
+    rooms.put_item(Item={"id": name, "guests": guests})
+
+close = add = len
+"""
+
+
+@pytest.mark.slow
+def test_text_names_a_crash_and_estimates_growth_although_old_entries_shrink(tmp_path):
+    batch, growth = findings(tmp_path, BATCH_AND_LIST, "unprocessed_items,growing_item").findings
+    assert "after one retry; it raises KeyError" in " ".join(batch.text.split())
+    assert "after about 3," in " ".join(growth.text.split())

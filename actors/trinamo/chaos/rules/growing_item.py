@@ -124,7 +124,10 @@ def _examine(call: Call, id_: ItemId, name: str, added: Tree) -> Experiment:
     ((code, content),) = padding.items()
     if len(stored.get(code, ())) <= len(content):
         return None
-    calls = ITEM_SIZE_MAX // max(value_size(stored) - value_size(padding), 1)
+    growth = value_size(stored) - value_size(padding)
+    if growth <= 0:  # the call has also shortened the old entries
+        growth = value_size(stored) // len(stored[code])
+    calls = ITEM_SIZE_MAX // growth
     text = f"the call made {name} longer at a length of {len(content):,}; the item reaches 400 KB after about {calls:,} such calls"
     read = next((each for each in run.before(writes[-1].address) if id_ in each.items), None)
     return Verdict(writes[-1], text, confirmed=False, origin=read)

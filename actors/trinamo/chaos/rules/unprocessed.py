@@ -82,7 +82,10 @@ def _examine(call: Call, batch: Request) -> Experiment:
     attempts, is_certain = len(hold.attempts(run)), True
     if 0 < attempts <= HOLDS and (yield from _drops(call, hold, run)):
         harm = "did not send them again" if attempts == 1 else "gave up after one retry"
-        harm += ", without telling its caller" * call.knows_results
+        if call.crashes(run):
+            harm += f"; it {shortened(run.result.text)}"
+        elif call.knows_results:
+            harm += ", without telling its caller"
         is_certain = call.knows_results and not _is_always_empty(call, batch)
     elif call.crashes(run):
         harm = shortened(run.result.text)
