@@ -135,6 +135,15 @@ class Call:
             raise Abandoned(run.abandoned)
         return run
 
+    def run_if_it_ends(self, plan: Plan) -> Trial[Run | None]:
+        """Return None if the call waits for a lock, or keeps retrying a request that the plan always fails."""
+        try:
+            return (yield from self.run(plan))
+        except Abandoned as reason:
+            if str(reason) != "blocked":
+                raise
+            return None
+
     def compare(self, one: Plan, other: Plan = USUAL, only: Address | None = None) -> Trial[Difference]:
         """Return where the outcomes of two plans differ. With `only`, just the items of that request count.
 

@@ -189,3 +189,23 @@ def test_projection_is_tried_on_each_path_through_a_handler(tmp_path):
     write(tmp_path, "py", BRANCHING, {"pytest.ini": "[pytest]\n", "test_app.py": tests})
     _, output = _finish(_start_pytest(tmp_path, chaos=True))
     assert re.findall(r"(?m)^(\S+): .*\[table_mismatch\]$", output) == ["src/faulty.py:5"], output
+
+
+RETRYING = """\
+import os, boto3
+def handler(event):
+    books = boto3.resource("dynamodb").Table(os.environ["BOOKS"])
+    while True:
+        try:
+            return books.put_item(Item={"isbn": os.urandom(8).hex()}, ConditionExpression="attribute_not_exists(isbn)")
+        except books.meta.client.exceptions.ConditionalCheckFailedException:
+            continue
+"""
+
+
+def test_loop_that_retries_a_failed_condition_is_no_unfinished_check(tmp_path):
+    tests = PYTEST.partition("@pytest.mark.flaky")[0]
+    write(tmp_path, "py", RETRYING, {"pytest.ini": "[pytest]\n", "test_app.py": tests})
+    _, output = _finish(_start_pytest(tmp_path, chaos=True))
+    assert "chaos examined 2 tests" in output
+    assert "did not finish" not in output

@@ -31,11 +31,13 @@ def checks(call: Call) -> Iterator[Check]:
 
 def _take_error_paths(call: Call, request: Request) -> Experiment:
     """The suite checks the requests of every run, so this needs no verdict."""
-    yield from call.run(Plan(Outage(request.site)))
+    plans = [Plan(Outage(request.site))]
     if request.is_read and request.found:
-        yield from call.run(Plan(NothingFound(request.site)))
+        plans.append(Plan(NothingFound(request.site)))
     if any(part.members.get("ConditionExpression") for part in request.accesses):
-        yield from call.run(Plan(FailedCondition(request.site)))
+        plans.append(Plan(FailedCondition(request.site)))
+    for plan in plans:
+        yield from call.run_if_it_ends(plan)
     return None
 
 

@@ -9,7 +9,6 @@ from trinamo.chaos.experiments import Call, Check, Experiment, Rule, Verdict
 from trinamo.chaos.facts import shortened
 from trinamo.chaos.plans import Outage, Plan, Second
 from trinamo.chaos.runs import (
-    Abandoned,
     Request,
     changes_of,
     written,
@@ -30,11 +29,8 @@ def checks(call: Call) -> Iterator[Check]:
 
 
 def _examine(call: Call, first: Request, write: Request) -> Experiment:
-    try:
-        run = yield from call.run(Plan(Outage(write.site), Second("after")))
-    except Abandoned as reason:
-        if str(reason) != "blocked":
-            raise
+    run = yield from call.run_if_it_ends(Plan(Outage(write.site), Second("after")))
+    if run is None:
         return None  # it tries again until the write succeeds
     again = run.results["B"]
     if not run.result.failed or not changes_of(run.of("A")) or written(run.of("B")):

@@ -19,7 +19,6 @@ from trinamo.chaos.plans import (
 )
 from trinamo.chaos.results import Result
 from trinamo.chaos.runs import (
-    Abandoned,
     Request,
     Run,
     written,
@@ -59,11 +58,8 @@ def _throttle(call: Call, request: Request) -> Experiment:
 
 def _outage(call: Call, request: Request) -> Experiment:
     plan = Plan(Outage(request.site))
-    try:
-        run = yield from call.run(plan)
-    except Abandoned as reason:
-        if str(reason) != "blocked":
-            raise
+    run = yield from call.run_if_it_ends(plan)
+    if run is None:
         return None  # it tries again until the request succeeds
     harm = yield from _hidden(call, request, plan)
     if harm is None and not run.result.has_cause and (yield from _ends_as_if_rejected(call, request, plan)):

@@ -25,7 +25,6 @@ from trinamo.chaos.plans import (
     Second,
 )
 from trinamo.chaos.runs import (
-    Abandoned,
     Address,
     Request,
     Run,
@@ -134,11 +133,8 @@ def _examine(call: Call, pair: _Pair) -> Experiment:
     if any(call.suite.is_proven(RACE, each.site) for each in alone):
         return None
     for pause in _pauses(alone):
-        try:
-            raced = yield from call.run(pair.plan(pause))
-        except Abandoned as reason:
-            if str(reason) != "blocked":
-                raise
+        raced = yield from call.run_if_it_ends(pair.plan(pause))
+        if raced is None:
             return None  # B waits for a lock that A holds
         late = _unnoticed_writes(raced.since(pause), alone)
         if late and written(raced.of("B")) and (verdict := (yield from _judge(call, pair, pause, late))):
