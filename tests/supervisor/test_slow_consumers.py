@@ -3,6 +3,7 @@
 import json
 
 import attrs
+import pytest
 import trio
 from structlog.testing import capture_logs
 
@@ -41,6 +42,7 @@ class Kinesis:
 
     def __init__(self, cluster):
         self.failing, self.received = {each.id for each in cluster.nodes}, []
+        self.rejects_each_record = False
         for node in cluster.nodes:
             for child in node.supervisor.children.values():
                 child.context = attrs.evolve(child.context, sink=_Sink(self, node.id))
@@ -56,6 +58,8 @@ class _Sink:
 
     async def put(self, stream_arn, records):
         if self.node in self.kinesis.failing:
+            if self.kinesis.rejects_each_record:
+                return range(len(records))
             raise SinkFailed("Kinesis is down")
         self.kinesis.received += (json.loads(each.data)["dynamodb"]["NewImage"]["g"]["S"] for each in records)
         return ()
@@ -74,9 +78,13 @@ def warnings(logs):
     return [each["event"] for each in logs if each["log_level"] == "warning"]
 
 
-async def test_an_outage_of_kinesis_gives_one_warning_and_loses_no_change(autojump_clock):
+@pytest.mark.parametrize("rejects_each_record", [False, True])
+async def test_an_outage_of_kinesis_gives_one_warning_and_loses_no_change(
+    autojump_clock, rejects_each_record
+):
     async with running(nodes=1) as cluster:
         kinesis = await with_destination(cluster)
+        kinesis.rejects_each_record = rejects_each_record
         with capture_logs() as logs:
             for version in "abc":
                 await fill(cluster, ["k"], version)

@@ -135,13 +135,14 @@ class KinesisWorker(FeedWorker):
                 raise NotLeader(core.leader)
             try:
                 refused = set(await self.context.sink.put(stream_arn, records))
-                failures = 0
+                reason = f"it rejected {len(refused)} of {len(records)} records"
             except SinkFailed as error:
-                failures += 1
-                log = _log.warning if failures == FAILURES_TO_WARN else _log.info
-                log("Kinesis destination failed", stream=stream_arn, reason=str(error))
-                refused = set(range(len(records)))
+                refused, reason = set(range(len(records))), str(error)
             left = _to_repeat(records, refused)
+            failures = 0 if len(left) < len(records) else failures + 1
+            if failures:
+                log = _log.warning if failures == FAILURES_TO_WARN else _log.info
+                log("Kinesis destination failed", stream=stream_arn, reason=reason)
             pause_s = RETRY_MIN_S if len(left) < len(records) else min(2 * pause_s, RETRY_MAX_S)
             records = left
             if records:
