@@ -71,3 +71,8 @@ def test_items_with_different_keys_keep_their_own_values():
 def test_the_equal_end_of_a_long_list_is_left_out():
     expected, _ = contrasted(*(changes({"pk": "a", "slots": [first] + ["free"] * 40}) for first in "xy"))
     assert expected == ("shop: {'pk': 'a', 'slots': ['x', ...]}",)
+
+
+def test_an_item_that_only_one_outcome_has_shows_its_key_first():
+    expected, _ = contrasted(changes({"text": LONG, "sk": "b", "pk": "a"}), changes())
+    assert expected[0].startswith("shop: {'pk': 'a', 'sk': 'b', 'text': 'word")

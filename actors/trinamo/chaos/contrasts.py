@@ -112,7 +112,7 @@ def _items(run: Run) -> list[_Item]:
         _Item(
             run.labels.get(id_.table.name, id_.table.name),
             untyped(row.key),
-            untyped(row.item or row.key),
+            untyped({**row.key, **(row.item or {})}),  # the key comes first, because a long item is cut off
             not row.item,
         )
         for id_, (_, row) in run.changes.items()
