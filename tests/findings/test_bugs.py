@@ -158,6 +158,31 @@ def test_terminal_has_an_index_and_explains_each_kind_once(count):
     assert len(lines) < 210
 
 
+def short_report(**fields):
+    findings = [found("race", f"book:{line}", **fields) for line in range(1, 41)]
+    return [each.text for each in report_lines(report_of(findings).new(), "--html")]
+
+
+@pytest.mark.parametrize(
+    ("expected", "actual", "shown"),
+    [
+        (("room 1", "room 2"), ("room 1",), ["expected: room 2", "actual:   these changes are missing"]),
+        (("room 1",), ("room 1", "room 2"), ["expected: none of the following changes", "actual:   room 2"]),
+        (("room 1",), ("room 1", "room 1"), ["expected: room 1", "actual:   room 1; room 1"]),
+    ],
+)
+def test_a_short_report_says_which_outcome_has_more_items(expected, actual, shown):
+    lines = [each.strip() for each in short_report(expected=expected, actual=actual)]
+    start = lines.index("inn.py:1 in book") + 2
+    assert lines[start : start + 2] == shown
+
+
+def test_a_short_report_names_the_function_of_advice_and_shows_an_accept_comment():
+    lines = short_report(confirmed=False, accept="# chaos: accept race")
+    assert "  inn.py:1 in book: evidence" in lines
+    assert lines[-1].endswith('put a comment such as "# chaos: accept race" above its line.')
+
+
 def test_text_of_users_stays_text_in_html():
     markup = '"></style><img src=x>\ud800'
     line = Location(markup, 1, markup, markup)

@@ -50,7 +50,9 @@ def report_lines(bugs: Sequence[Group], html_flag: str) -> list[Printed]:
     for outcome_lines, with_advice in (2, True), (1, True), (1, False):
         if len(lines := [*index, *_by_kind(bugs, outcome_lines, with_advice=with_advice)]) <= LINES_MAX:
             break
-    hint = f'{html_flag} writes all details. To accept a finding, add the comment "chaos: accept KIND".'
+    hint = f"{html_flag} writes all details."
+    if comment := next((bug.first.accept for bug in bugs if bug.first.accept), ""):
+        hint += printable(f' To accept a finding, put a comment such as "{comment}" above its line.')
     return [*lines, Printed(""), Printed(hint)]
 
 
@@ -84,14 +86,12 @@ def _by_kind(bugs: Sequence[Group], outcome_lines: int, *, with_advice: bool) ->
             if bug.first.confirmed:
                 yield from map(Printed, _in_short(bug, outcome_lines))
             elif with_advice:
-                yield from map(
-                    Printed, _cut(printable(f"  {bug.place}{_also(bug)}: "), bug.first.evidence, 2)
-                )
+                yield from map(Printed, _cut(f"{_short_heading(bug)}: ", bug.first.evidence, 2))
 
 
 def _in_short(bug: Group, outcome_lines: int) -> Iterator[str]:
     first = bug.first
-    yield printable(f"  {named(bug.line) if bug.line else bug.place}{_also(bug)}")
+    yield _short_heading(bug)
     if bug.line is None:
         yield from _cut("    request:  ", first.request, 2)
     yield from _cut("    seen:     ", first.evidence, 2)
@@ -102,14 +102,18 @@ def _in_short(bug: Group, outcome_lines: int) -> Iterator[str]:
         yield printable(f"    repeat:   {first.repeat}" if first.repeat else f"    test:     {first.test}")
 
 
-def _also(bug: Group) -> str:
-    return f" (also {', '.join(each.kind for each in bug.other_kinds)})" if bug.other_kinds else ""
+def _short_heading(bug: Group) -> str:
+    also = f" (also {', '.join(each.kind for each in bug.other_kinds)})" if bug.other_kinds else ""
+    return printable(f"  {named(bug.line) if bug.line else bug.place}{also}")
 
 
 def _differences(expected: Sequence[str], actual: Sequence[str]) -> tuple[str, str]:
     """Return each side as one text, which begins shortly before the first difference."""
-    one = "; ".join([each for each in expected if each not in actual] or expected)
-    other = "; ".join([each for each in actual if each not in expected] or actual)
+    missing = "; ".join(each for each in expected if each not in actual)
+    extra = "; ".join(each for each in actual if each not in expected)
+    if expected and actual and bool(missing) != bool(extra):
+        return missing or "none of the following changes", extra or "these changes are missing"
+    one, other = missing or "; ".join(expected), extra or "; ".join(actual)
     equal = len(list(takewhile(lambda pair: pair[0] == pair[1], zip(one, other, strict=False))))
     if equal < _SHORT_WIDTH * 2 // 3:
         return one, other
@@ -139,8 +143,16 @@ def totals(groups: Sequence[Group]) -> str:
 
 def advice_errors(groups: Sequence[Group], flag: str) -> list[str]:
     """Return why a run fails under the `flag` that rejects advice. Write the SARIF file first, since the run itself is complete."""
-    has_advice = not all(each.first.confirmed for each in groups)
-    return [f"this run fails for its advice, because of {flag}"] if has_advice else []
+    return [f"this run fails for its advice, because of {flag}"] if _has_advice(groups) else []
+
+
+def advice_hints(groups: Sequence[Group], flag: str) -> list[str]:
+    """Return a line for a run with a baseline but without that `flag`. Its user may expect every new finding to fail it."""
+    return [f"new advice fails this run only with {flag}"] if _has_advice(groups) else []
+
+
+def _has_advice(groups: Sequence[Group]) -> bool:
+    return not all(each.first.confirmed for each in groups)
 
 
 def counted(count: int, noun: str) -> str:
