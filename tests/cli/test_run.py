@@ -144,6 +144,23 @@ def test_on_request_only_advice_outside_the_baseline_fails_the_run(tmp_path):
 
 
 @pytest.mark.slow
+def test_a_run_with_a_baseline_says_that_new_advice_does_not_fail_it(tmp_path):
+    flags, hint = ("--advice", "--baseline", "known.json"), "fails this run only with --fail-on-advice"
+    assert ended("call('ListTables')", *flags, "--update-baseline").returncode == 0
+    passed = ended("add()", *flags)
+    assert (passed.returncode, hint in passed.stderr) == (0, True)
+    assert hint not in ended("add()", *flags, "--update-baseline").stderr
+    assert hint not in ended("add()", *flags).stderr
+
+
+@pytest.mark.slow
+def test_a_report_ends_with_the_status_of_a_failed_command():
+    line = "trinamo: error: the command exited with status 3\n"
+    assert ended("add(); sys.exit(3)", "--advice").stderr.endswith(line)
+    assert line not in ended("add(); sys.exit(3)").stderr
+
+
+@pytest.mark.slow
 def test_a_report_about_no_requests_fails_the_run():
     plain, asked = ended(""), ended("", "--advice")
     assert (plain.returncode, asked.returncode) == (0, 1)

@@ -114,3 +114,7 @@ def test_on_request_only_advice_outside_the_baseline_fails_the_run(project):
     (project / "bank.py").write_text(BANK + FEE)
     status, output = run(project, *flags)
     assert (status, "error: this run fails for its advice" in output) == (1, True), output
+    hint = "fails this run only with --dynamodb-fail-on-advice"
+    assert hint not in output
+    status, output = run(project, flags[0], flags[2])
+    assert (status, hint in output) == (0, True), output

@@ -17,7 +17,7 @@ from trinamo.cli.run.wishes import Wishes
 from trinamo.findings.details import tree_of
 from trinamo.findings.model import Finding, Location
 from trinamo.findings.report import Report
-from trinamo.findings.text import advice_errors, counted, report_lines, totals
+from trinamo.findings.text import advice_errors, advice_hints, counted, report_lines, totals
 from trinamo.server.layers.report_files import html_text, roots_of, sarif_text
 
 if TYPE_CHECKING:
@@ -102,15 +102,21 @@ class Summary:
         groups = self._report.new()
         if wishes.fail_on_advice and not wishes.update_baseline:
             self.problems += advice_errors(groups, "--fail-on-advice")
+        elif wishes.baseline is not None and not wishes.update_baseline:
+            self.notices += advice_hints(groups, "--fail-on-advice")
         if groups:
             click.echo(err=True)
             for text, is_heading, is_red in report_lines(groups, "--html FILE"):
                 click.secho(text, err=True, bold=is_heading, fg="red" if is_red else None)
             click.echo(err=True)
-        for line in (*self._last_lines(), *(f"error: {each}" for each in self.problems)):
+        errors = self._errors(status) if wishes.has_report else self.problems
+        for line in (*self._last_lines(), *(f"error: {each}" for each in errors)):
             click.echo(f"trinamo: {printable(line)}", err=True)
         has_bug = any(each.first.confirmed for each in groups) and not wishes.update_baseline
         return status or int(has_bug or bool(self.problems))
+
+    def _errors(self, status: int) -> list[str]:
+        return [f"the command exited with status {status}"] * bool(status) + self.problems
 
     def _last_lines(self) -> Iterator[str]:
         if self._wishes.chaos or self._wishes.advice:
@@ -135,7 +141,7 @@ class Summary:
 
     def _write_findings(self, status: int) -> None:
         wishes = self._wishes
-        problems = [f"the command exited with status {status}"] * bool(status) + self.problems
+        problems = self._errors(status)
         if wishes.html is not None:
             self._write(wishes.html, html_text(self._report, self._last_lines(), problems), "the HTML report")
         if wishes.sarif is not None:

@@ -16,7 +16,15 @@ from trinamo.findings.baseline import Baseline
 from trinamo.findings.bugs import Group
 from trinamo.findings.model import Finding
 from trinamo.findings.report import Report
-from trinamo.findings.text import advice_errors, counted, label_of, lines_of, report_lines, totals
+from trinamo.findings.text import (
+    advice_errors,
+    advice_hints,
+    counted,
+    label_of,
+    lines_of,
+    report_lines,
+    totals,
+)
 from trinamo.server.layers.report_files import html_text, roots_of, sarif_text
 
 
@@ -115,6 +123,8 @@ class FindingsHooks:
                 self._problems.append("the baseline was not updated, because the run failed")
         if session.config.getoption("--dynamodb-fail-on-advice") and not self._updates:
             self._problems += advice_errors(self._report.new(), "--dynamodb-fail-on-advice")
+        elif self._baseline is not None and not self._updates:
+            self._notices += advice_hints(self._report.new(), "--dynamodb-fail-on-advice")
         if self._problems and session.exitstatus == pytest.ExitCode.OK:
             session.exitstatus = pytest.ExitCode.TESTS_FAILED
 
