@@ -93,7 +93,7 @@ class Coverage:
         if self.templates or self.unresolved:
             used = _first(self.templates, 3) or "no template"
             unused = f"; skipped {_first(self.unresolved, 1)}" if self.unresolved else ""
-            yield printable(f"  deployment: used {used}{unused}")
+            yield printable(f"  deployment: checked against {used}{unused}")
         yield from (f"  error in chaos: {printable(each)}" for each in sorted(self.errors)[:LISTED_MAX])
 
 

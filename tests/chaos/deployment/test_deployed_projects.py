@@ -98,7 +98,7 @@ def assert_findings(folder, suffix, output):
             )
     lines = {7: "missing_permission", 9: "table_mismatch", 12: "missing_permission"}
     assert found == {(kind, "error", f"src/faulty.{suffix}", line) for line, kind in lines.items()}, output
-    assert "deployment: used template.json\n" in output
+    assert "deployment: checked against template.json\n" in output
 
 
 def test_pytest_checks_error_paths_projections_and_calls_that_are_not_repeated(tmp_path):
