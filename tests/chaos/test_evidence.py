@@ -94,6 +94,20 @@ def test_half_done_names_both_writes_and_a_crash_swallows_no_error(tmp_path):
     assert "after the PutItem at app.py:22 had taken effect" in finding.text
 
 
+@pytest.mark.slow
+def test_half_done_names_the_function_that_sends_both_writes_through_one_helper(tmp_path):
+    helper = """
+def create(item):
+    rooms().put_item(Item=item, ConditionExpression="attribute_not_exists(id)")
+
+def build(name):
+    create({"id": name, "open": True})
+    create({"id": "plan"})
+"""
+    [finding] = findings(tmp_path, APP + helper, "half_done").findings
+    assert "in build, the PutItem failed after" in finding.text
+
+
 BATCH_AND_LIST = """\
 import boto3
 db = boto3.resource("dynamodb")

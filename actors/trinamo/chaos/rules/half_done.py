@@ -37,7 +37,16 @@ def _examine(call: Call, first: Request, write: Request) -> Experiment:
         return None
     text = f"the {write.operation} failed after the {first.label} had taken effect; every further attempt {shortened(again.text)}"
     text += "" if again.failed else ", and does not make that write"
+    if function := _caller_of_both(first, write):
+        text = f"in {function}, {text}"
     return Verdict(write, text, confirmed=False, related=[first.sender])
+
+
+def _caller_of_both(first: Request, write: Request) -> str:
+    """Return the function in which the paths to both writes part, unless it sends the second write itself."""
+    pairs = zip(reversed(first.site.lines), reversed(write.site.lines), strict=False)
+    parting = next((second for one, second in pairs if one != second), None)
+    return "" if parting is None or parting == write.site.lines[0] else parting.function
 
 
 RULE: Final = Rule(
