@@ -134,3 +134,45 @@ def test_text_names_a_crash_and_estimates_growth_although_old_entries_shrink(tmp
     batch, growth = findings(tmp_path, BATCH_AND_LIST, "unprocessed_items,growing_item").findings
     assert "after one retry; it raises KeyError" in " ".join(batch.text.split())
     assert "after about 3," in " ".join(growth.text.split())
+
+
+HOOKS = """
+import app, pytest, tables, unittest
+
+pytestmark = pytest.mark.dynamodb(tables=[tables.table("rooms")])
+
+def setup_function():
+    app.by_setup_function()
+
+def test_function():
+    app.by_test()
+
+class TestClass:
+    def setup_method(self):
+        app.by_setup_method()
+
+    def teardown_method(self):
+        app.by_teardown_method()
+
+    def test_method(self):
+        pass
+
+class Unittest(unittest.TestCase):
+    def setup_method(self, method):
+        app.by_unittest()
+
+    def test_method(self):
+        pass
+"""
+COUNTER = """
+def by_{}():
+    rooms().update_item(Key={{"id": "a"}}, UpdateExpression="ADD visits :one", ExpressionAttributeValues={{":one": 1}})
+"""
+
+
+@pytest.mark.slow
+def test_a_call_from_one_of_pytests_setup_functions_gets_no_finding(tmp_path):
+    callers = "setup_function", "setup_method", "teardown_method", "unittest", "test"
+    write(tmp_path, {"app.py": APP + "".join(map(COUNTER.format, callers)), "test_app.py": HOOKS})
+    result = run(tmp_path, "--dynamodb-chaos-only=lost_answer")
+    assert [each.function for each in result.findings] == ["by_test"], result.output

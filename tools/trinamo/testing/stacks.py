@@ -138,7 +138,7 @@ class Sources:
         while frame is not None:
             code, module = frame.f_code, str(frame.f_globals.get("__name__"))
             if module.startswith("_pytest."):  # what is further out has started pytest
-                arranges |= module == "_pytest.fixtures"
+                arranges |= _runs_fixture(frame)
                 break
             if (cause := self.cause_at(frame, module)) is not None:
                 return attrs.evolve(
@@ -190,6 +190,15 @@ class Sources:
         # The folders above a file outside the project say nothing about it.
         is_test = (str(shown) if inside else f"../{path.parent.name}/{path.name}") in self._test_code
         return Origin.TEST if is_test else Origin.UNDER_TEST, str(shown)
+
+
+def _runs_fixture(frame: FrameType | None) -> bool:
+    """Whether a frame of pytest belongs to a fixture. pytest wraps functions such as `setup_method` in fixtures."""
+    while frame is not None and (module := str(frame.f_globals.get("__name__"))).startswith("_pytest."):
+        if module == "_pytest.fixtures":
+            return True
+        frame = frame.f_back
+    return False
 
 
 def _is_installed(path: Path, module: str) -> bool:
