@@ -96,7 +96,7 @@ class Removal:
             reason = (
                 "someone else has created it again"
                 if is_confirmed
-                else "its CreateTable request never got a response"
+                else "no response to CreateTable has given its ID"
             )
             _log.warning("table is not removed", table=name, reason=reason)
             return
