@@ -1,4 +1,4 @@
-/** The hook for Mocha, AVA and node:test: `--import trinamo/register`. It does nothing in a process without tests. */
+/** The hook for Mocha, AVA and node:test: `--import=trinamo/register`. It does nothing in a process without tests. */
 
 import { existsSync, realpathSync } from "node:fs";
 import { isMainThread } from "node:worker_threads";

@@ -8,7 +8,7 @@ export function runningFile(subject: string): TestFile {
   const { file } = shared;
   if (!file) {
     throw new Error(
-      'trinamo: add "trinamo/vitest" to setupFiles, or "trinamo/jest" to setupFilesAfterEnv, or --import trinamo/register',
+      'trinamo: add "trinamo/vitest" to setupFiles, or "trinamo/jest" to setupFilesAfterEnv, or --import=trinamo/register',
     );
   }
   if (!file.running) throw new Error(`trinamo: use \`${subject}\` in a test, or in its beforeEach or afterEach`);
