@@ -92,17 +92,24 @@ def test_shared_decorator_does_not_make_two_functions_one(tmp_path, decorator):
 def test_half_done_names_both_writes_and_a_crash_swallows_no_error(tmp_path):
     [finding] = findings(tmp_path, APP, "half_done,swallowed_error").findings
     assert "after the PutItem at app.py:22 had taken effect" in finding.text
+    assert "in build, the PutItem" not in finding.text
 
 
 @pytest.mark.slow
-def test_half_done_names_the_function_that_sends_both_writes_through_one_helper(tmp_path):
-    helper = """
+@pytest.mark.parametrize("steps", ["room(name)\n    plan(name)", "for step in (room, plan): step(name)"])
+def test_half_done_names_the_function_that_sends_both_writes_through_one_helper(tmp_path, steps):
+    helper = f"""
 def create(item):
     rooms().put_item(Item=item, ConditionExpression="attribute_not_exists(id)")
 
+def room(name):
+    create(dict(id=name, open=True))
+
+def plan(name):
+    create(dict(id="plan"))
+
 def build(name):
-    create({"id": name, "open": True})
-    create({"id": "plan"})
+    {steps}
 """
     [finding] = findings(tmp_path, APP + helper, "half_done").findings
     assert "in build, the PutItem failed after" in finding.text

@@ -44,8 +44,12 @@ def _examine(call: Call, first: Request, write: Request) -> Experiment:
 
 def _caller_of_both(first: Request, write: Request) -> str:
     """Return the function in which the paths to both writes part, unless it sends the second write itself."""
-    pairs = zip(reversed(first.site.lines), reversed(write.site.lines), strict=False)
-    parting = next((second for one, second in pairs if one != second), None)
+    parting = None
+    for one, second in zip(reversed(first.site.lines), reversed(write.site.lines), strict=False):
+        if (one.path, one.function) == (second.path, second.function):
+            parting = second
+        if one != second:
+            break
     return "" if parting is None or parting == write.site.lines[0] else parting.function
 
 
