@@ -315,13 +315,14 @@ def test_each_file_of_a_directory_is_read_or_named_unless_it_is_about_something_
         "README.md": "KeySchema",
         "books.csv.gz": b"",
         "prod.tfvars": "",
+        "envs/stage.tfvars": "",
         "terraform.tfvars": "",
     }
     initial = Project(tmp_path, files).read(".")
     assert [table.name for table in initial.tables] == ["maps"]
     assert [note.partition(": ")[2] for note in initial.notes] == [
         "books.csv.gz is left out: `trinamo import` reads such items",
-        "prod.tfvars is left out: name such a file too, to have its values used",
+        "prod.tfvars, envs/stage.tfvars are left out: name such a file too, to have its values used",
         "loans/db/template.yaml is left out: name such a file, or its directory, to have it read",
     ]
 

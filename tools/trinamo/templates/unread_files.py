@@ -50,9 +50,9 @@ def unread_files(directory: Path, read: Collection[Path]) -> Iterator[str]:
     below = [path for path in below if path.resolve() not in read]
     items = set(filter(_has_items, below))
     yield from note([path for path in below if path in items], "`trinamo import` reads such items")
-    yield from note(list(filter(_has_parameters, beside)), "give such values with --parameter")
+    yield from note(list(filter(_has_parameters, below)), "give such values with --parameter")
     if not any(path.suffix == ".tfvars" for path in read):  # else the others are for other environments
-        yield from note(list(filter(_has_variables, beside)), "name such a file too, to have its values used")
+        yield from note(list(filter(_has_variables, below)), "name such a file too, to have its values used")
     tables = [path for path in below if path not in items and _has_table(path)]
     yield from note(tables, "name such a file, or its directory, to have it read")
 
