@@ -146,6 +146,7 @@ def test_on_request_only_advice_outside_the_baseline_fails_the_run(tmp_path):
 @pytest.mark.slow
 def test_a_run_with_a_baseline_says_that_new_advice_does_not_fail_it(tmp_path):
     flags, hint = ("--advice", "--baseline", "known.json"), "fails this run only with --fail-on-advice"
+    assert hint not in ended("add()", "--advice").stderr
     assert ended("call('ListTables')", *flags, "--update-baseline").returncode == 0
     passed = ended("add()", *flags)
     assert (passed.returncode, hint in passed.stderr) == (0, True)
@@ -319,3 +320,18 @@ def test_a_wrong_call_gets_one_line(flags, line, capsys):
     assert run(["run", *flags]) == 2
     [printed] = capsys.readouterr().err.splitlines()
     assert printed.startswith(f"trinamo: {line}")
+
+
+@pytest.mark.slow
+def test_a_signal_during_chaos_is_not_reported_as_the_status_of_the_command(tmp_path):
+    program = f"""
+add()
+if os.path.exists({str(tmp_path / "ran")!r}):
+    os.kill(os.getppid(), signal.SIGTERM)
+    signal.pause()
+open({str(tmp_path / "ran")!r}, "w").close()
+"""
+    run = ended(program, "--chaos")
+    assert run.returncode == 128 + signal.SIGTERM
+    assert "error: the run was interrupted by signal 15\n" in run.stderr
+    assert "the command exited" not in run.stderr

@@ -11,7 +11,7 @@ import attrs
 import click
 
 from trinamo.base.text import printable
-from trinamo.cli.run.execution import Execution
+from trinamo.cli.run.execution import SIGNALED, Execution
 from trinamo.cli.run.totals import ActionTotals, UsageTotals
 from trinamo.cli.run.wishes import Wishes
 from trinamo.findings.details import tree_of
@@ -39,6 +39,7 @@ class Summary:
         self._actions = ActionTotals(cluster)
         self._meter = UsageTotals(cluster) if wishes.usage else None
         self._usage: dict[str, Any] | None = None
+        self._has_passed = False
         if wishes.chaos:
             cluster.advising.chaos_findings = self._chaos_findings
 
@@ -60,6 +61,7 @@ class Summary:
 
     async def close(self, execution: Execution) -> None:
         """Take the usage, the actions and the advice of the undisturbed execution. Later requests do not count."""
+        self._has_passed = execution.status == 0
         self._actions.close()
         if self._meter is not None:
             self._usage = await self._meter.close()
@@ -116,6 +118,8 @@ class Summary:
         return status or int(has_bug or bool(self.problems))
 
     def _errors(self, status: int) -> list[str]:
+        if status and self._has_passed:
+            return [f"the run was interrupted by signal {status - SIGNALED}", *self.problems]
         return [f"the command exited with status {status}"] * bool(status) + self.problems
 
     def _last_lines(self) -> Iterator[str]:
