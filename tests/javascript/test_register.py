@@ -1,4 +1,4 @@
-"""What `--import trinamo/register` does for Mocha, AVA and node:test. The tests in `native/` check their own data."""
+"""What `--import=trinamo/register` does for Mocha, AVA and node:test. The tests in `native/` check their own data."""
 
 import json
 import re
