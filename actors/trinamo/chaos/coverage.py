@@ -57,6 +57,8 @@ class Coverage:
     templates: set[str] = attrs.Factory(set)
     unresolved: set[str] = attrs.Factory(set)
     """The parts of the deployment that could not be used, each with its reason."""
+    matches: int = 0
+    """How often the table of a request matched a deployed table."""
     calls: int = 0
     runs: int = 0
 
@@ -93,7 +95,8 @@ class Coverage:
         if self.templates or self.unresolved:
             used = _first(self.templates, 3) or "no template"
             unused = f"; skipped {_first(self.unresolved, 1)}" if self.unresolved else ""
-            yield printable(f"  deployment: checked against {used}{unused}")
+            verb = "checked no request" if self.templates and not self.matches else "checked"
+            yield printable(f"  deployment: {verb} against {used}{unused}")
         yield from (f"  error in chaos: {printable(each)}" for each in sorted(self.errors)[:LISTED_MAX])
 
 

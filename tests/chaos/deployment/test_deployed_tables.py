@@ -67,7 +67,7 @@ def test_a_table_is_matched_by_its_variable_or_by_a_key_that_no_other_table_has(
     suite = check(tmp_path, two)
     assert not suite.findings()
     assert (
-        "  deployment: checked against template.json; skipped the table books (it matches no single deployed table)"
+        "  deployment: checked no request against template.json; skipped the table books (it matches no single deployed table)"
         in suite.coverage.lines()
     )
 

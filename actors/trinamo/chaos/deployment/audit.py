@@ -90,6 +90,7 @@ class Audit:
             if match is None:
                 self._skip(f"the table {local.name} (it matches no single deployed table)")
                 continue
+            self._coverage.matches += 1
             kinds = self.kinds - sender.accepted
             self._coverage.kinds.update(kinds if self._is_alone else ())
             if TABLE in kinds:
