@@ -50,7 +50,7 @@ def _reading_options(command: Command) -> Command:
         click.option(
             "--limit",
             type=click.IntRange(1),
-            help="The maximum number of items to show. [default: 100 in a table, and all in JSON]",
+            help="The maximum number of items to show. [default: 100, or all with JSON output]",
         ),
         click.option("--select", metavar="NAME,…", help="Show only these attributes."),
         click.option("--index", metavar="NAME", help="Read this index instead of the table."),
