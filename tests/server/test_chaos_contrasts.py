@@ -60,7 +60,15 @@ def test_expected_items_get_the_generated_values_of_the_actual_ones_and_keep_all
 def test_of_many_items_those_that_differ_come_first():
     items = [{"pk": name} for name in "abcdefgh"]
     expected, _ = contrasted(changes(*items), changes(*items[:-1]))
-    assert (expected[0], expected[-1]) == ("shop: {'pk': 'h'}", "and 2 more items")
+    assert expected == ("shop: {'pk': 'h'}", "7 items that both outcomes have")
+
+
+def test_a_long_list_does_not_show_a_shared_item_on_one_side_only():
+    items = [{"pk": name} for name in "abcdefghijklm"]
+    shared = "6 items that both outcomes have"
+    assert contrasted(changes(*items[:6]), changes(*items[:7])) == ((shared,), ("shop: {'pk': 'g'}", shared))
+    expected, actual = contrasted(changes(*items), changes(*items[:6]))
+    assert (expected[5:], actual) == (("shop: {'pk': 'l'}", "and 1 more item", shared), (shared,))
 
 
 def test_items_with_different_keys_keep_their_own_values():

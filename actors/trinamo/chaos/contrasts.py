@@ -13,6 +13,7 @@ import attrs
 from trinamo.chaos.compare import Noise, Path
 from trinamo.chaos.facts import untyped
 from trinamo.chaos.runs import Run
+from trinamo.findings.text import counted
 
 ITEMS_SHOWN_MAX: Final = 6
 ITEMS_PAIRED_MAX: Final = 100  # each is compared with all others
@@ -168,11 +169,14 @@ def _renamed(value: Any, names: Mapping[object, object]) -> Any:
 
 def _lines(items: Sequence[_Item], others: Sequence[_Item], partners: Mapping[int, int]) -> tuple[str, ...]:
     pairs = [(each, others[partners[at]] if at in partners else None) for at, each in enumerate(items)]
-    if len(pairs) > ITEMS_SHOWN_MAX:
-        pairs.sort(key=lambda pair: pair[0] in others)
+    if max(len(items), len(others)) > ITEMS_SHOWN_MAX:
+        # If the two lists were cut at different items, a shared item would seem to be missing from one.
+        pairs = [pair for pair in pairs if pair[0] not in others]
     lines = [_line(*each) for each in pairs[:ITEMS_SHOWN_MAX]]
     if len(pairs) > ITEMS_SHOWN_MAX:
-        lines.append(f"and {len(pairs) - ITEMS_SHOWN_MAX} more items")
+        lines.append(f"and {counted(len(pairs) - ITEMS_SHOWN_MAX, 'more item')}")
+    if shared := len(items) - len(pairs):
+        lines.append(f"{counted(shared, 'item')} that both outcomes have")
     return tuple(lines or ["no item changes"])
 
 
