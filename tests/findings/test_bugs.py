@@ -166,8 +166,8 @@ def short_report(**fields):
 @pytest.mark.parametrize(
     ("expected", "actual", "shown"),
     [
-        (("room 1", "room 2"), ("room 1",), ["expected: room 2", "actual:   these changes are missing"]),
-        (("room 1",), ("room 1", "room 2"), ["expected: none of the following changes", "actual:   room 2"]),
+        (("room 1", "room 2"), ("room 1",), ["expected: room 2", "actual:   none of the above"]),
+        (("room 1",), ("room 1", "room 2"), ["expected: none of the following", "actual:   room 2"]),
         (("room 1",), ("room 1", "room 1"), ["expected: room 1", "actual:   room 1; room 1"]),
     ],
 )
@@ -175,6 +175,20 @@ def test_a_short_report_says_which_outcome_has_more_items(expected, actual, show
     lines = [each.strip() for each in short_report(expected=expected, actual=actual)]
     start = lines.index("inn.py:1 in book") + 2
     assert lines[start : start + 2] == shown
+
+
+def test_a_short_report_does_not_invent_a_side_that_the_finding_lacks():
+    lines = [each.strip() for each in short_report(actual=("room 1",), repeat="pytest", request="PutItem")]
+    start = lines.index("inn.py:1 in book") + 2
+    assert lines[start : start + 2] == ["actual:   room 1", "repeat:   pytest"]
+
+
+def test_a_short_report_names_other_kinds_and_finds_the_accept_comment_of_any_bug():
+    findings = [found("race", f"book:{line}") for line in range(100, 140)]
+    findings += [BOOK, STALE[0], found("race", "last:200", accept="# chaos: accept race")]
+    lines = [each.text for each in report_lines(report_of(findings).new(), "--html")]
+    assert "  inn.py:12 in book (also stale_reads)" in lines
+    assert '"# chaos: accept race"' in lines[-1]
 
 
 def test_a_short_report_names_the_function_of_advice_and_shows_an_accept_comment():

@@ -118,3 +118,5 @@ def test_on_request_only_advice_outside_the_baseline_fails_the_run(project):
     assert hint not in output
     status, output = run(project, flags[0], flags[2])
     assert (status, hint in output) == (0, True), output
+    status, output = run(project, flags[0], flags[2], "--dynamodb-update-baseline")
+    assert (status, hint in output) == (0, False), output

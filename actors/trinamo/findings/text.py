@@ -112,7 +112,7 @@ def _differences(expected: Sequence[str], actual: Sequence[str]) -> tuple[str, s
     missing = "; ".join(each for each in expected if each not in actual)
     extra = "; ".join(each for each in actual if each not in expected)
     if expected and actual and bool(missing) != bool(extra):
-        return missing or "none of the following changes", extra or "these changes are missing"
+        return missing or "none of the following", extra or "none of the above"
     one, other = missing or "; ".join(expected), extra or "; ".join(actual)
     equal = len(list(takewhile(lambda pair: pair[0] == pair[1], zip(one, other, strict=False))))
     if equal < _SHORT_WIDTH * 2 // 3:
@@ -141,18 +141,19 @@ def totals(groups: Sequence[Group]) -> str:
     return f"{counted(len(groups), 'finding')}: {confirmed} confirmed, {len(groups) - confirmed} advice"
 
 
-def advice_errors(groups: Sequence[Group], flag: str) -> list[str]:
-    """Return why a run fails under the `flag` that rejects advice. Write the SARIF file first, since the run itself is complete."""
-    return [f"this run fails for its advice, because of {flag}"] if _has_advice(groups) else []
+def verdict_on_advice(
+    groups: Sequence[Group], flag: str, *, is_set: bool, has_baseline: bool
+) -> tuple[list[str], list[str]]:
+    """Return the errors and the notices about `flag`, which makes advice fail a run.
 
-
-def advice_hints(groups: Sequence[Group], flag: str) -> list[str]:
-    """Return a line for a run with a baseline but without that `flag`. Its user may expect every new finding to fail it."""
-    return [f"new advice fails this run only with {flag}"] if _has_advice(groups) else []
-
-
-def _has_advice(groups: Sequence[Group]) -> bool:
-    return not all(each.first.confirmed for each in groups)
+    Write the SARIF file first, since the run itself is complete.
+    """
+    if all(each.first.confirmed for each in groups):
+        return [], []
+    if is_set:
+        return [f"this run fails for its advice, because of {flag}"], []
+    # The user of a baseline may expect every new finding to fail the run.
+    return [], [f"new advice fails this run only with {flag}"] if has_baseline else []
 
 
 def counted(count: int, noun: str) -> str:

@@ -11,13 +11,13 @@ import attrs
 import click
 
 from trinamo.base.text import printable
-from trinamo.cli.run.execution import SIGNALED, Execution
+from trinamo.cli.run.execution import Execution
 from trinamo.cli.run.totals import ActionTotals, UsageTotals
 from trinamo.cli.run.wishes import Wishes
 from trinamo.findings.details import tree_of
 from trinamo.findings.model import Finding, Location
 from trinamo.findings.report import Report
-from trinamo.findings.text import advice_errors, advice_hints, counted, report_lines, totals
+from trinamo.findings.text import counted, report_lines, totals, verdict_on_advice
 from trinamo.server.layers.report_files import html_text, roots_of, sarif_text
 
 if TYPE_CHECKING:
@@ -33,13 +33,14 @@ class Summary:
         self.has_examined_mocks = False
         self.problems: list[str] = []
         """Reasons why the run cannot be trusted. Each makes it fail."""
+        self.signal: int | None = None
+        """The signal that interrupted the run after the command had passed."""
         self._cluster = cluster
         self._wishes = wishes
         self._report = Report(wishes.known, roots_of(Path.cwd()))
         self._actions = ActionTotals(cluster)
         self._meter = UsageTotals(cluster) if wishes.usage else None
         self._usage: dict[str, Any] | None = None
-        self._has_passed = False
         if wishes.chaos:
             cluster.advising.chaos_findings = self._chaos_findings
 
@@ -61,7 +62,6 @@ class Summary:
 
     async def close(self, execution: Execution) -> None:
         """Take the usage, the actions and the advice of the undisturbed execution. Later requests do not count."""
-        self._has_passed = execution.status == 0
         self._actions.close()
         if self._meter is not None:
             self._usage = await self._meter.close()
@@ -102,10 +102,15 @@ class Summary:
             self._give_policy(status)
         self._write_findings(status)
         groups = self._report.new()
-        if wishes.fail_on_advice and not wishes.update_baseline:
-            self.problems += advice_errors(groups, "--fail-on-advice")
-        elif wishes.baseline is not None and not wishes.update_baseline:
-            self.notices += advice_hints(groups, "--fail-on-advice")
+        if not wishes.update_baseline:
+            problems, notices = verdict_on_advice(
+                groups,
+                "--fail-on-advice",
+                is_set=wishes.fail_on_advice,
+                has_baseline=wishes.baseline is not None,
+            )
+            self.problems += problems
+            self.notices += notices
         if groups:
             click.echo(err=True)
             for text, is_heading, is_red in report_lines(groups, "--html FILE"):
@@ -118,8 +123,8 @@ class Summary:
         return status or int(has_bug or bool(self.problems))
 
     def _errors(self, status: int) -> list[str]:
-        if status and self._has_passed:
-            return [f"the run was interrupted by signal {status - SIGNALED}", *self.problems]
+        if self.signal is not None:
+            return [f"the run was interrupted by signal {self.signal}", *self.problems]
         return [f"the command exited with status {status}"] * bool(status) + self.problems
 
     def _last_lines(self) -> Iterator[str]:

@@ -16,15 +16,7 @@ from trinamo.findings.baseline import Baseline
 from trinamo.findings.bugs import Group
 from trinamo.findings.model import Finding
 from trinamo.findings.report import Report
-from trinamo.findings.text import (
-    advice_errors,
-    advice_hints,
-    counted,
-    label_of,
-    lines_of,
-    report_lines,
-    totals,
-)
+from trinamo.findings.text import counted, label_of, lines_of, report_lines, totals, verdict_on_advice
 from trinamo.server.layers.report_files import html_text, roots_of, sarif_text
 
 
@@ -121,10 +113,16 @@ class FindingsHooks:
                 self._write(self._baseline, self._report.as_baseline().dump(), "the baseline")
             else:
                 self._problems.append("the baseline was not updated, because the run failed")
-        if session.config.getoption("--dynamodb-fail-on-advice") and not self._updates:
-            self._problems += advice_errors(self._report.new(), "--dynamodb-fail-on-advice")
-        elif self._baseline is not None and not self._updates:
-            self._notices += advice_hints(self._report.new(), "--dynamodb-fail-on-advice")
+        if not self._updates:
+            flag = "--dynamodb-fail-on-advice"
+            problems, notices = verdict_on_advice(
+                self._report.new(),
+                flag,
+                is_set=session.config.getoption(flag),
+                has_baseline=self._baseline is not None,
+            )
+            self._problems += problems
+            self._notices += notices
         if self._problems and session.exitstatus == pytest.ExitCode.OK:
             session.exitstatus = pytest.ExitCode.TESTS_FAILED
 

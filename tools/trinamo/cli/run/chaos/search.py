@@ -94,9 +94,10 @@ class Search:
                 await self._examine(first, recorder)
             except BadControlRequest as error:
                 self._summary.problems.append(f"chaos could not restore the tables: {error}")
-        return (
-            first.status if self._command.signal is None else first.status or SIGNALED + self._command.signal
-        )
+        if first.status or self._command.signal is None:
+            return first.status
+        self._summary.signal = self._command.signal
+        return SIGNALED + self._command.signal
 
     async def _examine(self, first: Execution, recorder: Recorder) -> None:
         suite, names = self._suite, self._wishes.chaos_test
