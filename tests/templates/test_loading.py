@@ -174,3 +174,32 @@ def test_quotes_and_comments_are_part_of_a_key_as_for_botocore(tmp_path):
     assert read_credentials(path) == {
         profile["aws_access_key_id"]: Secret(profile["aws_secret_access_key"], None)
     }
+
+
+S3_POLICY = {"Statement": [{"Effect": "Deny", "Principal": "*", "Action": "s3:GetObject", "Resource": "*"}]}
+OF_S3 = {"ResourcePolicy": {"PolicyDocument": S3_POLICY}}
+STREAM = {"StreamViewType": "KEYS_ONLY"}
+
+
+def with_replicas(*replicas):
+    return {
+        **resource("books", Replicas=replicas, StreamSpecification=STREAM),
+        "Type": "AWS::DynamoDB::GlobalTable",
+    }
+
+
+@pytest.mark.parametrize(
+    "books",
+    [
+        resource("books", **OF_S3),
+        resource("books", StreamSpecification=STREAM | OF_S3),
+        with_replicas({"Region": "us-east-1"}, {"Region": "eu-west-1", **OF_S3}),
+    ],
+    ids=["table", "stream", "replica"],
+)
+def test_a_resource_policy_that_dynamodb_rejects_is_left_out_with_a_note(tmp_path, books):
+    initial = Project(tmp_path, {"t.json": {"Resources": {"Books": books}}}).read()
+    [note] = initial.notes
+    assert "Invalid policy document" in note
+    assert note.endswith("table books is left out")
+    assert "s3:GetObject" not in repr(initial.tables)

@@ -228,3 +228,17 @@ def test_a_module_that_may_add_policies_and_is_not_installed_is_named(module, tm
     Project(tmp_path, {"main.tf": BOOKS + ROLES + f'module "grants" {{ source = "{module}" }}'})
     describe_principal(tmp_path)
     assert "run `terraform init`; policies in this part are left out" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(("suffix", "action"), [("", "s3:GetObject"), ("/stream/2026", "dynamodb:PutItem")])
+def test_a_policy_with_an_action_that_does_not_suit_its_resource_is_left_out(tmp_path, suffix, action):
+    statement = {"Effect": "Deny", "Principal": "*", "Action": action, "Resource": "*"}
+    policy = f"""
+        resource "aws_dynamodb_resource_policy" "it" {{
+          resource_arn = "{ARN}{suffix}"
+          policy       = jsonencode({json.dumps({"Statement": [statement]})})
+        }}
+    """
+    initial = Project(tmp_path, {"main.tf": BOOKS + policy}).read()
+    [note] = initial.notes
+    assert ("Invalid policy document" in note, action in repr(initial.tables)) == (True, False)

@@ -7,6 +7,7 @@ from typing import Any, Final
 
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.requests.shapes import read_request
+from trinamo.model.settings.policy_documents import canonical_document
 from trinamo.model.settings.tags import tags
 from trinamo.model.tables.create_table import CREATE_TABLE, table_spec
 from trinamo.server.init.source import Source
@@ -129,10 +130,27 @@ def without_refused(reading: Reading, source: Source, request: Request) -> Reque
 def refusal(request: Request) -> ApiError | None:
     """Return the error with which CreateTable would reject a request, if any."""
     try:
-        table_spec(read_request(CREATE_TABLE, deepcopy(request)))
+        policy = table_spec(read_request(CREATE_TABLE, deepcopy(request))).resource_policy
+        if policy is not None:
+            _check_policy(policy.document, of_stream=False)
     except ApiError as error:
         return error
     return None
+
+
+def checked_policy(source: Source, policy: str, *, of_stream: bool) -> str:
+    """Return the canonical form of a resource policy. Raises `ValueError` if PutResourcePolicy would reject it."""
+    try:
+        _check_policy(document := canonical_document(policy), of_stream=of_stream)
+    except ApiError as error:
+        raise ValueError(f"{source}: {error}") from None
+    return document
+
+
+def _check_policy(document: str, *, of_stream: bool) -> None:
+    from trinamo.permissions.resource_policies import check_resource_policy  # few tables have a policy
+
+    check_resource_policy(document, of_stream=of_stream)
 
 
 def key_schema(partition: Iterable[Any], sort: Iterable[Any]) -> list[Request]:

@@ -4,14 +4,13 @@ from typing import Any, Final
 
 import orjson
 
-from trinamo.model.requests.errors import ApiError
-from trinamo.model.settings.policy_documents import canonical_document
 from trinamo.templates.cloudformation.template import SIMPLE_TABLE, Node
 from trinamo.templates.reading import Request
 from trinamo.templates.settings import (
     INSIGHTS,
     RECOVERY,
     TIME_TO_LIVE,
+    checked_policy,
     key_schema,
     read_tags,
     typed,
@@ -79,10 +78,7 @@ def add_stream_settings(request: Request, written: Node) -> None:
         stream["Tags"] = _tags(written["Tags"]) or None
     with reading.optional(f"ResourcePolicy of the stream of table {request['TableName']}"):
         if (policy := _policy(written["ResourcePolicy"])) is not None:
-            try:
-                stream["ResourcePolicy"] = canonical_document(policy)
-            except ApiError as error:
-                raise ValueError(f"{written.source}: {error}") from None
+            stream["ResourcePolicy"] = checked_policy(written.source, policy, of_stream=True)
 
 
 def _convert_old_key(request: Request, keys: Request) -> None:

@@ -7,11 +7,9 @@ import re
 from collections.abc import Callable
 from typing import Final
 
-from trinamo.model.requests.errors import ApiError
-from trinamo.model.settings.policy_documents import canonical_document
 from trinamo.server.init.source import Source
 from trinamo.templates.reading import DeclaredAddition, Reading, Request, table_arn
-from trinamo.templates.settings import INSIGHTS, read_tags, typed
+from trinamo.templates.settings import INSIGHTS, checked_policy, read_tags, typed
 from trinamo.templates.terraform.resources import (
     OF_EVERY_RESOURCE,
     Arguments,
@@ -89,10 +87,7 @@ def _policy(
 ) -> tuple[str, _Change]:
     arn = _resource_of(source, arguments)
     policy = str(needed(arguments, "policy")).replace(arn[1], table_arn(region, arn[2]))  # a state has AWS's
-    try:
-        canonical_document(policy)
-    except ApiError as error:
-        raise ValueError(f"{source}: {error}") from None
+    checked_policy(source, policy, of_stream=bool(arn[3]))
     return arn[2], lambda request: _holder(request, arn).update(ResourcePolicy=policy)
 
 
