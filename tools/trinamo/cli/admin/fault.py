@@ -21,7 +21,7 @@ _FIELD_HELP: Final = {
     "sandbox": "Affect only the requests of the sandbox with this ID.",
     "probability": "The probability that a request or message is affected. [default: 1]",
     "seed": "The random seed for --probability.",
-    "count": "Remove the fault after it has fired this many times.",
+    "count": "Fire at most this many times.",
     "seconds": "Remove the fault after this many seconds.",
     "error": "The error code to return.",
     "reason": "The throttling reason to return.",
@@ -41,7 +41,7 @@ _REGION_HELP: Final = {
     "groups": "The groups of Regions, such as us-east-1/eu-west-1,eu-west-2.",
 }
 _TRANSFER_HELP: Final = {
-    "table": "The name or ARN of the table.",
+    "table": "The name of the table.",
     "key": "Transfer only the partition that holds this key, in DynamoDB JSON.",
     "to": "The node that becomes the leader.",
 }
