@@ -1,8 +1,10 @@
 """Claims about `trinamo dev --processes`: each node in a process of its own, killed while clients write."""
 
+import json
 import os
 import random
 import signal
+import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -11,9 +13,10 @@ from typing import Any
 import pytest
 
 from dynamodb.support.clients import connect, create_table
-from dynamodb.support.server import Server, serving, wait_until
+from dynamodb.support.server import Server, command, serving, wait_until
 from recovery.cluster_view import alive, stragglers
 from recovery.writers import History, broken_promises, writing
+from templates.declaring import resource
 
 pytestmark = pytest.mark.slow
 
@@ -95,6 +98,28 @@ def test_processes_are_killed_again_and_again_in_memory() -> None:
 @pytest.mark.soak
 def test_processes_are_killed_again_and_again_with_a_directory(tmp_path: Path) -> None:
     kill_again_and_again(100, "--data", str(tmp_path / "data"), "--durability", "fsync")
+
+
+def test_the_log_says_why_processes_that_were_killed_at_once_cannot_return() -> None:
+    with serving("--processes") as server:
+        killed = [pids(server)[node] for node in ("n2", "n3")]
+        for number in signal.SIGSTOP, signal.SIGKILL:  # so that neither sees the other end
+            for pid in killed:
+                os.kill(pid, number)
+        reason = "no majority of copies is left"
+        wait_until(lambda: reason in server.complaints(), "the reason is logged", 3 * RETURN_SECONDS_MAX)
+        assert server.stop() == 0
+        assert "Traceback" not in server.complaints()
+
+
+def test_a_process_that_cannot_start_names_the_cause_in_one_line(tmp_path: Path) -> None:
+    recovery = {"PointInTimeRecoveryEnabled": True, "RecoveryPeriodInDays": 99}
+    books = resource("books", PointInTimeRecoverySpecification=recovery)
+    (template := tmp_path / "t.json").write_text(json.dumps({"Resources": {"Books": books}}))
+    arguments = command("dev", "--port", "0", "--processes", "--init", str(template))
+    ended = subprocess.run(arguments, capture_output=True, text=True, timeout=120, check=False)
+    [line] = ended.stderr.splitlines()
+    assert (ended.returncode, "recoveryPeriodInDays" in line) == (2, True)
 
 
 def test_no_process_outlives_its_launcher_and_the_data_is_there_again(tmp_path: Path) -> None:

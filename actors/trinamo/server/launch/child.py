@@ -26,7 +26,7 @@ from trinamo.cluster.records import Topology
 from trinamo.gateway.http.request_log import Observe
 from trinamo.server.config import Config
 from trinamo.server.init.tables import InitialTable
-from trinamo.server.launch.serve import DataDamaged, Service, StartFailed, control_policy, run
+from trinamo.server.launch.serve import Service, StartFailed, control_policy, run, single_cause
 from trinamo.server.nodes.directory import new_storage
 from trinamo.server.nodes.single_node import SingleNode
 from trinamo.world import Address, TcpPort
@@ -77,7 +77,6 @@ class Failure:
     """Why a process has ended, for the user."""
 
     text: str
-    data_damaged: bool
 
 
 def run_node(settings: NodeSettings, launcher: Connection, prepare: Callable[[], None]) -> None:
@@ -87,9 +86,10 @@ def run_node(settings: NodeSettings, launcher: Connection, prepare: Callable[[],
     prepare()
     try:
         trio.run(_serve, settings, launcher, clock=MachineClock())
-    except StartFailed as error:
-        launcher.send(Failure(str(error), isinstance(error, DataDamaged)))
     except Exception as error:  # noqa: BLE001 - the launcher starts the process again
+        if isinstance(cause := single_cause(error), StartFailed):
+            launcher.send(Failure(str(cause)))
+            return
         Logger("trinamo.node").error("process failed", node=settings.node, exc_info=error)
         raise SystemExit(1) from None
 

@@ -302,9 +302,7 @@ class Launcher:
             child.send(GO)
 
     def _check_failure(self, node: NodeId, failure: Failure | None, code: int | None) -> None:
-        """Raise `StartFailed` if a further start would be in vain."""
-        if failure is not None and failure.data_damaged and self._service.config.data is None:
-            raise DataDamaged("most nodes have exited, and their in-memory data is lost")
+        """Raise `StartFailed` if a further start would be in vain. A running cluster may regain its quorum, so it goes on."""
         if not self._serving and (failure is not None or (code or 0) > 0):
             raise StartFailed(f"{node} {_describe(failure, code)}")
 

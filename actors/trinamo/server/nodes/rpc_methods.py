@@ -7,7 +7,7 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from functools import partial
 from typing import Any, Final, Protocol
 
-from trinamo.base import OperatingError
+from trinamo.base import OperatingError, Stopped
 from trinamo.base.collector import collect_if_cheap
 from trinamo.cluster.records import SYSTEM_PARTITION, Counters
 from trinamo.faults import InvalidFault
@@ -131,6 +131,8 @@ async def _transfer(cluster: LiveCluster, parameters: Parameters) -> bool:
 
 async def _state(cluster: CalledCluster, _: Parameters) -> dict[str, Any]:
     """Return the present topology, and the last id that a partition may have."""
+    if not cluster.nodes:  # this process may be recovering too; the caller then asks the next one
+        raise Stopped("no node of this process is alive")
     node = live_node(cluster)
     await node.catalog.refresh()
     counters = node.view.counters or Counters()
