@@ -203,3 +203,15 @@ def test_a_resource_policy_that_dynamodb_rejects_is_left_out_with_a_note(tmp_pat
     assert "Invalid policy document" in note
     assert note.endswith("table books is left out")
     assert "s3:GetObject" not in repr(initial.tables)
+
+
+def test_the_policy_of_a_stream_may_have_actions_of_streams(tmp_path):
+    statement = S3_POLICY["Statement"][0] | {"Action": "dynamodb:GetRecords"}
+    stream = STREAM | {"ResourcePolicy": {"PolicyDocument": {"Statement": [statement]}}}
+    initial = Project(
+        tmp_path, {"t.json": {"Resources": {"Books": resource("books", StreamSpecification=stream)}}}
+    ).read()
+    assert (initial.notes, [operation for operation, _ in initial.tables[0].updates]) == (
+        [],
+        ["PutResourcePolicy"],
+    )

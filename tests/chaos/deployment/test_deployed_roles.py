@@ -322,3 +322,19 @@ def test_an_asset_of_cdk_leads_to_its_source(tmp_path, name, copy, at):
     }
     assert level(tmp_path, files, at=at) == "advice"
     assert level(tmp_path, files, at=at, chosen=["cdk.out"]) == "confirmed"
+
+
+def test_a_resource_policy_with_an_unknown_value_still_allows_its_actions(tmp_path):
+    policy = """
+        variable "cidr" {}
+        resource "aws_dynamodb_resource_policy" "it" {
+          resource_arn = aws_dynamodb_table.books.arn
+          policy = jsonencode({ Version = "2012-10-17", Statement = [
+            { Effect = "Allow", Action = "dynamodb:DeleteItem", Resource = aws_dynamodb_table.books.arn,
+              Principal = { AWS = "arn:aws:iam::111122223333:role/lend" } },
+            { Effect = "Deny", Action = "dynamodb:Scan", Resource = "*", Principal = "*",
+              Condition = { NotIpAddress = { "aws:SourceIp" = var.cidr } } },
+          ] })
+        }
+    """
+    assert not check(tmp_path, terraform("GetItem") | {"infra/policy.tf": policy}).findings()

@@ -120,7 +120,10 @@ def without_refused(reading: Reading, source: Source, request: Request) -> Reque
     if not optional or reading.is_survey or refusal(needed) is not None:
         return request
     for name in optional:
-        if (error := refusal({**needed, name: request[name]})) is None:
+        error = refusal({**needed, name: request[name]})
+        if error is None and name == "ResourcePolicy":
+            error = _policy_refusal(request[name])
+        if error is None:
             needed[name] = request[name]
         else:
             reading.note(f"{source}: {error}; {name} of table {request['TableName']} is left out")
@@ -130,27 +133,32 @@ def without_refused(reading: Reading, source: Source, request: Request) -> Reque
 def refusal(request: Request) -> ApiError | None:
     """Return the error with which CreateTable would reject a request, if any."""
     try:
-        policy = table_spec(read_request(CREATE_TABLE, deepcopy(request))).resource_policy
-        if policy is not None:
-            _check_policy(policy.document, of_stream=False)
+        table_spec(read_request(CREATE_TABLE, deepcopy(request)))
     except ApiError as error:
         return error
     return None
 
 
-def checked_policy(source: Source, policy: str, *, of_stream: bool) -> str:
+def checked_policy(reading: Reading, source: Source, policy: str, *, of_stream: bool) -> str:
     """Return the canonical form of a resource policy. Raises `ValueError` if PutResourcePolicy would reject it."""
     try:
-        _check_policy(document := canonical_document(policy), of_stream=of_stream)
+        document = canonical_document(policy)
     except ApiError as error:
         raise ValueError(f"{source}: {error}") from None
+    # A survey has stand-ins for unknown values, and must keep what the policy allows.
+    if not reading.is_survey and (refused := _policy_refusal(document, of_stream=of_stream)):
+        raise ValueError(f"{source}: {refused}")
     return document
 
 
-def _check_policy(document: str, *, of_stream: bool) -> None:
+def _policy_refusal(policy: str, *, of_stream: bool = False) -> ApiError | None:
     from trinamo.permissions.resource_policies import check_resource_policy  # few tables have a policy
 
-    check_resource_policy(document, of_stream=of_stream)
+    try:
+        check_resource_policy(canonical_document(policy), of_stream=of_stream)
+    except ApiError as error:
+        return error
+    return None
 
 
 def key_schema(partition: Iterable[Any], sort: Iterable[Any]) -> list[Request]:

@@ -78,7 +78,7 @@ def add_stream_settings(request: Request, written: Node) -> None:
         stream["Tags"] = _tags(written["Tags"]) or None
     with reading.optional(f"ResourcePolicy of the stream of table {request['TableName']}"):
         if (policy := _policy(written["ResourcePolicy"])) is not None:
-            stream["ResourcePolicy"] = checked_policy(written.source, policy, of_stream=True)
+            stream["ResourcePolicy"] = checked_policy(reading, written.source, policy, of_stream=True)
 
 
 def _convert_old_key(request: Request, keys: Request) -> None:

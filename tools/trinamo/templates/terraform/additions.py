@@ -87,7 +87,7 @@ def _policy(
 ) -> tuple[str, _Change]:
     arn = _resource_of(source, arguments)
     policy = str(needed(arguments, "policy")).replace(arn[1], table_arn(region, arn[2]))  # a state has AWS's
-    checked_policy(source, policy, of_stream=bool(arn[3]))
+    checked_policy(reading, source, policy, of_stream=bool(arn[3]))
     return arn[2], lambda request: _holder(request, arn).update(ResourcePolicy=policy)
 
 
