@@ -335,3 +335,14 @@ open({str(tmp_path / "ran")!r}, "w").close()
     assert run.returncode == 128 + signal.SIGTERM
     assert "error: the run was interrupted by signal 15\n" in run.stderr
     assert "the command exited" not in run.stderr
+
+
+@pytest.mark.slow
+def test_a_signal_does_not_hide_the_status_of_a_command_that_fails_under_chaos():
+    program = """
+signal.signal(signal.SIGTERM, lambda *_: sys.exit(3))
+os.kill(os.getppid(), signal.SIGTERM)
+signal.pause()
+"""
+    run = ended(program, "--chaos")
+    assert (run.returncode, "error: the command exited with status 3\n" in run.stderr) == (3, True)

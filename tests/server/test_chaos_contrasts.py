@@ -65,6 +65,7 @@ def test_of_many_items_those_that_differ_come_first():
 
 def test_a_long_list_does_not_show_a_shared_item_on_one_side_only():
     items = [{"pk": name} for name in "abcdefghijklm"]
+    assert contrasted(changes(*items[:6]), changes(*items[:5]))[1][-1] == "shop: {'pk': 'e'}"
     shared = "6 items that both outcomes have"
     assert contrasted(changes(*items[:6]), changes(*items[:7])) == ((shared,), ("shop: {'pk': 'g'}", shared))
     expected, actual = contrasted(changes(*items), changes(*items[:6]))
