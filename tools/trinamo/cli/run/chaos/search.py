@@ -309,7 +309,13 @@ class Search:
             await cluster.reset(snapshot=self._snapshot)
             return
         await cluster.reset()  # the command has reset the cluster, which removes snapshots
-        loader = InitialLoader(cluster.handle, cluster.clock, cluster.config.region, account=cluster.account)
+        loader = InitialLoader(
+            cluster.handle,
+            cluster.clock,
+            cluster.config.region,
+            account=cluster.account,
+            in_stack_accounts=not cluster.config.is_remote,
+        )
         await loader.load(cluster.sandboxes.initial_tables)
         self._snapshot = await cluster.snapshots.take()
 
