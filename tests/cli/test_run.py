@@ -346,3 +346,35 @@ signal.pause()
 """
     run = ended(program, "--chaos")
     assert (run.returncode, "error: the command exited with status 3\n" in run.stderr) == (3, True)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("init", [[], ["--init", "template.yaml"]])
+def test_a_file_may_have_two_triggers_for_one_table_and_url(tmp_path, init):
+    trigger = {"Table": "Orders", "Function": "http://127.0.0.1:1/"}
+    (tmp_path / "triggers.json").write_text(json.dumps([trigger, trigger | {"BatchSize": 3}]))
+    program = "print(json.dumps(json.load(urllib.request.urlopen(URL + '/_trinamo/triggers'))))"
+    command = arguments(program, [*init, "--trigger", "triggers.json"])
+    run = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
+    assert run.returncode == 0, run.stderr
+    first, second = (each["name"] for each in json.loads(run.stdout)["triggers"])
+    assert second == f"{first}-2"
+
+
+@pytest.mark.slow
+def test_chaos_restores_the_tables_of_a_stack_s_account_after_the_command_has_reset_them(tmp_path):
+    stack = {"type": "aws:cloudformation:stack", "environment": "aws://111122223333/us-east-1"}
+    table = {"Type": "AWS::Serverless::SimpleTable", "Properties": {"TableName": "Books"}}
+    (out := tmp_path / "cdk.out").mkdir()
+    (out / "Shop.template.json").write_text(json.dumps({"Resources": {"Books": table}}))
+    artifacts = {"Shop": stack | {"properties": {"templateFile": "Shop.template.json"}}}
+    (out / "manifest.json").write_text(json.dumps({"version": "36.0.0", "artifacts": artifacts}))
+    program = """
+with open("seen", "a") as seen:
+    print(call("ListTables", {"AccessKeyId": "111122223333"})["TableNames"], file=seen)
+add()
+control("reset")
+"""
+    ended(program, "--init", "cdk.out", "--chaos-only", "lost_answer")
+    seen = (tmp_path / "seen").read_text().splitlines()
+    assert (len(seen) > 1, set(seen)) == (True, {"['Books']"})

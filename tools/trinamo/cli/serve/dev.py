@@ -113,7 +113,7 @@ def read_dev_server(
     **values: Any,
 ) -> DevServer:
     """Return the server for the values of `dev_options`, and read the files that they name. Raises `click.UsageError`."""
-    from trinamo.server.triggers.triggers import read_trigger
+    from trinamo.server.triggers.triggers import read_trigger, with_unique_names
 
     own = {name: values.pop(name) for name in DevServer._fields if name in values}
     values["prices"] = read_price_file(values["prices"])
@@ -121,7 +121,7 @@ def read_dev_server(
     try:
         values |= read_remote(values.pop("upstream"), values.pop("compare"), values.pop("allow_writes"))
         tables: list[InitialTable] = []
-        specs = [spec for text in triggers for spec in read_trigger(text)]
+        specs = list(with_unique_names([spec for text in triggers for spec in read_trigger(text)]))
         if init:
             from trinamo.cli.serve.initial import read_init
 

@@ -9,7 +9,7 @@ import attrs
 from trinamo.cli.common.parameters import assignments
 from trinamo.server.init.tables import InitialTable, tell
 from trinamo.server.triggers.functions import name_of
-from trinamo.server.triggers.triggers import TriggerSpec
+from trinamo.server.triggers.triggers import TriggerSpec, with_unique_names
 from trinamo.templates import Given
 from trinamo.templates.initial_data import Initial, read_initial
 from trinamo.triggers import BadMapping, read_mapping
@@ -39,6 +39,7 @@ def read_init(
                 f"{trigger.source}: {name} receives changes from {trigger.table} only with --function {name}=URL"
             )
     tell(dict.fromkeys(initial.notes))
+    specs = list(with_unique_names(specs))
     return initial, [*specs, *_in_stack_accounts(specs, initial.tables)]
 
 
@@ -75,7 +76,6 @@ def _of_templates(initial: Initial, urls: dict[str, str]) -> Iterator[TriggerSpe
         raise ValueError(
             f"--function {name}: no function with this name has a table's stream as its event source{others}"
         )
-    taken: dict[str, int] = {}
     for trigger, region in initial.triggers:
         function = next((name for name in trigger.names if name in urls), None)
         if function is None:
@@ -85,8 +85,4 @@ def _of_templates(initial: Initial, urls: dict[str, str]) -> Iterator[TriggerSpe
         except BadMapping as error:
             raise ValueError(f"{trigger.source}: {error}") from None
         name = "-".join(filter(None, (trigger.table, trigger.names[0], region)))
-        taken[name] = (
-            taken.get(name, 0) + 1
-        )  # a function may have several mappings for a table, with other filters
-        unique = name if taken[name] == 1 else f"{name}-{taken[name]}"
-        yield TriggerSpec(trigger.table, urls[function], mapping, name=unique, region=region)
+        yield TriggerSpec(trigger.table, urls[function], mapping, name=name, region=region)
