@@ -13,7 +13,7 @@ import trio
 from cluster.clusters import until
 from gateway.http.raw_client import parse
 from trinamo.base import NodeId, PartitionId
-from trinamo.cluster.records import NodeRecord, Topology
+from trinamo.cluster.records import SYSTEM_PARTITION, NodeRecord, Topology
 from trinamo.gateway.connections import ServerStatistics
 from trinamo.gateway.control_router import ControlPolicy, ControlRouter
 from trinamo.gateway.control_routes import BadControlRequest, Signer
@@ -185,6 +185,20 @@ async def test_a_request_that_was_performed_in_part_can_go_on_in_another_process
         assert await two.cluster.handle(request) == b"{}"
         await one.change("faults", verb="throttle", table="other")  # now the first process performs requests
         assert await two.cluster.handle(attrs.evolve(request)) == b"{}"
+
+
+@pytest.mark.slow
+async def test_a_process_whose_node_has_crashed_waits_for_the_election_of_the_others() -> None:
+    async with processes() as all_:
+        leader = leaders(*all_)[SYSTEM_PARTITION]
+        crashed = all_[CONFIG.node_ids.index(leader)]
+        await crashed.change("faults", verb="crash", node=leader)
+        others = [node for each in all_ for node in each.cluster.nodes]
+        await until(
+            crashed.cluster,
+            lambda: SYSTEM_PARTITION in leaders(*all_) or not any(node.has_quorum_contact for node in others),
+        )
+        assert await crashed.cluster.ask("GetItem", {"TableName": "tab", "Key": KEY}) == {}
 
 
 @pytest.mark.slow

@@ -28,16 +28,19 @@ async def answer_in_first_process(
     nodes = processes.before if router.can_perform else processes.others
     given = attrs.asdict(request, recurse=False, filter=lambda field, _: field.init)  # without its cache
     given["receipt"] = None  # it is for the request log of this process, and cannot be encoded
-    try:
-        tree = await processes.call_first(nodes, "perform", **given)
-    except OperatingError as error:
-        return await router.answer(request) if error.outcome_known else internal_server_error()
-    return _answer_of(tree)
+    # During an election, no node has contact to a quorum. A live node waits for the result, so a crashed one asks another to.
+    for waits in (False,) if router.has_live_node else (False, True):
+        try:
+            return _answer_of(await processes.call_first(nodes, "perform", waits=waits, **given))
+        except OperatingError as error:
+            if not error.outcome_known:
+                return internal_server_error()
+    return await router.answer(request)
 
 
 async def perform_for_another(router: RequestRouter, parameters: dict[str, Any]) -> Any:
     """Perform a request that another process has received. Raises `Stopped` if no node here can."""
-    if not router.can_perform:
+    if not (router.has_live_node if parameters.pop("waits") else router.can_perform):
         raise Stopped("the node of this process cannot reach a quorum")
     try:
         kind = JudgedRequest if "granted" in parameters else ApiRequest

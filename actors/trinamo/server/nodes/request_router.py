@@ -51,6 +51,10 @@ class RequestRouter:
         """Whether a node of this process is alive and has contact to a quorum."""
         return self._connected_node() is not None
 
+    @property
+    def has_live_node(self) -> bool:
+        return any(each.alive for each in self._slots.values())
+
     def start_fast(self, requests: Iterable[tuple[ApiRequest, Done]], gateway: Node | None = None) -> None:
         """Begin requests on the fast path of a node, or of `gateway`. This is a `StartFast`.
 
