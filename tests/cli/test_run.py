@@ -352,13 +352,14 @@ signal.pause()
 @pytest.mark.parametrize("init", [[], ["--init", "template.yaml"]])
 def test_a_file_may_have_two_triggers_for_one_table_and_url(tmp_path, init):
     trigger = {"Table": "Orders", "Function": "http://127.0.0.1:1/"}
-    (tmp_path / "triggers.json").write_text(json.dumps([trigger, trigger | {"BatchSize": 3}]))
+    lookalike = trigger | {"Function": "http://127.0.0.1:1/-2"}
+    (tmp_path / "triggers.json").write_text(json.dumps([trigger, trigger | {"BatchSize": 3}, lookalike]))
     program = "print(json.dumps(json.load(urllib.request.urlopen(URL + '/_trinamo/triggers'))))"
     command = arguments(program, [*init, "--trigger", "triggers.json"])
     run = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
     assert run.returncode == 0, run.stderr
-    first, second = (each["name"] for each in json.loads(run.stdout)["triggers"])
-    assert second == f"{first}-2"
+    first, second, third = (each["name"] for each in json.loads(run.stdout)["triggers"])
+    assert (second, third) == (f"{first}-2", f"{first}-2-2")
 
 
 @pytest.mark.slow

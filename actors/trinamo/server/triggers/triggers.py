@@ -8,7 +8,6 @@
 Triggers of the command line belong to the cluster and stay when it is reset. Triggers that were added later are removed.
 """
 
-from collections import Counter
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from contextlib import suppress
 from functools import partial
@@ -164,11 +163,15 @@ class Triggers:
 
 def with_unique_names(specs: Sequence[TriggerSpec]) -> Iterator[TriggerSpec]:
     """Number the repeated names. A function may have several mappings for a table, with other filters."""
-    taken = Counter[str]()
+    taken = set[str]()
     for spec in specs:
         name = spec.name or f"{spec.table}-{name_of(spec.url)}"
-        taken[name] += 1
-        yield spec if taken[name] == 1 else attrs.evolve(spec, name=f"{name}-{taken[name]}")
+        unique, number = name, 1
+        while unique in taken:
+            number += 1
+            unique = f"{name}-{number}"
+        taken.add(unique)
+        yield spec if unique == name else attrs.evolve(spec, name=unique)
 
 
 def read_trigger(text: str) -> list[TriggerSpec]:
