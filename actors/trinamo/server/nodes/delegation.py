@@ -29,18 +29,21 @@ async def answer_in_first_process(
     given = attrs.asdict(request, recurse=False, filter=lambda field, _: field.init)  # without its cache
     given["receipt"] = None  # it is for the request log of this process, and cannot be encoded
     # During an election, no node has contact to a quorum. A live node waits for the result, so a crashed one asks another to.
-    for waits in (False,) if router.has_live_node else (False, True):
+    for function in ("perform",) if router.has_live_node else ("perform", "perform after election"):
         try:
-            return _answer_of(await processes.call_first(nodes, "perform", waits=waits, **given))
+            return _answer_of(await processes.call_first(nodes, function, **given))
         except OperatingError as error:
             if not error.outcome_known:
                 return internal_server_error()
     return await router.answer(request)
 
 
-async def perform_for_another(router: RequestRouter, parameters: dict[str, Any]) -> Any:
-    """Perform a request that another process has received. Raises `Stopped` if no node here can."""
-    if not (router.has_live_node if parameters.pop("waits") else router.can_perform):
+async def perform_for_another(router: RequestRouter, parameters: dict[str, Any], *, waits: bool) -> Any:
+    """Perform a request that another process has received. Raises `Stopped` if no node here can.
+
+    With `waits`, a live node without contact to a quorum accepts the request too, and waits for a leader.
+    """
+    if not (router.has_live_node if waits else router.can_perform):
         raise Stopped("the node of this process cannot reach a quorum")
     try:
         kind = JudgedRequest if "granted" in parameters else ApiRequest

@@ -210,12 +210,12 @@ async def _release_requests(cluster: CalledCluster, parameters: Parameters) -> N
     cluster.barrier.release(parameters["id"])
 
 
-async def _perform(cluster: CalledCluster, parameters: Parameters) -> Any:
+async def _perform(cluster: CalledCluster, parameters: Parameters, *, waits: bool = False) -> Any:
     if (
         parameters.get("sandbox_name") is not None
     ):  # a process that has just started may not know the sandbox yet
         cluster.node_config.sandboxes.known.add(parameters["account"])
-    return await perform_for_another(cluster.require_nodes().router, parameters)
+    return await perform_for_another(cluster.require_nodes().router, parameters, waits=waits)
 
 
 _FUNCTIONS: Final[dict[str, Callable[[CalledCluster, Parameters], Awaitable[Any]]]] = {
@@ -245,4 +245,5 @@ _FUNCTIONS: Final[dict[str, Callable[[CalledCluster, Parameters], Awaitable[Any]
     "extend hold": _extend_hold,
     "release requests": _release_requests,
     "perform": _perform,
+    "perform after election": partial(_perform, waits=True),
 }
