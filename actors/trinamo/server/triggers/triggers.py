@@ -56,6 +56,14 @@ class TriggerSpec:
     account: str | None = None
     """The account of the table, if a stack names one."""
 
+    @property
+    def effective_name(self) -> str:
+        return self.name or _default_name(self.table, self.url)
+
+
+def _default_name(table: str, handler: Handler) -> str:
+    return f"{table}-{name_of(handler)}"
+
 
 class Triggers:
     """Runs all triggers of a cluster."""
@@ -99,7 +107,7 @@ class Triggers:
         account: str | None = None,
     ) -> Trigger:
         """Start a trigger. Raises `BadMapping` if there is one with the same name."""
-        name = name or f"{table}-{name_of(handler)}"
+        name = name or _default_name(table, handler)
         if any(trigger.name == name for trigger in self._all):
             raise BadMapping(f"a trigger named {name} already exists; choose another name")
         destination = None if on_failure is None else function_of(on_failure)
@@ -165,7 +173,7 @@ def with_unique_names(specs: Sequence[TriggerSpec]) -> Iterator[TriggerSpec]:
     """Number the repeated names. A function may have several mappings for a table, with other filters."""
     taken = set[str]()
     for spec in specs:
-        name = spec.name or f"{spec.table}-{name_of(spec.url)}"
+        name = spec.effective_name
         unique, number = name, 1
         while unique in taken:
             number += 1

@@ -63,9 +63,8 @@ def _in_stack_accounts(specs: Sequence[TriggerSpec], tables: Sequence[InitialTab
             if table.name == spec.table
             and (table.is_in_default_region if spec.region is None else table.region == spec.region)
         }
-        name = spec.name or f"{spec.table}-{name_of(spec.url)}"
         for account in sorted(filter(None, accounts)):
-            yield attrs.evolve(spec, name=f"{name}-{account}", account=account)
+            yield attrs.evolve(spec, name=f"{spec.effective_name}-{account}", account=account)
 
 
 def _of_templates(initial: Initial, urls: dict[str, str]) -> Iterator[TriggerSpec]:
