@@ -122,7 +122,7 @@ def without_refused(reading: Reading, source: Source, request: Request) -> Reque
     for name in optional:
         error = refusal({**needed, name: request[name]})
         if error is None and name == "ResourcePolicy":
-            error = _policy_refusal(request[name])
+            error = _policy_refusal(canonical_document(request[name]))
         if error is None:
             needed[name] = request[name]
         else:
@@ -151,11 +151,11 @@ def checked_policy(reading: Reading, source: Source, policy: str, *, of_stream: 
     return document
 
 
-def _policy_refusal(policy: str, *, of_stream: bool = False) -> ApiError | None:
+def _policy_refusal(document: str, *, of_stream: bool = False) -> ApiError | None:
     from trinamo.permissions.resource_policies import check_resource_policy  # few tables have a policy
 
     try:
-        check_resource_policy(canonical_document(policy), of_stream=of_stream)
+        check_resource_policy(document, of_stream=of_stream)
     except ApiError as error:
         return error
     return None
