@@ -4,6 +4,7 @@ The process ends with the context. Errors of tests include what it wrote to stde
 """
 
 import json
+import os
 import select
 import signal
 import subprocess
@@ -89,8 +90,9 @@ class Server:
 
     def complaints(self) -> str:
         """Return what the process has written to stderr."""
-        self.stderr.seek(0)
-        return self.stderr.read()
+        # The process shares the file's offset, so a seek could make it overwrite its own lines.
+        descriptor = self.stderr.fileno()
+        return os.pread(descriptor, os.fstat(descriptor).st_size, 0).decode()
 
 
 @contextmanager
