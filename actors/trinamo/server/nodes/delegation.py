@@ -28,7 +28,8 @@ async def answer_in_first_process(
     nodes = processes.before if router.can_perform else processes.others
     given = attrs.asdict(request, recurse=False, filter=lambda field, _: field.init)  # without its cache
     given["receipt"] = None  # it is for the request log of this process, and cannot be encoded
-    # During an election, no node has contact to a quorum. A live node waits for the result, so a crashed one asks another to.
+    # During an election, every process rejects "perform". If this node is alive, it waits for the leader below.
+    # If it has crashed, another process must wait instead.
     for function in ("perform",) if router.has_live_node else ("perform", "perform after election"):
         try:
             return _answer_of(await processes.call_first(nodes, function, **given))
