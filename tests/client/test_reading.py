@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from client.stage import Stage, everywhere
-from trinamo.client import Attr, Index, Key, Policy, Table, Unprocessed, ValidationError, connect
+from trinamo.client import Attr, Index, Key, OutcomeUnknown, Policy, Table, Unprocessed, ValidationError, connect
 
 COUNT = 23
 
@@ -177,6 +177,27 @@ async def test_items_that_stay_unprocessed_are_an_error(stage: Stage) -> None:
     left = sorted(int(write["PutRequest"]["Item"]["at"]["N"]) for write in raised.value.left)
     there = ats(await stage.db.table("orders").scan().all())
     assert sorted([*left, *there]) == list(range(30))
+
+
+@everywhere
+async def test_items_of_a_lost_response_are_not_called_unprocessed(stage: Stage) -> None:
+    await stage.orders()
+    await stage.fault("lost_answer", operation="BatchWriteItem", count=1)
+    await stage.fault("unprocessed", operation="BatchWriteItem", key={"user": {"S": "bob"}})
+    async with connect(stage.target, retries=Policy(tries_max=3, pause_s=0.001)) as db:
+        with pytest.raises(OutcomeUnknown):
+            await db.table("orders").batch_put({"user": user, "at": 1} for user in ("ann", "bob"))
+
+
+@everywhere
+async def test_a_lost_response_leaves_no_doubt_about_later_requests(stage: Stage) -> None:
+    await stage.orders()
+    await stage.fault("lost_answer", operation="BatchWriteItem", count=1)
+    await stage.fault("unprocessed", operation="BatchWriteItem", key={"user": {"S": "bob"}})
+    items = [{"user": "ann" if at < 26 else "bob", "at": at} for at in range(27)]
+    async with connect(stage.target, retries=Policy(tries_max=3, pause_s=0.001)) as db:
+        with pytest.raises(Unprocessed, match=r"^1 in a batch"):
+            await db.table("orders").batch_put(items)
 
 
 @everywhere

@@ -3,15 +3,16 @@
 1. Unprocessed items are sent again before later ones, after a pause that grows while there is no progress. So of two puts of the
    same key in different requests, the later one wins.
 2. Requests are sent one after the other, so that a table that cannot keep up gets no more load.
-3. `Unprocessed` has exactly the items that were not done.
+3. `Unprocessed` has exactly the items that were not done. If a failed attempt may have written some of them, the result is
+   `OutcomeUnknown`.
 """
 
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import Any, Final
 
-from trinamo.client.calls.caller import Caller
+from trinamo.client.calls.caller import Caller, perform
 from trinamo.client.environment import rng_of
-from trinamo.client.errors import Throttled, Unprocessed
+from trinamo.client.errors import OutcomeUnknown, Throttled, Unprocessed
 
 _Send = Callable[[Sequence[dict[str, Any]]], Awaitable[list[dict[str, Any]]]]
 
@@ -37,13 +38,24 @@ async def get_all(
 
 
 async def write_all(client: Caller, table: str, writes: Sequence[dict[str, Any]]) -> None:
-    """Perform all writes. Raises `Unprocessed`."""
+    """Perform all writes. Raises `Unprocessed` or `OutcomeUnknown`."""
+    uncertain: Exception | None = None  # a failure that may have performed writes which are still unprocessed
 
     async def send(some: Sequence[dict[str, Any]]) -> list[dict[str, Any]]:
-        answer = await client.call("BatchWriteItem", {"RequestItems": {table: some}})
-        return [write for part in answer.get("UnprocessedItems", {}).values() for write in part]
+        nonlocal uncertain
+        request = {"RequestItems": {table: some}}
+        attempts = client.retries.begin("BatchWriteItem", request)
+        answer = await perform(client, "BatchWriteItem", request, attempts)
+        left = [write for part in answer.get("UnprocessedItems", {}).values() for write in part]
+        uncertain = (uncertain or attempts.uncertain) if left else None
+        return left
 
-    await _send_all(client, table, writes, WRITES_MAX, send)
+    try:
+        await _send_all(client, table, writes, WRITES_MAX, send)
+    except Unprocessed as error:
+        if uncertain is not None:
+            raise OutcomeUnknown("BatchWriteItem", f"{uncertain}; then {error}") from uncertain
+        raise
 
 
 async def _send_all(

@@ -41,14 +41,20 @@ class Caller(Operations):
 
         Raises the errors of `trinamo.client.errors`.
         """
-        attempts: Attempts | None = None
-        while True:
-            try:
-                return await self._transport.call(operation, parameters)
-            except Exception as failure:  # noqa: BLE001 - the policy raises it, or retries
-                attempts = attempts or self._retries.begin(operation, parameters)
-                pause = attempts.failed(failure, rng_of(self._environment))
-            await self._environment.sleep(pause)
+        return await perform(self, operation, parameters)
+
+
+async def perform(
+    client: Caller, operation: str, parameters: Mapping[str, Any], attempts: Attempts | None = None
+) -> dict[str, Any]:
+    """Perform an operation with retries. Pass `attempts` to learn afterward how they went."""
+    while True:
+        try:
+            return await client._transport.call(operation, parameters)
+        except Exception as failure:  # noqa: BLE001 - the policy raises it, or retries
+            attempts = attempts or client.retries.begin(operation, parameters)
+            pause = attempts.failed(failure, rng_of(client.environment))
+        await client.environment.sleep(pause)
 
 
 class _Ended:
