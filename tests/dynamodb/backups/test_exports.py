@@ -125,7 +125,8 @@ async def test_amazons_library_reads_an_export_in_ion(autojump_clock):
 async def test_an_export_has_the_items_of_its_time(autojump_clock):
     async with with_bucket() as jobs:
         await jobs.create(items(3, v="old"))
-        enabled = record(jobs.cluster).spec.recovery.enabled_at
+        table = record(jobs.cluster)
+        created, enabled = table.created_at, table.spec.recovery.enabled_at
         then = await jobs.moment()
         await jobs.put(*items(5, v="new"))
         assert jobs.exported(await jobs.export(ExportTime=then)) == items(3, v="old")
@@ -133,7 +134,7 @@ async def test_an_export_has_the_items_of_its_time(autojump_clock):
         for time, text in [
             (then + 60, "Export Time is invalid"),
             (then - 3600, "Export Time is invalid"),
-            (int(enabled) - 1, "Export Time is invalid"),  # before the table existed
+            (int(created) - 1, "Export Time is invalid"),  # before the table existed
         ]:
             assert await jobs.refusal("ExportTableToPointInTime", export_request(ExportTime=time)) == (
                 BAD_TIME,
