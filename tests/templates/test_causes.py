@@ -174,6 +174,35 @@ def test_a_parameter_that_cloudformation_would_reject_gets_a_note(tmp_path):
     ]
 
 
+def test_each_element_of_a_list_parameter_must_be_allowed(tmp_path):
+    stack = {
+        "Parameters": {"Names": {"Type": "CommaDelimitedList", "AllowedValues": ["books", "maps"]}},
+        "Resources": {"Books": resource({"Fn::Select": [0, {"Ref": "Names"}]})},
+    }
+    project = Project(tmp_path, {"a.json": stack})
+    assert project.read(Names="maps, books").notes == []
+    assert project.read(Names="books,mapz").notes == [
+        "a.json:5: mapz is used for the parameter Names, which allows only books, maps"
+    ]
+
+
+def test_a_default_must_be_allowed_too_and_can_still_be_exported(tmp_path):
+    parameters = {"Stage": {"Type": "String", "Default": "test", "AllowedValues": ["dev", "prod"]}}
+    project = Project(
+        tmp_path, {"a.json": {"Parameters": parameters, "Resources": {"Books": resource({"Ref": "Stage"})}}}
+    )
+    assert project.read().notes == [
+        "a.json:6: test is used for the parameter Stage, which allows only dev, prod"
+    ]
+    assert project.read(Stage="dev").notes == []
+    outputs = {"Stage": {"Value": {"Ref": "Stage"}, "Export": {"Name": "stage"}}}
+    stacks = {
+        "a.json": {"Parameters": parameters, "Resources": {}, "Outputs": outputs},
+        "b.json": {"Resources": {"Books": resource({"Fn::ImportValue": "stage"})}},
+    }
+    assert Project(tmp_path, stacks).names(".") == ["test"]
+
+
 def test_an_attribute_in_the_name_of_a_table_gets_only_its_own_note(tmp_path):
     resources = {"Jobs": {"Type": "AWS::SQS::Queue"}, "Done": resource({"Fn::GetAtt": ["Jobs", "QueueName"]})}
     [note] = Project(tmp_path, {"a.json": {"Resources": resources}}).read().notes

@@ -80,6 +80,9 @@ def read_stack(template: Template) -> None:
             reading.note(
                 f"{template.source.at('Transform')}: the macro {macro} only runs on AWS; it is left out"
             )
+    if template.resource is None:  # until now, it could evaluate the outputs of its nested stacks
+        for stack in reading.found.stacks:
+            stack.check_parameters()
 
 
 def exports_about_tables(template: Template) -> list[tuple[str, str]]:

@@ -298,6 +298,7 @@ class Template:
     _stand_ins: list[str] = attrs.field(factory=list, init=False)  # the logical ids that `Ref` has returned
     _nested: dict[str, "Template"] = attrs.field(factory=dict, init=False)
     _conditions: dict[str, bool] = attrs.field(factory=dict, init=False)
+    _used_parameters: dict[str, Any] = attrs.field(factory=dict, init=False)
 
     indexes: dict[str, Any] = attrs.field(factory=dict, init=False)
     """What `roles` looks up for every function."""
@@ -472,19 +473,24 @@ class Template:
         if value is None:
             value = self.reading.require(name, source, f"the parameter {name} has no default")
         if "List" in kind and not isinstance(value, list):
-            return [each.strip() for each in text_of(value, source).split(",")]
-        if value == self.reading.given.parameters.get(name):
-            self._check_allowed(name, value, declared["AllowedValues"])
+            value = [each.strip() for each in text_of(value, source).split(",")]
+        # The AllowedValues of an SSM parameter are keys of the Parameter Store.
+        if not self.reading.has_stand_ins and not kind.startswith("AWS::SSM::Parameter::Value"):
+            self._used_parameters[name] = value
         return value
 
-    def _check_allowed(self, name: str, value: str, allowed: Node) -> None:
-        """Note a value that CloudFormation would reject. With a misspelled one, conditions take the wrong branch."""
-        with self.reading.optional("AllowedValues"):
-            choices = [each.text() for each in allowed.elements()]
-            if choices and value not in choices:
-                self.reading.note(
-                    f"{allowed.source}: {value} is used for the parameter {name}, which allows only {shortened(choices)}"
-                )
+    def check_parameters(self) -> None:
+        """Note the used values that CloudFormation would reject. With a misspelled one, conditions take the wrong branch."""
+        for name, value in list(self._used_parameters.items()):
+            allowed = self.root["Parameters"][name]["AllowedValues"]
+            with self.reading.optional("AllowedValues"):
+                choices = [each.text() for each in allowed.elements()]
+                for each in (value if isinstance(value, list) else [value]) if choices else ():
+                    if (text := text_of(each, allowed.source)) not in choices:
+                        self.reading.note(
+                            f"{allowed.source}: {text or 'an empty string'} is used for the parameter {name}, "
+                            f"which allows only {shortened(choices)}"
+                        )
 
     def _is_of_parent(self, name: str) -> bool:
         """Return whether an outer stack has a parameter of this name, so that a given value is meant for that one."""
