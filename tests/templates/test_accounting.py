@@ -346,6 +346,50 @@ def test_a_repeated_key_is_named_if_a_table_or_a_part_of_one_is_lost(tmp_path):
         ]
 
 
+def test_a_repeated_argument_of_a_table_is_named(tmp_path):
+    text = """
+        resource "aws_sqs_queue" "jobs" {
+          name = "one"
+          name = "two"
+        }
+        resource "aws_dynamodb_table" "books" {
+          name = "maps"
+          name = "books"
+          ttl {
+            attribute_name = "until"
+            enabled = false
+            enabled = true
+          }
+          KEYS
+        }
+    """
+    assert Project(tmp_path, {"main.tf": text}).read().notes == [
+        "main.tf:7: name is repeated in line 8; this one is left out",
+        "main.tf:11: enabled is repeated in line 12; this one is left out",
+    ]
+
+
+REQUEST = '{"TableName": "maps",\n"TableName": "books", KEYS}'
+TF_JSON = """{"resource": {"aws_sqs_queue": {"jobs": {"name": "one", "name": "two"}}, "aws_dynamodb_table": {"books": {
+    "//": "a comment", "//": "another one", "name": "maps",
+    "name": "books", "hash_key": "isbn", "billing_mode": "PAY_PER_REQUEST", "attribute": {"name": "isbn", "type": "S"}
+}}}}"""
+
+
+@pytest.mark.parametrize(
+    ("name", "text", "note"),
+    [
+        ("books.json", REQUEST, "1: TableName is repeated in line 2"),
+        ("books.json", f'{{"tables": [{REQUEST}]}}', "1: TableName is repeated in line 2"),
+        ("main.tf.json", TF_JSON, "2: name is repeated in line 3"),
+    ],
+    ids=["request", "tables", "terraform"],
+)
+def test_a_repeated_key_of_a_table_in_json_is_named(name, text, note, tmp_path):
+    for path in (name, "."):
+        assert Project(tmp_path, {name: text}).read(path).notes == [f"{name}:{note}; this one is left out"]
+
+
 @pytest.mark.parametrize("other", ["db", "db/loans.json"])
 def test_a_file_below_a_directory_is_not_named_if_it_is_given_too(other, tmp_path):
     Project(tmp_path, {"books.json": stack(B=resource("books")), "db/loans.json": stack(L=resource("loans"))})

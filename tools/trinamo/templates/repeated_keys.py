@@ -8,15 +8,18 @@ from typing import Any, Final
 from trinamo.server.init.source import Source
 
 _CHARACTERS_MAX: Final = 1 << 20  # CloudFormation's limit. Larger files are dumps, which programs write
-_TABLE: Final = re.compile(r"AWS::(DynamoDB::|Serverless::SimpleTable)")
+_TYPE: Final = re.compile(r"AWS::(DynamoDB::|Serverless::SimpleTable)")
+_OF_TERRAFORM: Final = "aws_dynamodb_table"
+_PRIMARY_KEYS: Final = ("KeySchema", "KeyAttributes")  # of a request or description, and of NoSQL Workbench
+_TABLE: Final = re.compile("|".join([_TYPE.pattern, f'"{_OF_TERRAFORM}"', *_PRIMARY_KEYS]))
+_REPEATABLE: Final = ("<<", "//")  # YAML's merges, and comments in Terraform's JSON
 
 
 def repeated_keys(source: Source, *, has_items: bool = False) -> Iterator[str]:
     """Yield a note for each value that is lost, if it is a part of a table or contains one, or if the file `has_items`."""
-    if has_items:
-        if _is_json_without_repeats(source.text):
-            return
-    elif not _TABLE.search(source.text) or len(source.text) > _CHARACTERS_MAX:
+    if not has_items and (len(source.text) > _CHARACTERS_MAX or not _TABLE.search(source.text)):
+        return
+    if _is_json_without_repeats(source.text):
         return
     import yaml
 
@@ -34,19 +37,25 @@ def repeated_keys(source: Source, *, has_items: bool = False) -> Iterator[str]:
             waiting += [(each, in_table) for each in node.value]
             continue
         pairs = [
-            (key, value) for key, value in node.value if isinstance(key.value, str) and key.value != "<<"
+            (key, value)
+            for key, value in node.value
+            if isinstance(key.value, str) and key.value not in _REPEATABLE
         ]
         types = (value.value for key, value in pairs if key.value == "Type" and isinstance(value.value, str))
-        is_table = in_table or any(map(_TABLE.match, types))
         last = {key.value: key for key, _ in pairs}
+        is_table = in_table or any(map(_TYPE.match, types)) or any(each in last for each in _PRIMARY_KEYS)
         for key, value in pairs:
+            is_of_table = is_table or key.value == _OF_TERRAFORM
             if last[key.value] is key:
-                waiting.append((value, is_table))
-            elif is_table or _TABLE.search(text, value.start_mark.index, value.end_mark.index):
-                yield (
-                    f"{source.name}:{key.start_mark.line + 1}: {key.value} is repeated in line"
-                    f" {last[key.value].start_mark.line + 1}; this one is left out"
-                )
+                waiting.append((value, is_of_table))
+            elif is_of_table or _TABLE.search(text, value.start_mark.index, value.end_mark.index):
+                lost = Source(source.name, line=key.start_mark.line + 1)
+                yield repetition(key.value, lost, last[key.value].start_mark.line + 1)
+
+
+def repetition(key: str, lost: Source, later_line: int) -> str:
+    """Return the note for a value that a later one replaces."""
+    return f"{lost}: {key} is repeated in line {later_line}; this one is left out"
 
 
 def _is_json_without_repeats(text: str) -> bool:

@@ -10,6 +10,7 @@ import attrs
 from trinamo.server.init.source import Source
 from trinamo.templates.documents import parse, read_source
 from trinamo.templates.reading import Reading, members
+from trinamo.templates.repeated_keys import repeated_keys
 from trinamo.templates.terraform.syntax import (
     Block,
     Expression,
@@ -81,7 +82,9 @@ def read_configuration(reading: Reading, path: Path) -> Block:
     """Return the content of one file. Raises `ValueError`."""
     source = read_source(path)
     if path.suffix.lower() == ".json":
-        return blocks_of_json(source, dict(members(parse(source), source)))
+        tree = dict(members(parse(source), source))
+        reading.found.notes += () if reading.is_survey else repeated_keys(source)
+        return blocks_of_json(source, tree)
     return parse_blocks(reading, source)
 
 

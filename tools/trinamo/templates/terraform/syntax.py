@@ -11,6 +11,7 @@ import attrs
 
 from trinamo.server.init.source import Source
 from trinamo.templates.reading import Reading
+from trinamo.templates.repeated_keys import repetition
 from trinamo.templates.syntax_errors import syntax_error
 
 Tree = Any
@@ -51,6 +52,8 @@ class Block:
     arguments: dict[str, Expression]
     blocks: list["Block"]
     source: Source
+    repetitions: list[str] = attrs.field(factory=list)
+    """A note for each argument that a later one replaces, here or in a nested block."""
 
 
 def parse_hcl(source: Source) -> Block:
@@ -60,6 +63,15 @@ def parse_hcl(source: Source) -> Block:
 
 
 def parse_blocks(reading: Reading, source: Source) -> Block:
+    """Return the blocks of a file, and note the arguments that its tables repeat. Raises `ValueError`."""
+    file = _parsable_blocks(reading, source)
+    for block in () if reading.is_survey else file.blocks:
+        if (block.kind, *block.labels[:1]) == ("resource", "aws_dynamodb_table"):
+            reading.found.notes += block.repetitions
+    return file
+
+
+def _parsable_blocks(reading: Reading, source: Source) -> Block:
     """Return the blocks of a file that can be parsed: python-hcl2 refuses some that Terraform accepts. All tables must be."""
     with suppress(ValueError):
         return parse_hcl(source)
@@ -114,11 +126,15 @@ def _block(kind: str, labels: tuple[str, ...], body: Tree, source: Source, first
     block = Block(kind, labels, {}, [], source)
     for each in parts(body):
         name, *rest, last = parts(each)
-        place = Source(source.name, line=each.meta.line + first_line - 1)
+        line = each.meta.line + first_line - 1
+        place = Source(source.name, line=line)
         if each.data == "attribute":
+            if (lost := block.arguments.get(word(name))) is not None:
+                block.repetitions.append(repetition(word(name), lost.source, line))
             block.arguments[word(name)] = Expression(last, place)
         else:
             block.blocks.append(_block(word(name), tuple(map(word, rest)), last, place, first_line))
+            block.repetitions.extend(block.blocks[-1].repetitions)
     return block
 
 
