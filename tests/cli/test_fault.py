@@ -70,6 +70,11 @@ def test_nodes_are_crashed_and_restarted(server: Server) -> None:
     assert output_of(server, "fault", "restart", "--node", "n3") == {"node": "n3", "alive": True}
 
 
+def test_the_options_of_nodes_may_come_before_its_verb(server: Server, monkeypatch) -> None:
+    monkeypatch.setenv("TRINAMO_URL", "http://127.0.0.1:9")
+    assert "there is no node n9" in error_of("nodes", "--endpoint", server.url, "remove", "n9").stderr
+
+
 def test_the_clock_is_shown_and_advanced(server: Server) -> None:
     assert output_of(server, "clock") == {"offset_s": 0.0}
     assert output_of(server, "clock", "--advance", "1h30m") == {"offset_s": 5400.0}
