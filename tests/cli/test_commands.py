@@ -35,6 +35,7 @@ def call(*arguments: str) -> subprocess.CompletedProcess[str]:
         (("dev", "--auth", "/nonexistent"), "'/nonexistent' does not exist"),
         (("dev", "--auth", "/"), "'/' is a directory"),
         (("dev", "--wording", "odd"), "'odd' is not one of 'older', 'newer'"),
+        (("sim", "--seed", "1", "--trace", "/nonexistent/x"), "cannot write /nonexistent/x: No such file"),
         (("serve",), "No such command 'serve'"),
     ],
 )

@@ -135,6 +135,11 @@ def sim(
 
 
 def _one(settings: RunSettings, twice: float, path: Path | None, *, shrink: bool) -> bool:
+    if path is not None:
+        try:
+            path.write_bytes(b"")
+        except OSError as error:
+            raise click.UsageError(f"cannot write {path}: {error.strerror}") from None
     report = next(run_many([settings], 1)) if path is None else write_trace(settings, path)
     click.echo(str(report))
     differs = bool(twice) and _differs(report)
