@@ -107,6 +107,34 @@ def test_pytest_checks_error_paths_projections_and_calls_that_are_not_repeated(t
     assert_findings(tmp_path, "py", output)
 
 
+EXEMPT = """
+@pytest.mark.dynamodb_chaos(exempt=True)
+@patch.dict(os.environ, BOOKS="local")
+def test_exempt(app, shared):
+    with open("runs", "a") as file:
+        file.write("x")
+    faulty.handler({})
+    faulty.count()
+@patch.dict(os.environ, BOOKS="local")
+def test_later(app, shared):
+    right.handler({})
+@pytest.fixture(scope="module")
+def shared():
+    import boto3, json, moto
+    with moto.mock_aws():
+        boto3.client("dynamodb").create_table(**json.load(open("tables.json")))
+        yield
+"""
+
+
+def test_an_exempt_test_runs_once_although_it_lacks_a_permission(tmp_path):
+    head = PYTEST.split("pytestmark")[0] + 'pytestmark = pytest.mark.parametrize("app", [faulty])'
+    write(tmp_path, "py", PYTHON, {"pytest.ini": "[pytest]\n", "test_app.py": head + EXEMPT})
+    _, output = _finish(_start_pytest(tmp_path, chaos=True))
+    assert "short_pages at" in output, output  # so the later test ran again
+    assert (tmp_path / "runs").read_text() == "x"
+
+
 def test_trinamo_run_passes_the_chosen_template_on_to_pytest(tmp_path):
     write(
         tmp_path,

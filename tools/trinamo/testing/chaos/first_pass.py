@@ -79,7 +79,8 @@ class FirstPass:
             if mocks and not _reason_to_skip(test, test.held[-1]):
                 self._choose_mocked(test, mocks)
             setattr(test.held[-1].reports[-1], NOTE, test.note)
-        has_findings = own_findings(self._suite, test.item) and not _is_urgent(test.held[-1], test.item)
+        is_reported = any(each.kind in test.kinds for each in own_findings(self._suite, test.item))
+        has_findings = is_reported and not _is_urgent(test.held[-1], test.item)
         if not (test.choice.sites or test.choice or test.mocked or has_findings):
             test.release()  # while the fixtures are alive, as --pdb needs
         teardown = attempts.tear_down(nextitem)
