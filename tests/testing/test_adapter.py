@@ -113,6 +113,11 @@ def settings():
 
 def cached():
     return "Item" in settings()
+
+def count():
+    one = {":one": {"N": "1"}}
+    done = db.update_item(TableName="gates", Key=KEY, UpdateExpression="ADD n :one", ExpressionAttributeValues=one, ReturnValues="ALL_NEW")
+    return done["Attributes"]["n"]["N"]
 """
 GATE_TESTS = """
 import pytest, gate
@@ -166,18 +171,45 @@ def test_a_run_that_disturbs_nothing_fails(tmp_path):
     assert "so this run fails" in output
 
 
-@pytest.mark.parametrize("fixture", ["dynamodb_url", ""])
-def test_trinamo_run_lets_pytest_repeat_calls_in_one_extra_execution(tmp_path, fixture):
+def trinamo_run(folder, test, *flags):
     table = {
         "TableName": "gates",
         "AttributeDefinitions": [{"AttributeName": "id", "AttributeType": "S"}],
         "KeySchema": [{"AttributeName": "id", "KeyType": "HASH"}],
         "BillingMode": "PAY_PER_REQUEST",
     }
-    test = f"import gate\ndef test_without_an_assertion({fixture}): gate.opened()"
-    write(tmp_path, {"gate.py": GATE, "test_gate.py": test, "init.json": json.dumps({"tables": [table]})})
-    command = "run", "--init", "init.json", "--chaos", "--", sys.executable, "-m", "pytest"
-    output = python_run(tmp_path, "-m", "trinamo.cli.main", *command)
+    write(folder, {"gate.py": GATE, "test_gate.py": test, "init.json": json.dumps({"tables": [table]})})
+    command = "run", "--init", "init.json", "--chaos", *flags, "--", sys.executable, "-m", "pytest"
+    return python_run(folder, "-m", "trinamo.cli.main", *command)
+
+
+@pytest.mark.parametrize("fixture", ["dynamodb_url", ""])
+def test_trinamo_run_lets_pytest_repeat_calls_in_one_extra_execution(tmp_path, fixture):
+    output = trinamo_run(tmp_path, f"import gate\ndef test_without_an_assertion({fixture}): gate.opened()")
     assert "1 passed" in output, output
     assert "gate.py:10: confirmed" in output, output
     assert "2 request sites in 1 extra execution" in output
+
+
+MARKED = """
+import gate, pytest
+
+@pytest.mark.dynamodb_chaos({})
+def test_marked():
+    assert gate.count() == "1"
+"""
+
+
+@pytest.mark.parametrize("mode", ["settled", "realistic"])
+def test_trinamo_run_does_not_disturb_an_exempt_test(tmp_path, mode):
+    output = trinamo_run(tmp_path, MARKED.format("exempt=True"), "--mode", mode)
+    assert "a marker exempts the test" in output, output
+    assert "repeating the tests undisturbed" not in output
+
+
+def test_the_reruns_of_trinamo_run_spare_what_a_marker_accepts(tmp_path):
+    flags = "--mode", "realistic", "--chaos-only", "lost_answer,throttle"  # this mode has only reruns
+    assert "[lost_answer]" in trinamo_run(tmp_path, MARKED.format("accept=['throttle']"), *flags)
+    output = trinamo_run(tmp_path, MARKED.format("accept=['lost_answer']"), *flags)
+    assert "chaos examined 1 test" in output, output
+    assert "[lost_answer]" not in output

@@ -56,6 +56,8 @@ class Caller:
     """The sleeps that the repeat has skipped so far."""
     variables: tuple[str, ...] = ()
     """`NAME=value` for each environment variable that TRINAMO_TABLE_VARIABLES names."""
+    spared: frozenset[str] = frozenset()
+    """The behaviors that chaos must not try on any request of this test."""
 
     def header(self) -> str:
         """Return the value of the header that declares this caller."""
@@ -66,6 +68,7 @@ class Caller:
             ("test-code", "1" if self.test_code else ""),
             ("retries-off", "1" if self.retries_off else ""),
             *(("accept", name) for name in sorted(self.accepted)),
+            ("spare", ",".join(sorted(self.spared))),
             *(("at", line) for line in lines),
         ]
         return urlencode([field for field in fields if field[1]])
@@ -117,6 +120,7 @@ def _read(header: bytes, sandbox_name: str) -> Caller:
         role=_choice(fields, "caller", "B", "A"),
         waited_s=_number(fields, "waited-ms") / 1000,
         variables=tuple(fields.get("variable", ())),
+        spared=frozenset(filter(None, fields.get("spare", [""])[0].split(","))),
     )
 
 

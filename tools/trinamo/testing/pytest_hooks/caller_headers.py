@@ -2,6 +2,7 @@
 
 import json
 import os
+from contextlib import suppress
 from pathlib import Path
 from types import FrameType
 
@@ -26,6 +27,7 @@ class CallerHeaders:
         self._entry: FrameType | None = None
         self._entries = 0
         self._has_sent = False
+        self._spared: frozenset[str] = frozenset()
         calls.headers_for = self._headers_for
 
     def attach(self, shared: SharedCluster) -> None:
@@ -44,7 +46,8 @@ class CallerHeaders:
         lines = locations(stack.lines)
         self.lines.update({(each.path, each.line): each for each in lines})
         accepted = frozenset(name for line in stack.lines for name in line.accepted)
-        return {HEADER: Caller(self._test, str(self._entries), lines, accepted=accepted).header()}
+        caller = Caller(self._test, str(self._entries), lines, accepted=accepted, spared=self._spared)
+        return {HEADER: caller.header()}
 
     def pytest_collection_modifyitems(self, config: pytest.Config, items: list[pytest.Item]) -> None:
         """In its further executions, `trinamo run --chaos` needs only some tests."""
@@ -56,6 +59,15 @@ class CallerHeaders:
     def pytest_runtest_logstart(self, nodeid: str) -> None:
         self._test, self._outcome, self._entry, self._entries = nodeid[:TEXT_SIZE_MAX], "passed", None, 0
         self._has_sent = False
+
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_runtest_setup(self, item: pytest.Item) -> None:
+        self._spared = frozenset()
+        if item.get_closest_marker("dynamodb_chaos"):
+            from trinamo.testing.chaos.kinds import accepted_kinds  # it loads the engine of chaos
+
+            with suppress(pytest.UsageError):  # a wrong marker fails only a run with --dynamodb-chaos
+                self._spared = frozenset(accepted_kinds(item))
 
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
         if not report.passed and self._outcome != "failed":

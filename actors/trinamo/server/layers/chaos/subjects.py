@@ -45,7 +45,7 @@ def sender_of(caller: Caller, sources: Sources) -> Sender:
     return Sender(
         lines,
         caller.role,
-        accepted,
+        accepted | caller.spared,
         caller.retries_off,
         caller.waited_s,
         caller.test_code,

@@ -75,6 +75,8 @@ class Trace:
         self.passed: bool | None = None
         self.flaw = ""
         """A key of `coverage.REASONS`, if the trace can give no verdict."""
+        self.spared: frozenset[str] = frozenset()
+        """The behaviors that the test's adapter has excluded."""
         self.calls: dict[Address, TracedCall] = {}
         """By the site of the first request, and the number of earlier calls that began there."""
         self.sites: set[Site] = set()

@@ -78,6 +78,7 @@ class Recorder:
         account, caller = self._accounts.setdefault(request.account, _Account()), declared_caller(request)
         test, now = self._test_of(account, caller, request), self._cluster.clock.monotonic
         trace = self.traces[test]
+        trace.spared |= caller.spared
         self.marks_test_code |= caller.test_code
         if caller.repeats_calls:
             self.repeating_tests.add(caller.test)

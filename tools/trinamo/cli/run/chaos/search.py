@@ -184,8 +184,10 @@ class Search:
             if trace.flaw or not trace.passed:
                 trace.flaw = trace.flaw or "failed"
                 coverage.skip(sites, trace.flaw)
+            elif not (kinds := self._kinds - trace.spared):
+                coverage.skip(sites, "exempt")
             else:
-                steps = reruns.examine(self._suite, trace, self._kinds, sites, "command")
+                steps = reruns.examine(self._suite, trace, kinds, sites, "command")
                 self._jobs[test] = _Job(trace, steps, next(steps))
         while self._jobs:
             if reason := self._why_stopped():
