@@ -4,7 +4,7 @@ from collections.abc import Iterable
 from contextlib import suppress
 from typing import Any, Final
 
-from trinamo.base import PartitionId, WrongEpoch
+from trinamo.base import OperatingError, PartitionId, WrongEpoch
 from trinamo.base.log import Logger
 from trinamo.cluster import TableRecord
 from trinamo.cluster.filling import wait_for_index
@@ -19,18 +19,31 @@ POLL_S: Final = 0.005
 _log = Logger("trinamo.cluster")
 
 
-async def wait_for_copies(cluster: LiveCluster, tables: Iterable[TableRecord]) -> None:
+async def wait_for_copies(
+    cluster: LiveCluster, tables: Iterable[TableRecord], *, indexes: bool = True
+) -> None:
     """Wait for the GSIs that no fault delays, and in realistic mode for all followers. Raises operating errors."""
     node = live_node(cluster)
     entries: list[tuple[int, int]] = []
     for table in [each for each in tables if each.is_visible and each.status is not TableStatus.DELETING]:
         with suppress(WrongEpoch):  # the table was removed or split meanwhile
-            await _wait_for_indexes(node, table)
+            if indexes:
+                await _wait_for_indexes(node, table)
             for route in () if node.config.settled else table.all_partitions:
                 at_leader = await node.router.call(route, ReadPrepared(route.epoch))
                 entries.append((route.partition, at_leader.applied))
     if entries:
         await everywhere(cluster, "wait applied", entries=entries)
+
+
+async def wait_for_stream(cluster: LiveCluster, table: str) -> None:
+    """Wait until any replica would return all records so far of the tables with this name or ARN."""
+    if not cluster.nodes or (node := live_node(cluster)).config.settled:
+        return
+    name = table.rpartition("/")[2]
+    tables = [each for each in node.view.tables.values() if each.address.name == name]
+    with suppress(OperatingError):  # a partition without a leader soon serves no reads
+        await wait_for_copies(cluster, tables, indexes=False)
 
 
 async def _wait_for_indexes(node: Node, table: TableRecord) -> None:

@@ -16,6 +16,7 @@ from trinamo.node.node import Node
 from trinamo.partition.replica.bounds import Bounds
 from trinamo.server.calls import call
 from trinamo.server.config import Config
+from trinamo.server.control.catching_up import wait_for_stream
 from trinamo.server.control.live_cluster import everywhere, has_quorum_contact, needs_nodes
 from trinamo.server.control.request_barrier import RequestBarrier
 from trinamo.server.control.usage import ClusterUsage
@@ -89,8 +90,9 @@ class Cluster:
         self.stream_delay_s: Callable[[], float] = lambda: 0.0
         """Returns how long the engine may take to publish a change in a stream. An upstream replaces it."""
         remote = None if config.upstream is None else RemoteStreams(lambda: self.stream_delay_s())
+        replicated = partial(wait_for_stream, self)
         self.triggers = Triggers(
-            TriggerContext(ask, self.clock, self.wall_clock.now, self.random, checkpoints, remote)
+            TriggerContext(ask, self.clock, self.wall_clock.now, self.random, checkpoints, remote, replicated)
         )
         self.functions = {**functions_of_process(self), **self.usage.functions}
         self.layers = Layers()

@@ -66,6 +66,8 @@ class TriggerContext:
     checkpoints: Checkpoints
     remote: RemoteStreams | None = None
     """None if the streams are those of our own nodes."""
+    wait_for_stream: Callable[[str], Awaitable[None]] | None = None
+    """Returns when all replicas of a table have its latest records."""
 
 
 @attrs.define

@@ -115,6 +115,8 @@ class Trigger:
         """
         clock, remote = self._context.clock, self._context.remote
         began = clock.monotonic()
+        if self._context.wait_for_stream is not None:
+            await self._context.wait_for_stream(self.table)
         await self._wait_idle()  # the responses to its reads also tell which engine this is
         if remote is not None and remote.delay_s() and not self._scope.cancel_called:
             # Until the engine has published all earlier changes, an empty read proves nothing.
