@@ -1,7 +1,7 @@
 """A stream consumer on Trio. It follows a table of trades, and keeps the total of each ticker.
 
 After a restart it continues at its last checkpoint, so it gets some trades again. To count them only once, each total remembers
-the last trade of every user. That is enough, because the stream has the trades of a user in order.
+the last trade of every user. That is enough if each user's trades are written in the order of `at`.
 """
 
 from contextlib import suppress
