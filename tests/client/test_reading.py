@@ -5,7 +5,17 @@ from typing import Any
 import pytest
 
 from client.stage import Stage, everywhere
-from trinamo.client import Attr, Index, Key, OutcomeUnknown, Policy, Table, Unprocessed, ValidationError, connect
+from trinamo.client import (
+    Attr,
+    Index,
+    Key,
+    OutcomeUnknown,
+    Policy,
+    Table,
+    Unprocessed,
+    ValidationError,
+    connect,
+)
 
 COUNT = 23
 
