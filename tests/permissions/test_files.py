@@ -207,6 +207,85 @@ def test_the_stacks_of_cdk_know_their_exports_and_keep_their_roles_apart(tmp_pat
     assert document["Statement"] == [allow("Scan", [ARN + "docs"])]
 
 
+@pytest.mark.parametrize(
+    ("named", "is_attached"),
+    [
+        ({"Fn::ImportValue": "role"}, True),
+        ("app", True),
+        ({"Ref": "App"}, False),
+        ({"Fn::ImportValue": "other"}, False),
+        ({"Fn::ImportValue": "unknown"}, False),
+    ],
+)
+def test_another_stack_attaches_a_policy_by_an_export_or_a_name(tmp_path, named, is_attached):
+    guard = {"Type": "AWS::IAM::Policy", "Properties": {"Roles": [named], "PolicyDocument": policy(deny())}}
+    outputs = {
+        export: {"Value": {"Ref": role}, "Export": {"Name": export}}
+        for export, role in (("role", "App"), ("other", "Other"))
+    }
+    roles = {"App": role_with(allow(), RoleName="app"), "Other": role_with()}
+    (tmp_path / "a.json").write_text(json.dumps({"Resources": roles, "Outputs": outputs}))
+    (tmp_path / "b.json").write_text(json.dumps({"Resources": {"Guard": guard, "App": role_with()}}))
+    described = describe_principal(tmp_path, role="a/App")
+    assert [each["Id"] for each in described["policy"]] == ["App", "Guard"][: 1 + is_attached]
+    if named == {"Fn::ImportValue": "role"}:
+        assert policy_ids(tmp_path, "b/App") == ["App"]
+
+
+def policy_ids(template, role):
+    return [each["Id"] for each in describe_principal(template, role=role)["policy"]]
+
+
+def attaching(role, statement):
+    return {"Type": "AWS::IAM::Policy", "Properties": {"Roles": [role], "PolicyDocument": policy(statement)}}
+
+
+def write_stacks(directory, **stacks):
+    for name, stack in stacks.items():
+        (directory / f"{name}.json").write_text(json.dumps(stack))
+
+
+def test_a_nested_stack_attaches_a_policy_to_the_role_in_its_parameter(tmp_path):
+    def nested(name, **parameters):
+        properties = {"TemplateURL": f"{name}.json", "Parameters": parameters}
+        return {"Type": "AWS::CloudFormation::Stack", "Properties": properties}
+
+    stacks = {"Roles": nested("roles"), "Guards": nested("guards", Role={"Fn::GetAtt": "Roles.Outputs.Name"})}
+    write_stacks(
+        tmp_path,
+        root={"Resources": {"App": role_with(), **stacks}},
+        roles={"Resources": {"App": role_with()}, "Outputs": {"Name": {"Value": {"Ref": "App"}}}},
+        guards={
+            "Parameters": {"Role": {"Type": "String"}},
+            "Resources": {"Guard": attaching({"Ref": "Role"}, deny())},
+        },
+    )
+    assert policy_ids(tmp_path / "root.json", "stack-Roles/App") == ["App", "Guard"]
+    assert policy_ids(tmp_path / "root.json", "root/App") == ["App"]
+
+
+@pytest.mark.parametrize(
+    ("statement", "twin", "reason"),
+    [
+        (allow("Scan", {"Fn::ImportValue": "unknown"}), "other", "the export unknown is only known on AWS"),
+        (allow(Condition={"StringEquals": {"aws:SourceVpce": "a"}}), "other", "only AWS knows the value of"),
+        (allow(), "app", "several stacks have or export the role app"),
+    ],
+    ids=["unknown resource", "unknown key", "ambiguous role"],
+)
+def test_a_policy_of_another_stack_that_cannot_be_used_gets_a_note(tmp_path, capsys, statement, twin, reason):
+    write_stacks(
+        tmp_path,
+        a={"Resources": {"App": role_with(RoleName="app")}},
+        b={"Resources": {"Grant": attaching("app", statement)}},
+        c={"Resources": {"Twin": role_with(RoleName=twin)}},
+    )
+    assert policy_ids(tmp_path, "App") == ["App"]
+    [note] = capsys.readouterr().err.splitlines()
+    assert reason in note
+    assert note.endswith("b.json is left out")
+
+
 def test_managed_policies_allow_auto_scaling_and_none_that_denies_is_left_out():
     def managed(name):
         role = role_with(ManagedPolicyArns=[f"arn:aws:iam::aws:policy/{name}"])

@@ -15,6 +15,7 @@ from trinamo.permissions.principals import read_principal
 from trinamo.server.init.tables import tell
 from trinamo.templates import Declared, Given, guarded, read_declaration
 from trinamo.templates.cloudformation import Template
+from trinamo.templates.cloudformation.links import Links
 from trinamo.templates.cloudformation.roles import FUNCTIONS, ROLE, read_role, resources_of
 from trinamo.templates.documents import parse, read_source
 from trinamo.templates.reading import DeclaredRole
@@ -32,7 +33,7 @@ def describe_principal(
     """Return the body of `POST /_trinamo/credentials`. `more` are its other members. Raises `ValueError` with one line."""
     documents = _documents(policy)
     if documents is None:
-        described = _of_template(_parsed(policy), role, parameters or {})
+        described = _of_template(_parsed(policy), role, parameters or {}, more.get("context"))
         if (account := more.get("account")) is not None:
             described = orjson.loads(
                 orjson.dumps(described).replace(f":{DEFAULT_ACCOUNT}:".encode(), f":{account}:".encode())
@@ -110,23 +111,28 @@ def _documents(given: Any, *, in_list: bool = False) -> list[Any] | None:
     raise ValueError(f"{_name(given)}: this is not {kinds}")
 
 
-def _of_template(template: Declared, wanted: str | None, parameters: Mapping[str, str]) -> Tree:
+def _of_template(template: Declared, wanted: str | None, parameters: Mapping[str, str], context: Any) -> Tree:
     name = str(template) if _is_path(template) else "the template"
     found = read_declaration(template, Given(parameters, os.environ, wants_roles=True))
     described: Tree = {}
+    links = Links(
+        found.stacks,
+        lambda policy: read_principal({"policy": policy, "context": context or {}}, DEFAULT_ACCOUNT),
+    )
 
     def read() -> None:
         exports: dict[str, str] = {}
         for stack in found.stacks if len(found.stacks) > 1 else ():
             exports |= stack.exports()
         for stack in found.stacks:
-            stack.reading.exports = exports
+            stack.reading.exports, stack.links = exports, links
         choices = [each for stack in found.stacks for each in _choices_in(stack)]
         choices += [each for find in found.roles for each in find()]
         described.update(_chosen(name, wanted, choices).read())
 
     tell(f"{reason}; policies in this part are left out" for reason in dict.fromkeys(found.skipped))
     guarded(name, read)
+    tell(links.notes)
     return described
 
 

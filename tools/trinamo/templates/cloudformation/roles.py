@@ -13,6 +13,7 @@ from trinamo.model.settings.policy_documents import listed
 from trinamo.permissions.policies import VERSION, is_served
 from trinamo.server.init.source import Source, Unresolved
 from trinamo.templates.cloudformation import aws_policies
+from trinamo.templates.cloudformation.links import Links, Origin
 from trinamo.templates.cloudformation.template import TABLES, Node, Template
 from trinamo.templates.reading import table_arn
 from trinamo.templates.survey import SOURCE, UNREADABLE, assumed_roles, gap
@@ -33,6 +34,10 @@ _OF_AWS: Final = re.compile(r"(?:arn:[^:]+:iam::aws:policy/(?:.*/)?)?([\w+=,.@-]
 
 def resources_of(template: Template, *kinds: str) -> Iterator[tuple[str, Node]]:
     """Yield the resources of these types whose conditions hold, with their logical ids."""
+    return (each for each in _declared(template, *kinds) if _exists(each[1]))
+
+
+def _declared(template: Template, *kinds: str) -> list[tuple[str, Node]]:
     key = " ".join(kinds)
     if key not in template.indexes:
         found = []
@@ -41,10 +46,12 @@ def resources_of(template: Template, *kinds: str) -> Iterator[tuple[str, Node]]:
                 if (resource := member())["Type"].value in kinds:
                     found.append((logical_id, resource))
         template.indexes[key] = found
-    for logical_id, resource in template.indexes[key]:
-        condition = resource["Condition"]
-        if condition.value is None or template.reading.is_survey or template.holds(condition):
-            yield logical_id, resource
+    return list(template.indexes[key])
+
+
+def _exists(resource: Node) -> bool:
+    template, condition = resource.template, resource["Condition"]
+    return condition.value is None or template.reading.is_survey or template.holds(condition)
 
 
 def read_role(logical_id: str, resource: Node) -> Tree:
@@ -194,6 +201,54 @@ def attached(template: Template, role: str) -> Iterator[Tree]:
         for logical_id, properties, roles in attachments(stack):
             if handle in roles:
                 yield document_of(properties["PolicyDocument"], logical_id)
+    for stack in template.links.stacks if template.links else ():
+        if stack is not template:
+            yield from _attached_by(stack, Origin(template, role), template.links)
+
+
+def _attached_by(stack: Template, role: Origin, links: Links) -> Iterator[Tree]:
+    """Yield the policies of another stack. A failure is only a note, since that stack may never be deployed with this one."""
+    for logical_id, resource in _declared(stack, *ATTACHED):
+        try:
+            for written, meant in _roles_meant(resource, links):
+                if role in meant and _exists(resource):
+                    if len(meant) > 1:
+                        raise ValueError(f"several stacks have or export the role {written.text()}")
+                    document = document_of(resource["Properties"]["PolicyDocument"], logical_id)
+                    links.check(document)
+                    yield document
+                    break
+        except UNREADABLE as error:
+            links.notes.append(f"{error}; the policy {logical_id} of {stack.source.name} is left out")
+
+
+def _roles_meant(policy: Node, links: Links) -> Iterator[tuple[Node, list[Origin]]]:
+    """Yield each of a policy's roles that can be evaluated, with the resources that it may mean."""
+    with suppress(*UNREADABLE):
+        for written in _as_written(policy["Properties"][ATTACHED[policy["Type"].text()]]):
+            with suppress(*UNREADABLE):
+                if origins := links.origins(written):
+                    yield written, origins
+                    continue
+                for name in _one_or_many(written):
+                    if name.text() not in role_handles(policy.template):
+                        yield name, _roles_with_name(name.text(), links)
+
+
+def _roles_with_name(name: str, links: Links) -> list[Origin]:
+    found = []
+    for stack in links.stacks:
+        with suppress(*UNREADABLE):
+            role = role_handles(stack).get(name, "")  # it has logical ids too, which only their stack knows
+            if role in stack.resources and stack.resources[role]()["Properties"]["RoleName"].text() == name:
+                found.append(Origin(stack, role))
+    return found
+
+
+def _as_written(roles: Node) -> list[Node]:
+    """Return the elements of a list, or a single value, without evaluating them."""
+    is_list = isinstance(roles.value, Sequence) and not isinstance(roles.value, str)
+    return [roles.child(*each) for each in enumerate(roles.value)] if is_list else [roles]
 
 
 def attachments(template: Template) -> list[tuple[str, Node, set[str]]]:
@@ -213,13 +268,20 @@ def attachments(template: Template) -> list[tuple[str, Node, set[str]]]:
 
 def _role_ids(roles: Node) -> Iterator[str]:
     implicit, ids = _implicit_roles(roles.template), role_handles(roles.template)
-    is_list = isinstance(roles.value, Sequence) and not isinstance(roles.value, str)
-    for written in (roles.child(*each) for each in enumerate(roles.value)) if is_list else [roles]:
+    for written in _as_written(roles):
         match written.value:
             case {"Ref": str(name)} if name in implicit:
                 yield ids[name]
-            case _:
+            case _ if not _is_of_other_stack(written):
                 yield from (ids.get(each.text(), each.text()) for each in _one_or_many(written))
+
+
+def _is_of_other_stack(role: Node) -> bool:
+    stack = role.template
+    with suppress(*UNREADABLE):  # its evaluation has the error
+        origins = stack.links.origins(role) if stack.links else []
+        return bool(origins) and all(each.stack is not stack for each in origins)
+    return False
 
 
 def _of_sam(properties: Node, function: str) -> Iterator[Tree]:

@@ -302,6 +302,8 @@ class Template:
 
     indexes: dict[str, Any] = attrs.field(factory=dict, init=False)
     """What `roles` looks up for every function."""
+    links: Any = attrs.field(default=None, init=False)
+    """The `Links` to other stacks, while a role is read outside a survey."""
 
     @property
     def related(self) -> list["Template"]:

@@ -1,0 +1,74 @@
+"""Follows a value from one stack to the resource of another one.
+
+The value of `Ref` is only a logical id here, and stacks often share these. So the way of the value tells which one is meant.
+"""
+
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from typing import Any, NamedTuple
+
+import attrs
+
+from trinamo.templates.cloudformation.template import STACKS, Node, Template
+from trinamo.templates.survey import UNREADABLE
+
+
+class Origin(NamedTuple):
+    """A resource of a stack."""
+
+    stack: Template
+    logical_id: str
+
+
+@attrs.frozen
+class Links:
+    """The stacks that are read together for a role. `check` raises `ValueError` for a policy that the caller cannot have."""
+
+    stacks: Sequence[Template]
+    check: Callable[[dict[str, Any]], object]
+    notes: list[str] = attrs.field(factory=list)
+
+    def origins(self, node: Node) -> list[Origin]:
+        """Return the resources whose `Ref` a value is. There are several if stacks share an export. Raises `ValueError`."""
+        stack = node.template
+        stack.reading.spend(node.source)
+        match node.value:
+            case {"Fn::If": [condition, first, second]}:
+                holds = stack.holds(node.child("Fn::If", condition))
+                return self.origins(node.child("Fn::If", first if holds else second))
+            case {"Ref": str(name)} if stack.root["Parameters"][name].value is None:
+                return [] if name in node.loops or name.startswith("AWS::") else [Origin(stack, name)]
+            case {"Ref": str(name)} if stack.resource is not None:
+                return self.origins(stack.resource["Properties"]["Parameters"][name])
+            case {"Fn::GetAtt": str(path)}:
+                return self._of_output(stack, path)
+            case {"Fn::GetAtt": [*steps]}:
+                return self._of_output(stack, ".".join(map(str, steps)))
+            case {"Fn::ImportValue": written}:
+                export = node.child("Fn::ImportValue", written).text()
+                return [] if export in stack.reading.given.parameters else self._of_export(export)
+        return []
+
+    def _of_output(self, stack: Template, path: str) -> list[Origin]:
+        nested, _, output = path.partition(".Outputs.")
+        if nested not in stack.resources or stack.resources[nested]()["Type"].value not in STACKS:
+            return []
+        return self.origins(stack.nested(nested).root["Outputs"][output]["Value"])
+
+    def _of_export(self, export: str) -> list[Origin]:
+        return [
+            each
+            for stack in self.stacks
+            if (value := _exported(stack).get(export)) is not None
+            for each in self.origins(value)
+        ]
+
+
+def _exported(stack: Template) -> dict[str, Node]:
+    if "exported" not in stack.indexes:
+        stack.indexes["exported"] = {}
+        for _, member in stack.root["Outputs"].entries():
+            with suppress(*UNREADABLE):  # most outputs have no Export
+                stack.indexes["exported"][member()["Export"]["Name"].text()] = member()["Value"]
+    found: dict[str, Node] = stack.indexes["exported"]
+    return found
