@@ -296,6 +296,22 @@ def test_managed_policies_allow_auto_scaling_and_none_that_denies_is_left_out():
         managed("AWSDenyAll")
 
 
+def test_a_boundary_that_is_only_known_on_aws_gets_a_note(cluster, tmp_path, capsys):
+    arn = "arn:aws:iam::aws:policy/job-function/DataScientist"
+    stack = {"Resources": {"App": role_with(allow(), PermissionsBoundary=arn)}}
+    module = {"resource": {"aws_iam_role": {"App": {"name": "app", "permissions_boundary": arn}}}}
+    write_stacks(tmp_path, stack=stack, module=module)
+    for path in tmp_path.glob("*.json"):
+        describe_principal(path)
+        assert capsys.readouterr().err == (
+            f"trinamo: {path}: the permissions boundary is an AWS managed policy in which Trinamo knows no "
+            "DynamoDB permission, so it allows nothing; give another boundary to replace it\n"
+        )
+        describe_principal(path, boundary=policy(allow()))
+        assert capsys.readouterr().err == ""
+    assert Caller(cluster, cluster.credentials(stack)["AccessKeyId"]).code("GetItem", get("ann")) == DENIED
+
+
 KEY = "[a]\naws_access_key_id = a\naws_secret_access_key = b\n"
 
 

@@ -5,7 +5,7 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import Any, Final
 
 import orjson
 
@@ -26,6 +26,11 @@ Tree = dict[str, Any]
 GivenPolicy = Declared | Sequence[Declared]
 """A policy or a template, as an object, a JSON text or a path; or a list of policies."""
 
+_UNKNOWN_BOUNDARY: Final = (
+    "the permissions boundary is an AWS managed policy in which Trinamo knows no DynamoDB permission, "
+    "so it allows nothing; give another boundary to replace it"
+)
+
 
 def describe_principal(
     policy: GivenPolicy, *, role: str | None = None, parameters: Mapping[str, str] | None = None, **more: Any
@@ -44,6 +49,10 @@ def describe_principal(
         described = {"policy": documents}
     if (boundary := more.pop("boundary", None)) is not None:
         described["boundary"] = _documents([boundary] if not isinstance(boundary, list | tuple) else boundary)
+    elif (
+        described.get("boundary") == []
+    ):  # unknown policies of AWS are left out, which elsewhere changes little
+        tell([f"{_name_of_template(policy)}: {_UNKNOWN_BOUNDARY}"])
     described |= {name: value for name, value in more.items() if value is not None}
     try:
         read_principal(described, DEFAULT_ACCOUNT)
@@ -60,6 +69,10 @@ def _is_path(given: object) -> bool:
 
 def _name(given: object) -> str:
     return str(given) if _is_path(given) else "the policy"
+
+
+def _name_of_template(given: object) -> str:
+    return str(given) if _is_path(given) else "the template"
 
 
 def _parsed(given: Any) -> Any:
@@ -112,7 +125,7 @@ def _documents(given: Any, *, in_list: bool = False) -> list[Any] | None:
 
 
 def _of_template(template: Declared, wanted: str | None, parameters: Mapping[str, str], context: Any) -> Tree:
-    name = str(template) if _is_path(template) else "the template"
+    name = _name_of_template(template)
     found = read_declaration(template, Given(parameters, os.environ, wants_roles=True))
     described: Tree = {}
     links = Links(
