@@ -312,6 +312,29 @@ def test_a_boundary_that_is_only_known_on_aws_gets_a_note(cluster, tmp_path, cap
     assert Caller(cluster, cluster.credentials(stack)["AccessKeyId"]).code("GetItem", get("ann")) == DENIED
 
 
+def test_a_managed_policy_is_found_by_the_arn_that_follows_from_its_name():
+    def described(arn):
+        resources = {
+            name: {
+                "Type": "AWS::IAM::ManagedPolicy",
+                "Properties": {"PolicyDocument": policy(allow()), **more},
+            }
+            for name, more in {
+                "Unnamed": {},
+                "Unknown": {"ManagedPolicyName": {"Fn::ImportValue": "unknown"}},
+                "Reads": {"ManagedPolicyName": "ReadOnlyAccess", "Path": "/app/"},
+            }.items()
+        }
+        role = role_with(ManagedPolicyArns=[arn], PermissionsBoundary=arn)
+        found = describe_principal({"Resources": {"App": role, **resources}})
+        return [each["Id"] for each in (*found["policy"][1:], *found["boundary"])]
+
+    assert described({"Fn::Sub": "arn:aws:iam::${AWS::AccountId}:policy/app/ReadOnlyAccess"}) == ["Reads"] * 2
+    assert described("arn:aws:iam::aws:policy/ReadOnlyAccess") == ["ReadOnlyAccess"] * 2
+    with pytest.raises(ValueError, match="policy/Unnamed are only known on AWS"):
+        described("arn:aws:iam::111111111111:policy/Unnamed")
+
+
 KEY = "[a]\naws_access_key_id = a\naws_secret_access_key = b\n"
 
 

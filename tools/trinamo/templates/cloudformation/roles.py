@@ -30,6 +30,7 @@ ATTACHED: Final = {
     "AWS::IAM::RolePolicy": "RoleName",
 }
 _OF_AWS: Final = re.compile(r"(?:arn:[^:]+:iam::aws:policy/(?:.*/)?)?([\w+=,.@-]+)")
+_OF_CUSTOMER: Final = re.compile(r"arn:[^:]+:iam::(?!aws:)[^:]+:policy/(?:.*/)?([^/]+)")
 
 
 def resources_of(template: Template, *kinds: str) -> Iterator[tuple[str, Node]]:
@@ -179,7 +180,21 @@ def managed(arn: Node) -> Iterator[Tree]:
             if text == stack.handle(logical_id):
                 yield document_of(resource["Properties"]["PolicyDocument"], logical_id)
                 return
-    yield from managed_by_aws(text, arn.source, is_survey=arn.template.reading.is_survey)
+    named = list(_policies_with_arn(arn.template, text))
+    for logical_id, properties in named:
+        yield document_of(properties["PolicyDocument"], logical_id)
+    if not named:
+        yield from managed_by_aws(text, arn.source, is_survey=arn.template.reading.is_survey)
+
+
+def _policies_with_arn(template: Template, arn: str) -> Iterator[tuple[str, Node]]:
+    """A name is unique in its account, whatever the path. A survey may find several, since it ignores conditions."""
+    if (of_customer := _OF_CUSTOMER.fullmatch(arn)) is None:
+        return
+    for logical_id, resource in resources_of(template, "AWS::IAM::ManagedPolicy"):
+        with suppress(*UNREADABLE if template.reading.is_survey else (Unresolved,)):
+            if resource["Properties"]["ManagedPolicyName"].evaluate() == of_customer[1]:
+                yield logical_id, resource["Properties"]
 
 
 def managed_by_aws(text: str, source: Source, *, is_survey: bool = False) -> Iterator[Tree]:
