@@ -10,7 +10,7 @@
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import Any, Final
 
-from trinamo.client.calls.caller import Caller, perform
+from trinamo.client.calls.caller import Caller, uncertain_failures
 from trinamo.client.environment import rng_of
 from trinamo.client.errors import OutcomeUnknown, Throttled, Unprocessed
 
@@ -39,23 +39,21 @@ async def get_all(
 
 async def write_all(client: Caller, table: str, writes: Sequence[dict[str, Any]]) -> None:
     """Perform all writes. Raises `Unprocessed` or `OutcomeUnknown`."""
-    uncertain: Exception | None = None  # a failure that may have performed writes which are still unprocessed
 
     async def send(some: Sequence[dict[str, Any]]) -> list[dict[str, Any]]:
-        nonlocal uncertain
-        request = {"RequestItems": {table: some}}
-        attempts = client.retries.begin("BatchWriteItem", request)
-        answer = await perform(client, "BatchWriteItem", request, attempts)
+        answer = await client.call("BatchWriteItem", {"RequestItems": {table: some}})
         left = [write for part in answer.get("UnprocessedItems", {}).values() for write in part]
-        uncertain = (uncertain or attempts.uncertain) if left else None
+        if not left:
+            doubts.clear()  # they concern only writes that are now done
         return left
 
-    try:
-        await _send_all(client, table, writes, WRITES_MAX, send)
-    except Unprocessed as error:
-        if uncertain is not None:
-            raise OutcomeUnknown("BatchWriteItem", f"{uncertain}; then {error}") from uncertain
-        raise
+    with uncertain_failures() as doubts:
+        try:
+            await _send_all(client, table, writes, WRITES_MAX, send)
+        except Unprocessed as error:
+            if doubts:
+                raise OutcomeUnknown("BatchWriteItem", f"{doubts[0]}; then {error}") from doubts[0]
+            raise
 
 
 async def _send_all(

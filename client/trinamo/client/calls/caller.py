@@ -6,13 +6,17 @@
 result is `OutcomeUnknown`: the failure of the later one says nothing about the first.
 """
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from contextvars import ContextVar
 from typing import Any
 
 from trinamo.client.calls.operations import Operations
 from trinamo.client.environment import Environment, rng_of
 from trinamo.client.network.transport import Transport
 from trinamo.client.retries import Attempts, Policy
+
+_doubts: ContextVar[list[Exception] | None] = ContextVar("doubts", default=None)
 
 
 class Caller(Operations):
@@ -41,20 +45,30 @@ class Caller(Operations):
 
         Raises the errors of `trinamo.client.errors`.
         """
-        return await perform(self, operation, parameters)
+        attempts: Attempts | None = None
+        while True:
+            try:
+                return await self._transport.call(operation, parameters)
+            except Exception as failure:  # noqa: BLE001 - the policy raises it, or retries
+                attempts = attempts or self._retries.begin(operation, parameters)
+                pause = attempts.failed(failure, rng_of(self._environment))
+            if attempts.uncertain is not None and (doubts := _doubts.get()) is not None:
+                doubts.append(attempts.uncertain)
+            await self._environment.sleep(pause)
 
 
-async def perform(
-    client: Caller, operation: str, parameters: Mapping[str, Any], attempts: Attempts | None = None
-) -> dict[str, Any]:
-    """Perform an operation with retries. Pass `attempts` to learn afterward how they went."""
-    while True:
-        try:
-            return await client._transport.call(operation, parameters)
-        except Exception as failure:  # noqa: BLE001 - the policy raises it, or retries
-            attempts = attempts or client.retries.begin(operation, parameters)
-            pause = attempts.failed(failure, rng_of(client.environment))
-        await client.environment.sleep(pause)
+@contextmanager
+def uncertain_failures() -> Iterator[list[Exception]]:
+    """Collect the retried failures in this block after which a write may have been performed.
+
+    A context variable keeps the signature of `call`, which subclasses override.
+    """
+    doubts: list[Exception] = []
+    token = _doubts.set(doubts)
+    try:
+        yield doubts
+    finally:
+        _doubts.reset(token)
 
 
 class _Ended:
