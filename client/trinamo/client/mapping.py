@@ -4,7 +4,7 @@
 classes, lists, tuples, sets, dicts and unions with None are converted according to the annotations; enums are stored as
 their values. `load` ignores attributes that the class does not have. A field without an attribute gets its default;
 without a default it is a `CannotLoad`. DynamoDB has no empty sets: such fields are left out, and are empty again after
-`load`.
+`load`. An optional set, and a set in a pydantic model, gets its default instead.
 
 pydantic is not imported here.
 """

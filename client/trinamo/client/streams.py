@@ -18,7 +18,8 @@ left, or "oldest" if none was.
 2. A shard is read when its parent is finished. In a resumed stream, descendants of the checkpoint's shards are read
    from their beginning, and other shards are not read.
 3. If the service has deleted changes before they were read, that is an error and never a silent gap. So a shard is
-   begun at its first sequence number: TRIM_HORIZON would skip what is deleted.
+   begun at its first sequence number: TRIM_HORIZON would skip what is deleted. The position "oldest" has no such
+   number, so a gap before its first change goes unnoticed.
 """
 
 import base64
