@@ -199,11 +199,22 @@ def _caller_headers(config: pytest.Config, url: str) -> "CallerHeaders":
     if _HEADERS not in config.stash:
         from trinamo.testing.pytest_hooks.caller_headers import CallerHeaders
 
-        headers = config.stash[_HEADERS] = CallerHeaders(calls_of(config), url)
+        headers = config.stash[_HEADERS] = CallerHeaders(calls_of(config), url, _spared_behaviors)
         config.pluginmanager.register(headers, "trinamo-caller-headers")
         if _RUN in config.stash:
             headers.attach(config.stash[_RUN].shared)
     return config.stash[_HEADERS]
+
+
+def _spared_behaviors(item: pytest.Item) -> frozenset[str]:
+    if item.get_closest_marker("dynamodb_chaos") is None:
+        return frozenset()
+    from trinamo.testing.chaos.kinds import accepted_kinds
+
+    try:
+        return frozenset(accepted_kinds(item))
+    except pytest.UsageError:  # a wrong marker fails only a run with --dynamodb-chaos
+        return frozenset()
 
 
 def _examines_requests(options: object) -> bool:

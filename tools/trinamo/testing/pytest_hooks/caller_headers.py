@@ -2,7 +2,7 @@
 
 import json
 import os
-from contextlib import suppress
+from collections.abc import Callable
 from pathlib import Path
 from types import FrameType
 
@@ -18,7 +18,7 @@ from trinamo.testing.shared_cluster import SharedCluster
 class CallerHeaders:
     """Adds the caller header to the requests of botocore and aiobotocore for the server at `url`."""
 
-    def __init__(self, calls: Calls, url: str) -> None:
+    def __init__(self, calls: Calls, url: str, spared_by: Callable[[pytest.Item], frozenset[str]]) -> None:
         self.lines: dict[tuple[str, int], Location] = {}
         """Those that were sent, with their code, which the header lacks."""
         self._url = url
@@ -27,6 +27,7 @@ class CallerHeaders:
         self._entry: FrameType | None = None
         self._entries = 0
         self._has_sent = False
+        self._spared_by = spared_by
         self._spared: frozenset[str] = frozenset()
         calls.headers_for = self._headers_for
 
@@ -62,12 +63,7 @@ class CallerHeaders:
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtest_setup(self, item: pytest.Item) -> None:
-        self._spared = frozenset()
-        if item.get_closest_marker("dynamodb_chaos"):
-            from trinamo.testing.chaos.kinds import accepted_kinds  # it loads the engine of chaos
-
-            with suppress(pytest.UsageError):  # a wrong marker fails only a run with --dynamodb-chaos
-                self._spared = frozenset(accepted_kinds(item))
+        self._spared = self._spared_by(item)
 
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
         if not report.passed and self._outcome != "failed":
