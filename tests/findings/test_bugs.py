@@ -219,6 +219,13 @@ def test_advice_in_a_baseline_does_not_hide_a_confirmed_bug(kind):
     assert report_of([advice], of_advice).new() == report_of([advice], of_bug).new() == []
 
 
+@pytest.mark.parametrize("kind", ["race", "stale_reads"])
+def test_a_known_bug_of_chaos_is_not_new_when_the_adviser_reports_it(kind):
+    baseline = report_of([attrs.evolve(BOOK, kind=kind)]).as_baseline()
+    known, other = (attrs.evolve(each, rule="read-then-write", confirmed=False) for each in (BOOK, CANCEL))
+    assert [bug.first for bug in report_of([known, other], baseline).new()] == [other]
+
+
 def test_baseline_keeps_the_higher_level_of_a_line():
     for order in permutations([BOOK, attrs.evolve(BOOK, confirmed=False)]):
         [entry] = json.loads(report_of(order).as_baseline().dump())["findings"]

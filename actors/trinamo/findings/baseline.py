@@ -111,11 +111,12 @@ def _entry(fields: dict[str, Any]) -> tuple[Identity, bool]:
 def _identities(finding: Finding) -> Iterator[Identity]:
     """Yield each identity under which a baseline may have the bug of a finding."""
     yield Identity.of(finding)
-    family = family_of(finding.id)
+    family = family_of(finding.kind)
+    kinds = {finding.id, *family}  # chaos may have recorded the bug that the adviser reports
     # Version 0.4 named the sender of the request, or under `trinamo run` sometimes its caller.
     for depth in {0, 1, depth_of(finding)}:
         if stack := finding.lines[depth:]:
-            yield from (Identity.at(stack, kind) for kind in family)
+            yield from (Identity.at(stack, kind) for kind in kinds)
     stacks = read_and_write(finding)
     if family == READS and (fork := fork_of(*stacks)):  # another kind blames the other request
         for stack, depth in zip(stacks, fork, strict=True):
