@@ -130,6 +130,7 @@ async def test_twenty_tests_at_once_are_judged_apart_and_share_their_findings(au
     ]
     text = "\n".join(lines_of(advice))
     assert "called from app.test.ts:7" in text
+    assert (text.count(": advice: "), text.count(" t2\n")) == (2, 2), text
 
 
 @pytest.mark.slow

@@ -59,9 +59,15 @@ def _comment(path: str, rule: str) -> str:
 
 def lines_of(advice: Mapping[str, Any]) -> Iterator[str]:
     """Yield the lines for the advice of a server. Those that are not indented begin a finding, or sum up."""
-    for finding in findings_of(advice):
-        yield from text.lines_of(Group((attrs.evolve(finding, accept=""),)))  # a server reads no comments
-        yield ""
+    for stored in advice["findings"]:
+        by_callers: dict[tuple[Location, ...], list[Finding]] = {}
+        for finding in findings_of({"findings": [stored]}):
+            callers = tuple(each for each in finding.lines if not each.in_test)
+            # A server reads no comments.
+            by_callers.setdefault(callers, []).append(attrs.evolve(finding, accept=""))
+        for findings in by_callers.values():
+            yield from text.lines_of(Group(tuple(findings)))
+            yield ""
     count = len(advice["findings"])
     found = text.counted(count, "finding") if count else "no findings"
     more = (
