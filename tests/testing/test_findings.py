@@ -2,6 +2,7 @@
 
 import json
 import re
+import shlex
 
 import pytest
 
@@ -120,3 +121,22 @@ def test_on_request_only_advice_outside_the_baseline_fails_the_run(project):
     assert (status, hint in output) == (0, True), output
     status, output = run(project, flags[0], flags[2], "--dynamodb-update-baseline")
     assert (status, hint in output) == (0, False), output
+
+
+def test_the_repeat_command_of_a_moto_suite_shows_the_finding_again(project):
+    setup = """
+import moto
+
+@pytest.fixture(autouse=True)
+def accounts(monkeypatch):
+    monkeypatch.setenv("AWS_DEFAULT_REGION", "us-east-1")
+    with moto.mock_aws():
+        boto3.client("dynamodb").create_table(**tables.table("accounts"))
+        yield
+"""
+    (project / "test_bank.py").write_text(re.sub("pytestmark = .*", setup, TESTS))
+    # In a project that uses Trinamo, chaos does not imply --trinamo.
+    (project / "conftest.py").write_text("import trinamo.testing\n")
+    _, output = run(project, "--trinamo", "--dynamodb-chaos")
+    status, again = run(project, *shlex.split(re.search(r"repeat: +pytest (.*)", output)[1]))
+    assert (status, "[lost_answer]" in again) == (1, True), again

@@ -55,7 +55,7 @@ class FirstPass:
         """Return the note for a test that another plugin has run."""
         self._choose(item, [], "repeats itself")
         found = [
-            finding_of(each, item.nodeid).tree()
+            finding_of(each, item).tree()
             for each in own_findings(self._suite, item)
             if each.kind not in accepted_kinds(item)
         ]
@@ -137,7 +137,7 @@ class FirstPass:
             if outcome.failed:
                 call = Call(self._suite, Subject(test.item.nodeid, "", [kind], "test"))
                 found = evidence.finding_of(call, kind, rules.KINDS[kind], numbered.verdict)
-                test.note["findings"] = [finding_of(found, test.item.nodeid).tree()]
+                test.note["findings"] = [finding_of(found, test.item).tree()]
         return outcome
 
     @contextmanager

@@ -188,7 +188,7 @@ class SecondPass:
         own = own_findings(self._suite, item)
         others = [each for each in self._suite.findings(test.choice.sites) if each not in own]
         note.setdefault("findings", []).extend(
-            finding_of(each, item.nodeid).tree() for each in own + others if each.kind in test.kinds
+            finding_of(each, item).tree() for each in own + others if each.kind in test.kinds
         )
         if not note.get("examined"):
             is_covered = any(map(self._suite.coverage.has_examined, test.choice.sites))
