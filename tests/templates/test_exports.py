@@ -76,27 +76,9 @@ def test_an_export_is_not_guessed(others, tmp_path):
     assert "the export shared is only known on AWS" in Project(tmp_path, files).refusal(".")
 
 
-def test_cdk_stacks_of_one_environment_keep_unnamed_tables_with_the_same_logical_id(tmp_path):
-    unnamed = {"Books": resource(None)}
-    output = {"Value": {"Ref": "Books"}, "Export": {"Name": "shared"}}
-    stacks = {
-        "A": ("us-east-1", {"Resources": unnamed | COPY["Resources"]}),  # it is read twice, for its import
-        "B": ("us-east-1", {"Resources": unnamed, "Outputs": {"Shared": output}}),
-        "C": ("eu-west-1", {"Resources": unnamed}),
-    }
-    artifacts = {
-        name: {
-            "environment": f"aws://unknown-account/{region}",
-            "properties": {"templateFile": f"{name}.template.json"},
-        }
-        for name, (region, _) in stacks.items()
-    }
-    files = {f"{name}.template.json": stack for name, (_, stack) in stacks.items()}
-    initial = Project(tmp_path, {"manifest.json": {"artifacts": artifacts}, **files}).read(".")
-    assert [(table.name, table.region) for table in initial.tables] == [
-        ("Books", None),
-        ("B-Books-copy", None),
-        ("B-Books", None),
-        ("Books", "eu-west-1"),
-    ]
-    assert initial.notes == []
+def test_cdk_stacks_for_several_stages_share_an_unnamed_table(tmp_path):
+    stacks = {f"{name}.template.json": {"Resources": {"Books": resource(None)}} for name in ("Dev", "Prod")}
+    initial = Project(tmp_path, {"manifest.json": {}, **stacks}).read(".")
+    assert [table.name for table in initial.tables] == ["Books"]
+    [note] = initial.notes
+    assert "table Books is taken from" in note

@@ -22,18 +22,6 @@ class Stack(NamedTuple):
     region: str | None = None
 
 
-class InventedNames:
-    """Keeps unnamed tables apart if the stacks of one stage, account and Region use the same logical id."""
-
-    def __init__(self) -> None:
-        self._owners: dict[tuple[Path, str | None, str | None, str], Stack] = {}
-
-    def claim(self, stack: Stack, name: str) -> str:
-        """Return the name for the first stack that asks. Later stacks get their own name before it."""
-        owner = self._owners.setdefault((stack.path.parent, stack.account, stack.region, name), stack)
-        return name if owner == stack else f"{stack.path.name.partition('.')[0]}-{name}"
-
-
 def is_assembly(directory: Path) -> bool:
     """Return whether `cdk synth` wrote a directory."""
     has_output = any(directory.glob(TEMPLATES)) or any(directory.glob("assembly-*"))

@@ -26,10 +26,7 @@ def parts_of(directory: Path) -> list[Part]:
     if _is_dump(directory):
         return [(directory, partial(_read_dump, directory=directory))]
     if cdk.is_assembly(directory):
-        names = cdk.InventedNames()
-        return [
-            (stack.path, partial(_read_stack, stack=stack, names=names)) for stack in cdk.stacks_of(directory)
-        ]
+        return [(stack.path, partial(_read_stack, stack=stack)) for stack in cdk.stacks_of(directory)]
     if templates := amplify.templates_in(directory):
         return [(path, partial(read_file, path=path)) for path in templates]
     entries = sorted(directory.iterdir())
@@ -84,8 +81,7 @@ def _read_dump(reading: Reading, directory: Path) -> None:
             )
 
 
-def _read_stack(reading: Reading, stack: cdk.Stack, names: cdk.InventedNames) -> None:
-    reading.claim_name = partial(names.claim, stack)
+def _read_stack(reading: Reading, stack: cdk.Stack) -> None:
     read_file(reading, stack.path, stack.region)
     if stack.account is not None:
         reading.found.accounts += [(table.source, stack.account) for table in reading.found.tables]

@@ -170,8 +170,6 @@ class Reading:
     """The exports of other stacks, as far as they are known."""
     imported: set[str] = attrs.field(factory=set)
     """The other exports that were asked for."""
-    claim_name: Callable[[str], str] = str
-    """Returns the name for an unnamed table, which differs from the wanted one if another stack has that."""
     _documents: dict[Path, tuple[Source, Any]] = attrs.field(factory=dict)
     _entered: set[Hashable] = attrs.field(factory=set)
     _ledger: Ledger = attrs.field(factory=Ledger)

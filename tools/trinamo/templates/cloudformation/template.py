@@ -412,7 +412,7 @@ class Template:
         if self.reading.is_survey:
             return f"{self.handle('')}-{logical_id}-{self.handle(logical_id)}"  # as CloudFormation names it
         owner = self.invented_names.setdefault(logical_id, self)
-        return self.reading.claim_name(logical_id if owner is self else f"{self.stack_name()}-{logical_id}")
+        return logical_id if owner is self else f"{self.stack_name()}-{logical_id}"
 
     def refer(self, name: str, source: Source) -> Any:
         """Return the result of `Ref`."""
