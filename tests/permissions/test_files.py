@@ -245,6 +245,62 @@ def write_stacks(directory, **stacks):
         (directory / f"{name}.json").write_text(json.dumps(stack))
 
 
+def exporting(value):
+    return {"Output": {"Value": value, "Export": {"Name": "shared"}}}
+
+
+IMPORTED = {"Fn::ImportValue": "shared"}
+CONDITIONS = {"Yes": {"Fn::Equals": [1, 1]}, "No": {"Fn::Equals": [1, 2]}}
+
+
+@pytest.mark.parametrize(
+    ("exported", "roles", "condition", "is_attached"),
+    [
+        ({"Fn::Sub": "${App}"}, [IMPORTED], "Yes", True),
+        ({"Ref": "App"}, {"Fn::If": ["Yes", [IMPORTED], []]}, "Yes", True),
+        ({"Ref": "App"}, {"Fn::If": ["No", [IMPORTED], []]}, "Yes", False),
+        ({"Ref": "App"}, [{"Fn::If": ["No", "other", IMPORTED]}], "Yes", True),
+        ({"Ref": "App"}, [IMPORTED], "No", False),
+    ],
+)
+def test_conditions_decide_what_another_stack_attaches(tmp_path, exported, roles, condition, is_attached):
+    guard = attaching(None, deny()) | {"Condition": condition}
+    guard["Properties"]["Roles"] = roles
+    unused = {"Unused": exporting({"Ref": "Other"})["Output"] | {"Condition": "No"}}
+    owner = {"Resources": {"App": role_with(), "Other": role_with()}, "Outputs": exporting(exported) | unused}
+    write_stacks(
+        tmp_path,
+        a=owner | {"Conditions": CONDITIONS},
+        b={"Conditions": CONDITIONS, "Resources": {"Guard": guard}},
+    )
+    assert policy_ids(tmp_path, "App") == ["App", "Guard"][: 1 + is_attached]
+    assert policy_ids(tmp_path, "Other") == ["Other"]
+
+
+def test_another_stack_attaches_a_policy_by_the_name_in_an_imported_arn(tmp_path):
+    resource = {"Fn::Select": [5, {"Fn::Split": [":", {"Fn::ImportValue": "shared"}]}]}
+    name = {"Fn::Select": [1, {"Fn::Split": ["/", resource]}]}  # as CDK's Role.fromRoleArn writes it
+    write_stacks(
+        tmp_path,
+        a={"Resources": {"App": role_with()}, "Outputs": exporting({"Fn::GetAtt": ["App", "Arn"]})},
+        b={"Resources": {"App": role_with(), "Guard": attaching(name, deny())}},
+    )
+    assert (policy_ids(tmp_path, "a/App"), policy_ids(tmp_path, "b/App")) == (["App", "Guard"], ["App"])
+
+
+@pytest.mark.parametrize("is_known", [True, False])
+def test_a_role_imports_a_managed_policy(tmp_path, capsys, is_known):
+    document = policy(allow("Scan", "*" if is_known else {"Fn::ImportValue": "unknown"}))
+    shared = {"Type": "AWS::IAM::ManagedPolicy", "Properties": {"PolicyDocument": document}}
+    write_stacks(
+        tmp_path,
+        a={"Resources": {"Shared": shared}, "Outputs": exporting({"Ref": "Shared"})},
+        b={"Resources": {"App": role_with(ManagedPolicyArns=[{"Fn::ImportValue": "shared"}])}},
+    )
+    assert policy_ids(tmp_path, "App") == ["App", "Shared"][: 1 + is_known]
+    assert capsys.readouterr().err.endswith("a.json is left out\n") != is_known
+
+
 def test_a_nested_stack_attaches_a_policy_to_the_role_in_its_parameter(tmp_path):
     def nested(name, **parameters):
         properties = {"TemplateURL": f"{name}.json", "Parameters": parameters}

@@ -199,6 +199,7 @@ def test_a_request_needs_the_action_that_iam_asks_for(tmp_path, sent, action):
         ("CompanyPolicy", ""),
         ("AWSLambdaFullAccess", ""),
         (allow("sts:AssumeRole", "*"), ""),
+        (allow("GetItem sts:AssumeRole", "*"), ""),
         (allow("DeleteItem", {"Ref": "Open"}), ""),
         (allow("DeleteItem", {"Fn::Sub": PREFIX + "/${Open}"}), ""),
         (allow("DeleteItem", Condition={"StringEquals": {"aws:SourceVpc": "a"}}), ""),

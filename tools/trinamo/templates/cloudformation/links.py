@@ -3,6 +3,7 @@
 The value of `Ref` is only a logical id here, and stacks often share these. So the way of the value tells which one is meant.
 """
 
+import re
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import Any, NamedTuple
@@ -29,7 +30,7 @@ class Links:
     notes: list[str] = attrs.field(factory=list)
 
     def origins(self, node: Node) -> list[Origin]:
-        """Return the resources whose `Ref` a value is. There are several if stacks share an export. Raises `ValueError`."""
+        """Return the resources whose `Ref` or ARN a value is. There are several if stacks share an export. Raises `ValueError`."""
         stack = node.template
         stack.reading.spend(node.source)
         match node.value:
@@ -41,15 +42,22 @@ class Links:
             case {"Ref": str(name)} if stack.resource is not None:
                 return self.origins(stack.resource["Properties"]["Parameters"][name])
             case {"Fn::GetAtt": str(path)}:
-                return self._of_output(stack, path)
+                return self._of_attribute(stack, path)
             case {"Fn::GetAtt": [*steps]}:
-                return self._of_output(stack, ".".join(map(str, steps)))
+                return self._of_attribute(stack, ".".join(map(str, steps)))
+            case {"Fn::Select": [_, {"Fn::Split": [":" | "/", arn]}]}:  # CDK takes a role's name from its ARN
+                return self.origins(node.child("Fn::Select", arn))
+            case {"Fn::Sub": str(text)} if whole := re.fullmatch(r"\$\{([\w.]+)\}", text):
+                return self.origins(node.child("Fn::Sub", {"Fn::GetAtt" if "." in text else "Ref": whole[1]}))
             case {"Fn::ImportValue": written}:
                 export = node.child("Fn::ImportValue", written).text()
                 return [] if export in stack.reading.given.parameters else self._of_export(export)
         return []
 
-    def _of_output(self, stack: Template, path: str) -> list[Origin]:
+    def _of_attribute(self, stack: Template, path: str) -> list[Origin]:
+        logical_id, _, attribute = path.partition(".")
+        if attribute in ("Arn", "PolicyArn"):
+            return [Origin(stack, logical_id)]
         nested, _, output = path.partition(".Outputs.")
         if nested not in stack.resources or stack.resources[nested]()["Type"].value not in STACKS:
             return []
@@ -69,6 +77,8 @@ def _exported(stack: Template) -> dict[str, Node]:
         stack.indexes["exported"] = {}
         for _, member in stack.root["Outputs"].entries():
             with suppress(*UNREADABLE):  # most outputs have no Export
-                stack.indexes["exported"][member()["Export"]["Name"].text()] = member()["Value"]
+                output = member()
+                if output["Condition"].value is None or stack.holds(output["Condition"]):
+                    stack.indexes["exported"][output["Export"]["Name"].text()] = output["Value"]
     found: dict[str, Node] = stack.indexes["exported"]
     return found

@@ -5,8 +5,8 @@ read is an error, since a policy without it would be another one.
 """
 
 import re
-from collections.abc import Iterator, Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager, suppress
 from typing import Any, Final
 
 from trinamo.model.settings.policy_documents import listed
@@ -64,7 +64,7 @@ def read_role(logical_id: str, resource: Node) -> Tree:
         documents = [
             document_of(each["PolicyDocument"], logical_id) for each in properties["Policies"].elements()
         ]
-        documents += [each for arn in properties["ManagedPolicyArns"].elements() for each in managed(arn)]
+        documents += [each for arn in _policies(properties["ManagedPolicyArns"]) for each in managed(arn)]
     elif properties["Role"].evaluate() is not None or resource["Type"].value not in _OF_SAM:
         found = role_named(properties["Role"])
         if "handle" in found and _all_connectors(
@@ -140,6 +140,12 @@ def _one_or_many(node: Node) -> list[Node]:
     return [chosen] if isinstance(chosen.value, str | Mapping) else chosen.elements()
 
 
+def _policies(node: Node) -> Iterator[Node]:
+    """Yield the elements of a list of policies. Those of other stacks stay as written, so that they can be followed."""
+    for written in _as_written(node):
+        yield from [written] if _is_of_other_stack(written) else _one_or_many(written)
+
+
 def _statement(node: Node) -> Tree | None:
     actions = node["Action"].evaluate()
     if actions is not None and not any(is_served(str(each)) for each in listed(actions)):
@@ -148,7 +154,7 @@ def _statement(node: Node) -> Tree | None:
         )
     statement: Tree = node.evaluate()
     if node.template.reading.is_survey:
-        statement[SOURCE] = node.source
+        statement |= {SOURCE: node.source, **next(iter(assumed_roles(statement)), {})}
     for name in statement.keys() & {
         "Resource",
         "NotResource",
@@ -174,6 +180,9 @@ def allowing(name: str, table: str, *grants: aws_policies.Grant) -> Tree:
 
 def managed(arn: Node) -> Iterator[Tree]:
     """Yield a managed policy of the template or of AWS, unless it is about other services."""
+    if arn.template.links and _is_of_other_stack(arn):
+        yield from _managed_in(arn.template.links.origins(arn), arn, arn.template.links)
+        return
     text = arn.text()
     for stack in arn.template.related:
         for logical_id, resource in resources_of(stack, "AWS::IAM::ManagedPolicy"):
@@ -185,6 +194,26 @@ def managed(arn: Node) -> Iterator[Tree]:
         yield document_of(properties["PolicyDocument"], logical_id)
     if not named:
         yield from managed_by_aws(text, arn.source, is_survey=arn.template.reading.is_survey)
+
+
+def _managed_in(origins: list[Origin], arn: Node, links: Links) -> Iterator[Tree]:
+    """Yield the managed policy of another stack."""
+    stack, logical_id = origins[0]
+    with _noting_failure(logical_id, stack, links):
+        if len(origins) > 1:
+            raise ValueError(f"several stacks export the policy {arn.text()}")
+        document = document_of(stack.resources[logical_id]()["Properties"]["PolicyDocument"], logical_id)
+        links.check(document)
+        yield document
+
+
+@contextmanager
+def _noting_failure(policy: str, stack: Template, links: Links) -> Iterator[None]:
+    """A failure in another stack is only a note, since that stack may never be deployed with this one."""
+    try:
+        yield
+    except UNREADABLE as error:
+        links.notes.append(f"{error}; the policy {policy} of {stack.source.name} is left out")
 
 
 def _policies_with_arn(template: Template, arn: str) -> Iterator[tuple[str, Node]]:
@@ -222,9 +251,9 @@ def attached(template: Template, role: str) -> Iterator[Tree]:
 
 
 def _attached_by(stack: Template, role: Origin, links: Links) -> Iterator[Tree]:
-    """Yield the policies of another stack. A failure is only a note, since that stack may never be deployed with this one."""
+    """Yield the policies of another stack."""
     for logical_id, resource in _declared(stack, *ATTACHED):
-        try:
+        with _noting_failure(logical_id, stack, links):
             for written, meant in _roles_meant(resource, links):
                 if role in meant and _exists(resource):
                     if len(meant) > 1:
@@ -233,8 +262,6 @@ def _attached_by(stack: Template, role: Origin, links: Links) -> Iterator[Tree]:
                     links.check(document)
                     yield document
                     break
-        except UNREADABLE as error:
-            links.notes.append(f"{error}; the policy {logical_id} of {stack.source.name} is left out")
 
 
 def _roles_meant(policy: Node, links: Links) -> Iterator[tuple[Node, list[Origin]]]:
@@ -260,10 +287,15 @@ def _roles_with_name(name: str, links: Links) -> list[Origin]:
     return found
 
 
-def _as_written(roles: Node) -> list[Node]:
-    """Return the elements of a list, or a single value, without evaluating them."""
-    is_list = isinstance(roles.value, Sequence) and not isinstance(roles.value, str)
-    return [roles.child(*each) for each in enumerate(roles.value)] if is_list else [roles]
+def _as_written(node: Node) -> list[Node]:
+    """Return the elements of a list, or a single value. Only the condition of an `Fn::If` around them is evaluated."""
+    match node.value:
+        case {"Fn::If": [condition, first, second]}:
+            holds = node.template.holds(node.child("Fn::If", condition))
+            return _as_written(node.child("Fn::If", first if holds else second))
+        case [*elements]:
+            return [node.child(*each) for each in enumerate(elements)]
+    return [node]
 
 
 def attachments(template: Template) -> list[tuple[str, Node, set[str]]]:
@@ -291,17 +323,17 @@ def _role_ids(roles: Node) -> Iterator[str]:
                 yield from (ids.get(each.text(), each.text()) for each in _one_or_many(written))
 
 
-def _is_of_other_stack(role: Node) -> bool:
-    stack = role.template
+def _is_of_other_stack(value: Node) -> bool:
+    stack = value.template
     with suppress(*UNREADABLE):  # its evaluation has the error
-        origins = stack.links.origins(role) if stack.links else []
+        origins = stack.links.origins(value) if stack.links else []
         return bool(origins) and all(each.stack is not stack for each in origins)
     return False
 
 
 def _of_sam(properties: Node, function: str) -> Iterator[Tree]:
-    for policy in _one_or_many(properties["Policies"]):
-        if isinstance(policy.value, str):
+    for policy in _policies(properties["Policies"]):
+        if isinstance(policy.value, str) or _is_of_other_stack(policy):
             yield from managed(policy)
         elif "Statement" in policy.value:
             yield document_of(policy, function)  # SAM adds no Version, so variables need one in the template
