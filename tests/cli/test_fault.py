@@ -73,6 +73,8 @@ def test_nodes_are_crashed_and_restarted(server: Server) -> None:
 def test_the_options_of_nodes_may_come_before_its_verb(server: Server, monkeypatch) -> None:
     monkeypatch.setenv("TRINAMO_URL", "http://127.0.0.1:9")
     assert "there is no node n9" in error_of("nodes", "--endpoint", server.url, "remove", "n9").stderr
+    with serving() as own:
+        assert call("nodes", "--endpoint", own.url, "add").stdout == "n4\n"
 
 
 def test_the_clock_is_shown_and_advanced(server: Server) -> None:

@@ -277,6 +277,29 @@ def test_conditions_decide_what_another_stack_attaches(tmp_path, exported, roles
     assert policy_ids(tmp_path, "Other") == ["Other"]
 
 
+def test_a_stack_does_not_attach_its_policy_to_a_role_with_the_name_of_its_own(tmp_path, capsys):
+    app = {"App": role_with(RoleName="app")}
+    write_stacks(
+        tmp_path, dev={"Resources": app}, prod={"Resources": app | {"Guard": attaching("app", deny())}}
+    )
+    assert (policy_ids(tmp_path, "dev/App"), policy_ids(tmp_path, "prod/App")) == (["App"], ["App", "Guard"])
+    assert capsys.readouterr().err == ""
+
+
+def test_given_exports_and_context_apply_to_the_policies_of_other_stacks(tmp_path):
+    statement = deny(Condition={"StringEquals": {"aws:SourceVpce": "a"}})
+    write_stacks(
+        tmp_path,
+        a={"Resources": {"App": role_with()}, "Outputs": exporting({"Ref": "App"})},
+        b={"Resources": {"Guard": attaching(IMPORTED, statement)}},
+    )
+    for parameters, count in ({}, 2), ({"shared": "elsewhere"}, 1):
+        found = describe_principal(
+            tmp_path, role="App", parameters=parameters, context={"aws:SourceVpce": "a"}
+        )
+        assert len(found["policy"]) == count
+
+
 def test_another_stack_attaches_a_policy_by_the_name_in_an_imported_arn(tmp_path):
     resource = {"Fn::Select": [5, {"Fn::Split": [":", {"Fn::ImportValue": "shared"}]}]}
     name = {"Fn::Select": [1, {"Fn::Split": ["/", resource]}]}  # as CDK's Role.fromRoleArn writes it

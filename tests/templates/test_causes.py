@@ -186,6 +186,12 @@ def test_each_element_of_a_list_parameter_must_be_allowed(tmp_path):
     ]
 
 
+def test_the_allowed_keys_of_the_parameter_store_do_not_limit_its_values(tmp_path):
+    parameters = {"Name": {"Type": "AWS::SSM::Parameter::Value<String>", "AllowedValues": ["/prod/table"]}}
+    stack = {"Parameters": parameters, "Resources": {"Books": resource({"Ref": "Name"})}}
+    assert Project(tmp_path, {"a.json": stack}).read(Name="books").notes == []
+
+
 def test_a_default_must_be_allowed_too_and_can_still_be_exported(tmp_path):
     parameters = {"Stage": {"Type": "String", "Default": "test", "AllowedValues": ["dev", "prod"]}}
     project = Project(

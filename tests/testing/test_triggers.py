@@ -342,10 +342,10 @@ def test_a_function_may_block_and_call_the_cluster() -> None:
 @pytest.mark.parametrize("seed", range(3))
 async def test_caught_up_waits_for_followers_in_realistic_mode(autojump_clock: MockClock, seed: int) -> None:
     async with trinamo.testing.cluster(mode="realistic", seed=seed) as cluster:
-        await cluster.request("CreateTable", table())
+        created = (await cluster.request("CreateTable", table()))["TableDescription"]
         await trio.sleep(5)  # until the table is ACTIVE
         recorder = Recorder()
-        trigger = await cluster.trigger("orders", recorder)
+        trigger = await cluster.trigger(created["TableArn" if seed else "TableName"], recorder)
         for count in range(1, 11):
             await put(cluster, str(count))
             await trigger.caught_up()
