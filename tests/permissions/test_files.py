@@ -324,6 +324,37 @@ def test_a_role_imports_a_managed_policy(tmp_path, capsys, is_known):
     assert capsys.readouterr().err.endswith("a.json is left out\n") != is_known
 
 
+def test_a_role_finds_a_managed_policy_by_its_attribute_or_in_a_serverless_import(tmp_path):
+    shared = {"Type": "AWS::IAM::ManagedPolicy", "Properties": {"PolicyDocument": policy(allow())}}
+    arn = {"Fn::GetAtt": ["Shared", "PolicyArn"]}
+    provider = {"name": "aws", "iam": {"role": {"managedPolicies": [IMPORTED]}}}
+    write_stacks(
+        tmp_path,
+        a={
+            "Resources": {"Shared": shared, "App": role_with(ManagedPolicyArns=[arn])},
+            "Outputs": exporting(arn),
+        },
+        serverless={
+            "service": "shop",
+            "provider": provider,
+            "functions": {"order": {"handler": "app.order"}},
+        },
+    )
+    assert policy_ids(tmp_path, "App") == ["App", "Shared"]
+    assert "Shared" in policy_ids(tmp_path, "order")
+
+
+def test_a_function_runs_with_an_imported_role_and_not_its_stacks_role_of_that_id(tmp_path):
+    function = {"Type": "AWS::Lambda::Function", "Properties": {"Role": IMPORTED}}
+    write_stacks(
+        tmp_path,
+        a={"Resources": {"App": role_with(allow())}, "Outputs": exporting({"Fn::GetAtt": "App.Arn"})},
+        b={"Resources": {"App": role_with(deny()), "Order": function}},
+    )
+    [document] = describe_principal(tmp_path)["policy"]
+    assert [each["Effect"] for each in document["Statement"]] == ["Allow"]
+
+
 def test_a_nested_stack_attaches_a_policy_to_the_role_in_its_parameter(tmp_path):
     def nested(name, **parameters):
         properties = {"TemplateURL": f"{name}.json", "Parameters": parameters}

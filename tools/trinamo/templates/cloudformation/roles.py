@@ -64,7 +64,7 @@ def read_role(logical_id: str, resource: Node) -> Tree:
         documents = [
             document_of(each["PolicyDocument"], logical_id) for each in properties["Policies"].elements()
         ]
-        documents += [each for arn in _policies(properties["ManagedPolicyArns"]) for each in managed(arn)]
+        documents += [each for arn in policies_in(properties["ManagedPolicyArns"]) for each in managed(arn)]
     elif properties["Role"].evaluate() is not None or resource["Type"].value not in _OF_SAM:
         found = role_named(properties["Role"])
         if "handle" in found and _all_connectors(
@@ -92,6 +92,12 @@ def boundary_of(arn: Node) -> list[Tree] | None:
 
 
 def role_named(arn: Node) -> Tree:
+    if arn.template.links and _is_of_other_stack(arn):
+        (stack, logical_id), *others = arn.template.links.origins(arn)
+        if others:
+            raise ValueError(f"{arn.source}: several stacks export this role: give its own template")
+        if (role := dict(resources_of(stack, ROLE)).get(logical_id)) is not None:
+            return read_role(logical_id, role)
     name = arn.text().rpartition("/")[2]
     wanted = role_handles(arn.template).get(name, name)
     for stack in arn.template.related:
@@ -140,7 +146,7 @@ def _one_or_many(node: Node) -> list[Node]:
     return [chosen] if isinstance(chosen.value, str | Mapping) else chosen.elements()
 
 
-def _policies(node: Node) -> Iterator[Node]:
+def policies_in(node: Node) -> Iterator[Node]:
     """Yield the elements of a list of policies. Those of other stacks stay as written, so that they can be followed."""
     for written in _as_written(node):
         yield from [written] if _is_of_other_stack(written) else _one_or_many(written)
@@ -332,7 +338,7 @@ def _is_of_other_stack(value: Node) -> bool:
 
 
 def _of_sam(properties: Node, function: str) -> Iterator[Tree]:
-    for policy in _policies(properties["Policies"]):
+    for policy in policies_in(properties["Policies"]):
         if isinstance(policy.value, str) or _is_of_other_stack(policy):
             yield from managed(policy)
         elif "Statement" in policy.value:

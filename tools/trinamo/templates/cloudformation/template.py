@@ -517,8 +517,10 @@ class Template:
             return _arn(kind, name, self.region)
         if attribute == "StreamArn" and kind in TABLES:
             return f"{table_arn(self.region, name)}/stream/latest"
+        if attribute == "PolicyArn":  # the same as the Ref of a managed policy
+            return name
         if self.reading.is_survey:
-            return name if attribute == "PolicyArn" else stand_in((name, attribute))
+            return stand_in((name, attribute))
         self.reading.note(
             f"{source}: {logical_id}.{attribute} is only known on AWS, so its name is used instead; or "
             + advice(f"{logical_id}.{attribute}")

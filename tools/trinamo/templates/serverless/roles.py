@@ -14,6 +14,7 @@ from trinamo.templates.cloudformation.roles import (
     attached,
     document_of,
     managed,
+    policies_in,
     read_role,
     resources_of,
 )
@@ -50,7 +51,7 @@ def read_function_role(
         if each.value is not None
     ]
     for arns in () if own else (shared["managedPolicies"], provider["iamManagedPolicies"]):
-        documents += [each for arn in arns.elements() for each in managed(arn)]
+        documents += [each for arn in policies_in(arns) for each in managed(arn)]
     if template.reading.is_survey:
         documents += [
             each for arn in function["iam"]["role"]["managedPolicies"].elements() for each in managed(arn)
