@@ -273,6 +273,17 @@ def test_tables_belong_to_one_region_and_account(url: str, client: Any, table: s
     assert table in client.list_tables()["TableNames"]
 
 
+def test_the_error_for_a_missing_table_prefers_the_callers_own_table(url):
+    def client_of(account, region):
+        credentials = {"aws_access_key_id": account, "aws_secret_access_key": "x"}
+        return boto3.client("dynamodb", endpoint_url=url, region_name=region, **credentials)
+
+    for account in "111100000001", "111100000002", "111100000003":
+        create_table(client_of(account, "eu-west-1"), "in-three-accounts")
+    error = refusal(client_of("111100000002", "us-east-1"), "Scan", {"TableName": "in-three-accounts"})
+    assert "(there is one in eu-west-1, and" in error.response["Error"]["Message"]
+
+
 def test_the_error_for_a_missing_table_says_where_there_is_one(url: str, client: Any, table: str) -> None:
     def text(region: str, key: str, operation: str) -> str:
         credentials = {"aws_access_key_id": key, "aws_secret_access_key": "x"}

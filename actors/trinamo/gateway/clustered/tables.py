@@ -212,9 +212,10 @@ class ClusterTables:
         begins with DynamoDB's text, and is exactly that if no such table exists.
         """
         wanted = self._records.resolve(address)
-        for record in self._view.tables.values():
+        named = [each for each in self._view.tables.values() if each.address.name == wanted.name]
+        for record in sorted(named, key=lambda each: each.address.account != wanted.account):
             found = record.address
-            if found.name != wanted.name or found == wanted or not record.is_visible or record.is_journal:
+            if found == wanted or not record.is_visible or record.is_journal:
                 continue
             if self._records.is_gone(record):
                 continue
