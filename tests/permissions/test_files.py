@@ -355,6 +355,15 @@ def test_a_function_runs_with_an_imported_role_and_not_its_stacks_role_of_that_i
     assert [each["Effect"] for each in document["Statement"]] == ["Allow"]
 
 
+def test_sams_global_boundary_applies_to_functions_and_not_to_state_machines():
+    kinds = "Function", "StateMachine"
+    stack = {
+        "Globals": {"Function": {"PermissionsBoundary": "arn:aws:iam::aws:policy/ReadOnlyAccess"}},
+        "Resources": {kind: {"Type": f"AWS::Serverless::{kind}", "Properties": {}} for kind in kinds},
+    }
+    assert ["boundary" in describe_principal(stack, role=kind) for kind in kinds] == [True, False]
+
+
 def test_a_nested_stack_attaches_a_policy_to_the_role_in_its_parameter(tmp_path):
     def nested(name, **parameters):
         properties = {"TemplateURL": f"{name}.json", "Parameters": parameters}

@@ -75,7 +75,7 @@ def read_role(logical_id: str, resource: Node) -> Tree:
     else:
         role = f"{logical_id}Role"  # as SAM names it
         documents = [*_of_sam(properties, logical_id), *_of_connectors(template, logical_id)]
-        if boundary_of(boundary) is None:
+        if boundary_of(boundary) is None and resource["Type"].value == "AWS::Serverless::Function":
             boundary = template.root["Globals"]["Function"]["PermissionsBoundary"]
     found = {"policy": [*documents, *attached(template, role)], "principal": role}
     if template.reading.is_survey:
