@@ -33,10 +33,8 @@ class Links:
         """Return the resources whose `Ref` or ARN a value is. There are several if stacks share an export. Raises `ValueError`."""
         stack = node.template
         stack.reading.spend(node.source)
+        node = node.branch()
         match node.value:
-            case {"Fn::If": [condition, first, second]}:
-                holds = stack.holds(node.child("Fn::If", condition))
-                return self.origins(node.child("Fn::If", first if holds else second))
             case {"Ref": str(name)} if stack.root["Parameters"][name].value is None:
                 return [] if name in node.loops or name.startswith("AWS::") else [Origin(stack, name)]
             case {"Ref": str(name)} if stack.resource is not None:

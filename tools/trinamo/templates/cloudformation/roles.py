@@ -295,10 +295,8 @@ def _roles_with_name(name: str, links: Links) -> list[Origin]:
 
 def _as_written(node: Node) -> list[Node]:
     """Return the elements of a list, or a single value. Only the condition of an `Fn::If` around them is evaluated."""
+    node = node.branch()
     match node.value:
-        case {"Fn::If": [condition, first, second]}:
-            holds = node.template.holds(node.child("Fn::If", condition))
-            return _as_written(node.child("Fn::If", first if holds else second))
         case [*elements]:
             return [node.child(*each) for each in enumerate(elements)]
     return [node]

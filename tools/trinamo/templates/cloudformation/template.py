@@ -82,13 +82,18 @@ class Node:
         with self.template.reading.accounted(self.value, self.source, owner, irrelevant, is_set) as watched:
             yield attrs.evolve(self, value=watched)
 
-    def chosen(self) -> "Node":
-        """Return this node, or the result if it is a function. Of `Fn::If` it is the branch, not yet evaluated."""
+    def branch(self) -> "Node":
+        """Return the branch that an `Fn::If` takes, or else this node. Only conditions are evaluated."""
         match self.value:
             case {"Fn::If": [condition, *branches]} if len(branches) == 2:
                 number = 0 if self.template.holds(self.child("Fn::If", condition)) else 1
-                return self.child("Fn::If", None).child(number + 1, branches[number]).chosen()
-        return attrs.evolve(self, value=self.evaluate()) if _is_call(self.value) else self
+                return self.child("Fn::If", None).child(number + 1, branches[number]).branch()
+        return self
+
+    def chosen(self) -> "Node":
+        """Return this node, or the result if it is a function. Of `Fn::If` it is the branch, not yet evaluated."""
+        node = self.branch()
+        return attrs.evolve(node, value=node.evaluate()) if _is_call(node.value) else node
 
     def entries(self) -> Iterator[tuple[str, Callable[[], "Node"]]]:
         """Yield the names of this object, with loops and `AWS::Include` expanded, and a function that returns each member."""
