@@ -93,7 +93,7 @@ class Usage:
 
     @property
     def scans(self) -> int:
-        """The pages of Scans, and of SELECTs without a partition key."""
+        """The pages of Scans, and of SELECTs without an exact partition key."""
         return int(_total(self.report, "scans"))
 
     @property
