@@ -102,15 +102,17 @@ def _read_directory(whole: Reading, directory: Path) -> None:
         outcomes.append((path, outcome))
         whole.included |= reading.included - {path.resolve()}
         whole.opened |= reading.opened | {path.resolve()}
+    if original := whole.given.original:  # now a file may fail before it includes another one
+        whole.included.update(original.included)
     # If no table remains, the first reason is the error, and a file of another kind is not its cause.
     for path, outcome in sorted(outcomes, key=lambda each: isinstance(each[1], UnknownFormat)):
         if path.resolve() in whole.included:
-            continue
-        if isinstance(outcome, Declaration):
+            whole.found.included.append(path.resolve())
+        elif isinstance(outcome, Declaration):
             if is_of_tool(path):
                 _drop_repeated(outcome, whole.found)
             whole.found.extend(outcome)
-        elif isinstance(outcome, UnknownFormat) or is_of_tool(path):
+        elif isinstance(outcome, UnknownFormat) or is_of_tool(path) or original:
             whole.found.skipped.append(str(outcome))
         else:
             raise outcome
@@ -127,9 +129,9 @@ def _read_part(reading: Reading, part: Part) -> tuple[Reading, Declaration | Val
     path, read = part
     try:
         guarded(str(path), lambda: read(reading))
-    except Unbounded:
-        raise
     except ValueError as error:
+        if isinstance(error, Unbounded) and not reading.given.original:
+            raise
         return reading, error
     return reading, reading.found
 

@@ -2,7 +2,8 @@
 
 1. All files are read before a table is created. Items must belong to a table of one of the files.
 2. A table is created in the Region that its file or the environment names, and also in the default Region, where clients
-   without a Region look for it. These are two tables, each as its template would make it there.
+   without a Region look for it. These are two tables, each as its template would make it there. A template need not
+   work in a Region that it is not meant for, so a failure there is a note.
 3. A global table has its declared replicas. Only if the default Region is not one of them, it gets such a separate table.
 4. Likewise, a table whose stack names an account is created in that account too.
 """
@@ -80,7 +81,7 @@ def read_initial(declared: Iterable[Declared], given: Given, *, shared: bool = F
 
 def _read_shared(declared: list[Declared], given: Given) -> Initial:
     environment = {name: value for name, value in given.environment.items() if name not in REGION_VARIABLES}
-    found = _read(declared, attrs.evolve(given, environment=environment))
+    found = _initial(_read(declared, attrs.evolve(given, environment=environment)))
     last = {table.name: attrs.evolve(table, account=None) for table in found.tables}
     for table in found.tables:
         if (table.creation, table.updates) != (last[table.name].creation, last[table.name].updates):
@@ -105,37 +106,63 @@ def _read_shared(declared: list[Declared], given: Given) -> Initial:
 def _read_for_regions(declared: list[Declared], given: Given) -> Initial:
     in_default = attrs.evolve(given, region=DEFAULT_REGION)
     try:
-        found = _read(declared, given)
+        original = _read(declared, given)
+        found = _initial(original)
     except Unbounded:
         raise
     except ValueError as error:  # a template's mappings may lack the Region of the environment
         try:
-            found = _read(declared, in_default)
+            found = _initial(_read(declared, in_default))
         except ValueError:
             raise error from None
         return attrs.evolve(found, notes=[*found.notes, f"{error}; the tables are only in {DEFAULT_REGION}"])
-    if all(table.region is None for table in found.tables):
-        return found
-    with suppress(ValueError):  # a template need not work in a Region that it is not meant for
-        copies = _read(declared, in_default, may_repeat=True)
-        present = {table.name for table in found.tables if table.is_in_default_region}
-        found.tables.extend(
-            attrs.evolve(table, replicas=InitialReplicas(), account=None)
-            for table in copies.tables
-            if table.region is None and table.name not in present
-        )
-        found.triggers.extend(
-            (trigger, None)
-            for trigger, region in copies.triggers
-            if region is None and trigger.table not in present
-        )
+    if any(table.region is not None for table in found.tables):
+        _add_copies(found, original, _read(declared, attrs.evolve(in_default, original=original)))
     return found
 
 
-def _read(declared: list[Declared], given: Given, *, may_repeat: bool = False) -> Initial:
+def _add_copies(found: Initial, original: Declaration, in_default: Declaration) -> None:
+    """Add the separate tables of the default Region, and a note for each part that fails only there."""
+    # The items may be for the table of a part that has failed.
+    in_default.items = [each._replace(optional=True) for each in in_default.items]
+    copies = Initial([], [], [])
+    try:
+        copies = _initial(in_default, may_repeat=True)
+    except ValueError as error:
+        in_default.skipped.append(str(error))
+    noted_places = {reason.partition(": ")[0] for reason in original.skipped}
+    found.notes.extend(
+        f"{reason}; this part gets no separate tables in {DEFAULT_REGION}"
+        for reason in dict.fromkeys(in_default.skipped)
+        if reason.partition(": ")[0] not in noted_places
+    )
+    present = {table.name for table in found.tables if table.is_in_default_region}
+    found.tables.extend(
+        attrs.evolve(table, replicas=InitialReplicas(), account=None)
+        for table in copies.tables
+        if table.region is None and table.name not in present
+    )
+    missing = {table.name for table in found.tables} - {table.name for table in copies.tables}
+    found.triggers.extend(
+        (trigger, None)
+        for trigger, region in copies.triggers
+        if region is None and trigger.table not in present and trigger.table not in missing
+    )
+
+
+def _read(declared: list[Declared], given: Given) -> Declaration:
     found = Declaration()
     for each in declared:
-        found.extend(read_declaration(each, given))
+        try:
+            found.extend(read_declaration(each, given))
+        except ValueError as error:
+            if not given.original:
+                raise
+            found.skipped.append(str(error))
+    return found
+
+
+def _initial(found: Declaration, *, may_repeat: bool = False) -> Initial:
     if found.skipped and not found.tables:
         raise ValueError(found.skipped[0])
     notes = [*(f"{reason}; this part is left out" for reason in found.skipped), *found.notes]

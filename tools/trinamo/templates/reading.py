@@ -124,6 +124,8 @@ class Declaration:
     """The places of the tables whose stack names an account, each with that account."""
     notes: list[str] = attrs.field(factory=list)
     skipped: list[str] = attrs.field(factory=list)
+    included: list[Path] = attrs.field(factory=list)
+    """The files of a directory that count only in the file that includes them."""
     stacks: list[Any] = attrs.field(factory=list, eq=False, repr=False)
     """The `Template` of each stack, from which roles can be read."""
     environments: list[Environment] = attrs.field(factory=list, eq=False, repr=False)
@@ -155,6 +157,8 @@ class Given:
     wants_roles: bool = False
     """Whether parts matter that may have IAM policies, but no tables."""
     survey: Survey | None = None
+    original: Declaration | None = None
+    """What the files declare in their own Regions, while they are read for the default one. A file that fails is then skipped."""
 
 
 @attrs.define
