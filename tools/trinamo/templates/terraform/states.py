@@ -5,9 +5,11 @@ from functools import partial
 from typing import Any
 
 from trinamo.server.init.source import Source
+from trinamo.templates.accounting import omission
 from trinamo.templates.api_files import region_of_arn
-from trinamo.templates.reading import Reading, Request
+from trinamo.templates.reading import Declaration, Reading, Request
 from trinamo.templates.terraform.additions import ADDITIONS, read_addition
+from trinamo.templates.terraform.plans import Plan
 from trinamo.templates.terraform.replicas import REPLICA, read_replica, read_replica_blocks
 from trinamo.templates.terraform.resources import (
     ITEM,
@@ -40,7 +42,9 @@ def read_state(reading: Reading, source: Source, tree: Request) -> None:
     instances = _flat_instances if "modules" in tree else _instances if "resources" in tree else _shown
     of_roles: list[Resource] = []
     reading.found.roles.append(Roles(of_roles).declared)
+    plan = Plan(tree)
     for place, resource, values in instances(source, tree):
+        count = _count_of_used(reading.found)
         kind = resource.get("type") if resource.get("mode") != "data" else None
         if kind == FUNCTION:
             reading.found.environments.append(partial(variables_of, values))
@@ -48,14 +52,14 @@ def read_state(reading: Reading, source: Source, tree: Request) -> None:
             if "planned_values" in tree and "name" not in values:
                 raise ValueError(f"{place}: the name of this table is not known before the plan is applied")
             # A state has the warm throughput that AWS reported, which nobody asked for.
-            named = values.get("region") or region_of_arn(values.get("arn")) or _planned_region(tree)
+            named = values.get("region") or region_of_arn(values.get("arn")) or plan.region(resource)
             with accounted_table(reading, place, _without_warm_throughput(values)) as table:
                 request = table_request(reading, place, table, {})
                 reading.add_table(place, request, reading.region(named))
                 read_replica_blocks(reading, place, table, request, reading.region(named))
         elif kind in ADDITIONS:
             arn = values.get("arn") or values.get("resource_arn")
-            named = values.get("region") or region_of_arn(arn) or _planned_region(tree)
+            named = values.get("region") or region_of_arn(arn) or plan.region(resource)
             if "planned_values" not in tree:
                 values = {**values, "warm_throughput": None}
             with reading.optional(f"this {ADDITIONS[kind][0]}"):
@@ -79,11 +83,24 @@ def read_state(reading: Reading, source: Source, tree: Request) -> None:
             with reading.optional("this item"):
                 read_item(reading, place, values)
         elif kind in SCALING:
-            named = values.get("region") or _region_of(values.get("arn")) or _planned_region(tree)
+            named = values.get("region") or _region_of(values.get("arn")) or plan.region(resource)
             with reading.optional("this auto scaling"):
                 read_scaling(reading, place, reading.region(named), kind, values)
         elif is_of_dynamodb(kind):
             reading.note(f"{place}: this has no effect here; {kind} is left out")
+        if _count_of_used(reading.found) > count:
+            _note_unknown(reading, place, plan, resource)
+
+
+def _count_of_used(found: Declaration) -> int:
+    """A resource adds nothing to this if it is for another service, or is left out with a note of its own."""
+    return sum(map(len, (found.tables, found.additions, found.replicas, found.triggers, found.scaling)))
+
+
+def _note_unknown(reading: Reading, place: Source, plan: Plan, resource: Request) -> None:
+    if unknown := [(place, path) for path in plan.unknown_arguments(resource)]:
+        owner = f"table {resource['values']['name']}" if resource["type"] == TABLE else ""
+        reading.note(omission(unknown, owner, "this is not known before the plan is applied"))
 
 
 def _region_of(arn: object) -> str | None:
@@ -144,18 +161,3 @@ def _shown(source: Source, tree: Request) -> Iterator[tuple[Source, Request, Req
         modules += [(source.at("child_modules", number), child) for number, child in children]
         for number, resource in enumerate(module.get("resources", [])):
             yield source.at("resources", number, "values"), resource, resource.get("values", {})
-
-
-def _planned_region(tree: Mapping[str, Any]) -> Any:
-    match (
-        tree.get("configuration", {})
-        .get("provider_config", {})
-        .get("aws", {})
-        .get("expressions", {})
-        .get("region")
-    ):
-        case {"constant_value": region}:
-            return region
-        case {"references": [str(name)]}:
-            return tree.get("variables", {}).get(name.removeprefix("var."), {}).get("value")
-    return None
