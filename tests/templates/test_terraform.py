@@ -405,3 +405,12 @@ def test_an_index_outside_a_list_is_an_error_that_try_catches(outside, tmp_path)
         }}
     """
     assert Project(tmp_path, {"main.tf": module}).names() == ["none-last"]
+
+
+@pytest.mark.parametrize("tags", ["merge({}, data.aws_x.it)", "{ for k, v in data.aws_x.it : k => v }"])
+@pytest.mark.parametrize("declared", ['data "aws_x" "it" {}', ""])
+def test_an_object_with_unknown_attributes_gets_a_note_if_all_are_used(tmp_path, tags, declared):
+    text = f'{declared}\nresource "aws_dynamodb_table" "it" {{\nname = "books"\ntags = {tags}\nKEYS\n}}'
+    assert Project(tmp_path, {"main.tf": text}).read().notes == [
+        "main.tf:4: data.aws_x.it is used as a whole; its computed attributes are left out"
+    ]

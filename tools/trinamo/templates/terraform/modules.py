@@ -38,11 +38,13 @@ class Lookup(Mapping[str, Any]):
 
     find: Callable[[str], Any]
     names: tuple[str, ...] = ()
+    on_iteration: Callable[[], None] = lambda: None
 
     def __getitem__(self, name: str) -> Any:
         return self.find(name)
 
     def __iter__(self) -> Iterator[str]:
+        self.on_iteration()
         return iter(self.names)
 
     def __len__(self) -> int:
@@ -261,13 +263,17 @@ class Module:
 
     def _referred(self, key: tuple[str, ...], source: Source) -> Any:
         """Return a resource, data source or module as expressions see it: an object, or a list or map of them."""
+
+        def note() -> None:  # `merge` and `for` see only the arguments
+            address = ".".join(key).removeprefix("resource.")
+            self.reading.note(f"{source}: {address} is used as a whole; its computed attributes are left out")
+
+        def instance(body: Body | None) -> Lookup:
+            return Lookup(lambda name: self._attribute(key, body, name, source), tuple(body or ()), note)
+
         block = self.files.named.get(key)
         if block is None:
-            return Lookup(lambda name: self._attribute(key, None, name, source))
-
-        def instance(body: Body) -> Lookup:
-            return Lookup(lambda name: self._attribute(key, body, name, source), tuple(body))
-
+            return instance(None)
         found = {each: instance(body) for each, body in self.instances(block).items()}
         self.reading.spend(source, len(found) // 10)
         return list(found.values()) if "count" in block.arguments else found.get(None, found)
