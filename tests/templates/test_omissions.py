@@ -252,3 +252,17 @@ def test_yes_and_no_are_words_for_serverless_and_booleans_for_cloudformation(tmp
 
 def test_an_escape_that_is_no_character_does_not_end_the_reading(tmp_path):
     assert Project(tmp_path, {"main.tf": 'output "\\UFFFFFFFF" {}\n' + BOOKS}).names() == ["books"]
+
+
+@pytest.mark.parametrize("of_module", [False, True])
+@pytest.mark.parametrize(
+    "name", ["raed_capacity", "kms_key_arn", "ttl_enable", "globl_secondary_indexes", "autoscaling_reads"]
+)
+def test_a_misspelled_or_misplaced_argument_of_terraform_gets_a_note(tmp_path, name, of_module):
+    table = VALUES | {name: "5"}
+    tree = {"resource": {"aws_dynamodb_table": {"it": table}}}
+    if of_module:
+        table |= {"source": "terraform-aws-modules/dynamodb-table/aws", "attributes": table.pop("attribute")}
+        tree = {"module": {"it": table}}
+    [note] = Project(tmp_path, {"main.tf.json": tree}).read().notes
+    assert note.endswith(f"{name} is left out")

@@ -132,7 +132,10 @@ def has_value(value: Any) -> bool:
 def dropped(
     value: Any, source: Source, irrelevant: Sequence[str], is_set: Callable[[Any], bool], path: Path = ()
 ) -> Iterator[tuple[Source, Path]]:
-    """Yield the members of a watched value that no reader looked up. `irrelevant` has patterns of names, at any depth."""
+    """Yield the members of a watched value that no reader looked up.
+
+    `irrelevant` has patterns of names, at any depth, and whole paths such as `ttl.attribute_name`.
+    """
     source = getattr(value, "source", None) or source
     inner: dict[Any, Any] = {}
     if isinstance(value, list):
@@ -145,7 +148,7 @@ def dropped(
             if name in value.used or any(fnmatchcase(str(name), each) for each in irrelevant):
                 continue
             try:
-                if not is_set(value.written[name]):
+                if _dotted((*path, name)) in irrelevant or not is_set(value.written[name]):
                     continue
             except ValueError:
                 pass  # something is written there

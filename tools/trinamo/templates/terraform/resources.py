@@ -42,24 +42,16 @@ OF_EVERY_RESOURCE: Final = (
 _IRRELEVANT_TO_TABLES: Final = (
     *OF_EVERY_RESOURCE,
     *("stream_arn", "stream_label", "tags"),  # tags_all has them
-    *(
-        "*_capacity",
-        "stream_view_type",
-        "attribute_name",
-        "kms_key_arn",
-        "recovery_period_in_days",
-    ),  # while off
+    *("read_capacity", "write_capacity", "stream_view_type", "ttl.attribute_name"),  # while off
+    *("server_side_encryption.kms_key_arn", "point_in_time_recovery.recovery_period_in_days"),  # likewise
     *("hash_key", "range_key"),  # a state repeats key_schema in them
 )
 _INPUTS_OF_MODULE: Final = (
     *("source", "version", "create", "create_table", "attributes", "replica_regions", "replicas"),
-    *(
-        "*_secondary_indexes",
-        "ttl_*",
-        "point_in_time_recovery_*",
-        "server_side_encryption_*",
-        "autoscaling_*",
-    ),
+    *("global_secondary_indexes", "local_secondary_indexes", "ttl_enabled", "ttl_attribute_name"),
+    *("point_in_time_recovery_enabled", "point_in_time_recovery_period_in_days"),
+    *("server_side_encryption_enabled", "server_side_encryption_kms_key_arn"),
+    *(f"autoscaling_{each}" for each in ("enabled", "defaults", "read", "write", "indexes")),
     "ignore_changes_global_secondary_index",
 )
 """What the registry's module turns into other arguments."""
