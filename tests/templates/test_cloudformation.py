@@ -271,3 +271,9 @@ def test_conditions_combine_others(first, second, tmp_path):
     resources = {name: {**resource(name), "Condition": name} for name in ("both", "either", "neither")}
     project = Project(tmp_path, {"t.json": {"Conditions": conditions, "Resources": resources}})
     assert project.names() == [["neither"], ["either"], ["both", "either"]][(first + second).count("y")]
+
+
+def test_a_parameter_replaces_a_dynamic_reference_that_is_joined(tmp_path):
+    name = {"Fn::Join": ["", ["{{resolve:ssm:/", {"Ref": "AWS::Region"}, "/table}}"]]}
+    project = Project(tmp_path, {"t.json": {"Resources": {"Books": resource(name)}}})
+    assert project.names(**{"/us-east-1/table": "books"}) == ["books"]

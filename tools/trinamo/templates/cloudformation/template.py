@@ -207,7 +207,9 @@ class Node:
             case "Fn::GetAtt", [str(resource), first, *rest]:
                 return template.attribute(resource, ".".join(map(str, [first, *rest])), source)
             case "Fn::Join", [str(separator), list(parts)]:
-                return template.reading.join(source, separator, [text_of(part, source) for part in parts])
+                joined = template.reading.join(source, separator, [text_of(part, source) for part in parts])
+                given = template.reading.given.parameters  # CDK assembles dynamic references this way
+                return _DYNAMIC_REFERENCE.sub(lambda at: given.get(at[1], at[0]), joined)
             case "Fn::Split", [str(separator), text] if separator:
                 template.reading.spend(source, text_of(text, source).count(separator))
                 return text_of(text, source).split(separator)
