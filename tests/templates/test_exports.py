@@ -82,3 +82,16 @@ def test_cdk_stacks_for_several_stages_share_an_unnamed_table(tmp_path):
     assert [table.name for table in initial.tables] == ["Books"]
     [note] = initial.notes
     assert "table Books is taken from" in note
+
+
+def test_an_export_may_depend_on_another_export(tmp_path):
+    first = exporting({"Ref": "Books"}, Export={"Name": "first"})
+    second = exporting({"Ref": "Books"}, {"Fn::Join": ["-", [{"Fn::ImportValue": "first"}, "old"]]})
+    project = Project(tmp_path, {"a.json": COPY, "b.json": second, "c.json": first})
+    assert project.names(".") == ["books-old-copy", "books-old", "books"]
+
+
+def test_an_exported_table_may_be_named_after_its_stack(tmp_path):
+    exporter = exporting({"Ref": "Books"}, {"Fn::Sub": "${AWS::StackName}-books"})
+    project = Project(tmp_path, {"a.json": COPY, "b.json": exporter})
+    assert project.names(".") == ["stack-books-copy", "stack-books"]

@@ -29,6 +29,7 @@ from trinamo.templates.reading import (
     Given,
     Reading,
 )
+from trinamo.templates.survey import UNREADABLE
 from trinamo.templates.terraform.files import has_values, is_for_module, values_in
 from trinamo.templates.unread_files import unread_files
 
@@ -90,15 +91,8 @@ def _read_directory(whole: Reading, directory: Path) -> None:
         for each in parts_of(directory)
         if not (has_values(each[0]) and each[0].resolve() in whole.given.paths)
     ]
-    results = [_read_part(Reading(whole.given), part) for part in parts]
-    exports = _exports(directory, [reading for reading, _ in results])
     outcomes: list[tuple[Path, Declaration | ValueError]] = []
-    for (path, read), result in zip(parts, results, strict=True):
-        again = result[0].imported & exports.keys()
-        reading, outcome = (
-            _read_part(Reading(whole.given, exports=exports), (path, read)) if again else result
-        )
-        reading.exports = exports  # the variables of functions are evaluated later
+    for (path, _), (reading, outcome) in zip(parts, _read_parts(whole.given, parts), strict=True):
         outcomes.append((path, outcome))
         whole.included |= reading.included - {path.resolve()}
         whole.opened |= reading.opened | {path.resolve()}
@@ -125,6 +119,30 @@ def _read_directory(whole: Reading, directory: Path) -> None:
     whole.found.notes += unread_files(directory, whole.opened | whole.included | read_too)
 
 
+def _read_parts(given: Given, parts: list[Part]) -> list[tuple[Reading, Declaration | ValueError]]:
+    """Read a part again when an export that it imports becomes known. An export with several values is not known."""
+    results = [_read_part(Reading(given), part) for part in parts]
+    exported: set[tuple[str, str]] = set()
+    exports: dict[str, str] = {}
+    changed = list(range(len(parts)))
+    longest_chain = sum(len(reading.found.stacks) for reading, _ in results) - 1
+    for _ in range(longest_chain):
+        for at in changed:
+            with suppress(*UNREADABLE):  # a stack that needs a missing export says so itself
+                exported.update(*map(exports_about_tables, results[at][0].found.stacks))
+        counts = Counter(name for name, _ in exported)
+        new = {name: value for name, value in exported if counts[name] == 1 and name not in exports}
+        if not new:
+            break
+        exports |= new
+        changed = [at for at, (reading, _) in enumerate(results) if reading.imported & new.keys()]
+        for at in changed:
+            results[at] = _read_part(Reading(given, exports=exports), parts[at])
+    for reading, _ in results:
+        reading.exports = exports  # the variables of functions are evaluated later
+    return results
+
+
 def _read_part(reading: Reading, part: Part) -> tuple[Reading, Declaration | ValueError]:
     path, read = part
     try:
@@ -134,18 +152,6 @@ def _read_part(reading: Reading, part: Part) -> tuple[Reading, Declaration | Val
             raise
         return reading, error
     return reading, reading.found
-
-
-def _exports(directory: Path, readings: list[Reading]) -> dict[str, str]:
-    """Return the exports of all stacks. An export with several values is not known."""
-    found: set[tuple[str, str]] = set()
-    has_several = sum(len(reading.found.stacks) for reading in readings) > 1
-    for reading in readings if has_several else ():
-        with suppress(ValueError):  # a stack that needs a missing export says so itself
-            exported = map(exports_about_tables, reading.found.stacks)
-            guarded(str(directory), lambda: found.update(*exported))  # noqa: B023 - called at once
-    counts = Counter(name for name, _ in found)
-    return {name: value for name, value in found if counts[name] == 1}
 
 
 def _drop_repeated(found: Declaration, earlier: Declaration) -> None:

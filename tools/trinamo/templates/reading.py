@@ -173,7 +173,7 @@ class Reading:
     exports: Mapping[str, str] = attrs.field(factory=dict)
     """The exports of other stacks, as far as they are known."""
     imported: set[str] = attrs.field(factory=set)
-    """The other exports that were asked for."""
+    """The exports that were asked for."""
     _documents: dict[Path, tuple[Source, Any]] = attrs.field(factory=dict)
     _entered: set[Hashable] = attrs.field(factory=set)
     _ledger: Ledger = attrs.field(factory=Ledger)

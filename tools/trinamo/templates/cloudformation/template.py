@@ -219,10 +219,10 @@ class Node:
                 return template.reading.join(source, "", [orjson.dumps(value).decode()])
             case "Fn::Base64", str(text):
                 return template.reading.join(source, "", [base64.b64encode(text.encode()).decode()])
-            case "Fn::ImportValue", str(export) if export in template.reading.exports:
-                return template.reading.given.parameters.get(export, template.reading.exports[export])
             case "Fn::ImportValue", str(export):
                 template.reading.imported.add(export)
+                if export in template.reading.exports:
+                    return template.reading.given.parameters.get(export, template.reading.exports[export])
                 return template.reading.require(export, source, f"the export {export} is only known on AWS")
         raise ValueError(
             f"{source}: {name} with this argument is not supported here: write the value instead"
