@@ -16,7 +16,12 @@ from trinamo.server.init.tables import tell
 from trinamo.templates import Declared, Given, guarded, read_declaration
 from trinamo.templates.cloudformation import Template
 from trinamo.templates.cloudformation.links import Links
-from trinamo.templates.cloudformation.roles import FUNCTIONS, ROLE, read_role, resources_of
+from trinamo.templates.cloudformation.resources import (
+    FUNCTIONS,
+    ROLE,
+    resources_of,
+)
+from trinamo.templates.cloudformation.roles import read_role
 from trinamo.templates.documents import parse, read_source
 from trinamo.templates.reading import DeclaredRole
 from trinamo.templates.terraform.files import is_hcl

@@ -5,15 +5,14 @@ from functools import partial
 from typing import Any
 
 from trinamo.templates.cloudformation import variables_of
-from trinamo.templates.cloudformation.roles import (
+from trinamo.templates.cloudformation.resources import (
     ATTACHED,
     ROLE,
-    attachments,
-    document_of,
-    read_role,
     resources_of,
     role_handles,
 )
+from trinamo.templates.cloudformation.roles import attachments, read_role
+from trinamo.templates.cloudformation.statements import document_of
 from trinamo.templates.cloudformation.template import Node, Template
 from trinamo.templates.survey import Code, Holder
 

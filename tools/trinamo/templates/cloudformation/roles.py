@@ -5,54 +5,30 @@ read is an error, since a policy without it would be another one.
 """
 
 import re
-from collections.abc import Iterator, Mapping
-from contextlib import contextmanager, suppress
-from typing import Any, Final
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import suppress
+from typing import Final
 
-from trinamo.model.settings.policy_documents import listed
-from trinamo.permissions.policies import VERSION, is_served
+from trinamo.permissions.policies import VERSION
 from trinamo.server.init.source import Source, Unresolved
 from trinamo.templates.cloudformation import aws_policies
-from trinamo.templates.cloudformation.links import Links, Origin
+from trinamo.templates.cloudformation.other_stacks import attached_by_others, foreign_origins, imported_policy
+from trinamo.templates.cloudformation.resources import (
+    ATTACHED,
+    FUNCTIONS,
+    OF_SAM,
+    ROLE,
+    implicit_roles,
+    resources_of,
+    role_handles,
+)
+from trinamo.templates.cloudformation.statements import Tree, as_written, document_of, one_or_many
 from trinamo.templates.cloudformation.template import TABLES, Node, Template
 from trinamo.templates.reading import table_arn
-from trinamo.templates.survey import SOURCE, UNREADABLE, assumed_roles, gap
+from trinamo.templates.survey import SOURCE, UNREADABLE, gap
 
-Tree = dict[str, Any]
-
-ROLE: Final = "AWS::IAM::Role"
-ROLE_OF_SERVICE: Final = "IamRoleLambdaExecution"  # the Serverless Framework makes it
-_OF_SAM: Final = ("AWS::Serverless::Function", "AWS::Serverless::StateMachine")
-FUNCTIONS: Final = ("AWS::Lambda::Function", *_OF_SAM)
-ATTACHED: Final = {
-    "AWS::IAM::Policy": "Roles",
-    "AWS::IAM::ManagedPolicy": "Roles",
-    "AWS::IAM::RolePolicy": "RoleName",
-}
 _OF_AWS: Final = re.compile(r"(?:arn:[^:]+:iam::aws:policy/(?:.*/)?)?([\w+=,.@-]+)")
 _OF_CUSTOMER: Final = re.compile(r"arn:[^:]+:iam::(?!aws:)[^:]+:policy/(?:.*/)?([^/]+)")
-
-
-def resources_of(template: Template, *kinds: str) -> Iterator[tuple[str, Node]]:
-    """Yield the resources of these types whose conditions hold, with their logical ids."""
-    return (each for each in _declared(template, *kinds) if _exists(each[1]))
-
-
-def _declared(template: Template, *kinds: str) -> list[tuple[str, Node]]:
-    key = " ".join(kinds)
-    if key not in template.indexes:
-        found = []
-        for logical_id, member in template.resources.items():
-            with suppress(*UNREADABLE if template.reading.is_survey else ()):  # `read_stack` has listed it
-                if (resource := member())["Type"].value in kinds:
-                    found.append((logical_id, resource))
-        template.indexes[key] = found
-    return list(template.indexes[key])
-
-
-def _exists(resource: Node) -> bool:
-    template, condition = resource.template, resource["Condition"]
-    return condition.value is None or template.reading.is_survey or template.holds(condition)
 
 
 def read_role(logical_id: str, resource: Node) -> Tree:
@@ -64,8 +40,8 @@ def read_role(logical_id: str, resource: Node) -> Tree:
         documents = [
             document_of(each["PolicyDocument"], logical_id) for each in properties["Policies"].elements()
         ]
-        documents += [each for arn in policies_in(properties["ManagedPolicyArns"]) for each in managed(arn)]
-    elif properties["Role"].evaluate() is not None or resource["Type"].value not in _OF_SAM:
+        documents += managed(properties["ManagedPolicyArns"])
+    elif properties["Role"].evaluate() is not None or resource["Type"].value not in OF_SAM:
         found = role_named(properties["Role"])
         if "handle" in found and _all_connectors(
             template
@@ -92,8 +68,8 @@ def boundary_of(arn: Node) -> list[Tree] | None:
 
 
 def role_named(arn: Node) -> Tree:
-    if arn.template.links and _is_of_other_stack(arn):
-        (stack, logical_id), *others = arn.template.links.origins(arn)
+    if origins := foreign_origins(arn):
+        (stack, logical_id), *others = origins
         if others:
             raise ValueError(f"{arn.source}: several stacks export this role: give its own template")
         if (role := dict(resources_of(stack, ROLE)).get(logical_id)) is not None:
@@ -109,68 +85,6 @@ def role_named(arn: Node) -> Tree:
     )
 
 
-def role_handles(template: Template) -> dict[str, str]:
-    """Return the handles of a stack's roles, by all that may name them."""
-    if "handles" not in template.indexes:
-        handles = {}
-        for logical_id in (*_implicit_roles(template), *dict(resources_of(template, ROLE))):
-            handles[logical_id] = handles[template.handle(logical_id)] = template.handle(logical_id)
-        for logical_id, resource in resources_of(template, ROLE):
-            # Whatever names that role is not known either.
-            with suppress(*UNREADABLE if template.reading.is_survey else (Unresolved,)):
-                if (name := resource["Properties"]["RoleName"].evaluate()) is not None:
-                    handles[str(name)] = template.handle(logical_id)
-        template.indexes["handles"] = handles
-    found: dict[str, str] = template.indexes["handles"]
-    return found
-
-
-def _implicit_roles(template: Template) -> set[str]:
-    """These roles are no resources."""
-    return {ROLE_OF_SERVICE, *(f"{name}Role" for name, _ in resources_of(template, *_OF_SAM))}
-
-
-def document_of(document: Node, name: str) -> Tree:
-    """Return a policy with its statements about DynamoDB. `name` is for explanations."""
-    written = document["Statement"]
-    if written.value is None:
-        raise ValueError(f"{document.source}: this policy has no Statement")
-    statements = [found for each in _one_or_many(written) if (found := _statement(each)) is not None]
-    version = document["Version"].value
-    return {"Id": name, **({} if version is None else {"Version": str(version)}), "Statement": statements}
-
-
-def _one_or_many(node: Node) -> list[Node]:
-    """Return the elements of a list, or a single value. Of `Ref` or `Fn::Sub` it is the result."""
-    chosen = node.chosen()
-    return [chosen] if isinstance(chosen.value, str | Mapping) else chosen.elements()
-
-
-def policies_in(node: Node) -> Iterator[Node]:
-    """Yield the elements of a list of policies. Those of other stacks stay as written, so that they can be followed."""
-    for written in _as_written(node):
-        yield from [written] if _is_of_other_stack(written) else _one_or_many(written)
-
-
-def _statement(node: Node) -> Tree | None:
-    actions = node["Action"].evaluate()
-    if actions is not None and not any(is_served(str(each)) for each in listed(actions)):
-        return (
-            next(iter(assumed_roles({"Action": actions})), None) if node.template.reading.is_survey else None
-        )
-    statement: Tree = node.evaluate()
-    if node.template.reading.is_survey:
-        statement |= {SOURCE: node.source, **next(iter(assumed_roles(statement)), {})}
-    for name in statement.keys() & {
-        "Resource",
-        "NotResource",
-    }:  # the label of a stream is not known beforehand
-        statement[name] = [
-            re.sub(r"/stream/latest$", "/stream/*", str(each)) for each in listed(statement[name])
-        ]
-    return statement
-
-
 def allowing(name: str, table: str, *grants: aws_policies.Grant) -> Tree:
     """Return a policy that allows actions on a table, given by its ARN."""
     statements = [
@@ -184,11 +98,22 @@ def allowing(name: str, table: str, *grants: aws_policies.Grant) -> Tree:
     return {"Id": name, "Version": VERSION, "Statement": statements}
 
 
-def managed(arn: Node) -> Iterator[Tree]:
-    """Yield a managed policy of the template or of AWS, unless it is about other services."""
-    if arn.template.links and _is_of_other_stack(arn):
-        yield from _managed_in(arn.template.links.origins(arn), arn, arn.template.links)
-        return
+def managed(arns: Node) -> Iterator[Tree]:
+    """Yield the managed policies with one ARN or a list of them, unless they are about other services."""
+    return _policies_in(arns, _managed_here)
+
+
+def _policies_in(node: Node, read: Callable[[Node], Iterator[Tree]]) -> Iterator[Tree]:
+    """Yield the policies of a list. `read` gets the elements that are not from other stacks."""
+    for written in as_written(node):
+        if origins := foreign_origins(written):
+            yield from imported_policy(written, origins)
+        else:
+            for each in one_or_many(written):
+                yield from read(each)
+
+
+def _managed_here(arn: Node) -> Iterator[Tree]:
     text = arn.text()
     for stack in arn.template.related:
         for logical_id, resource in resources_of(stack, "AWS::IAM::ManagedPolicy"):
@@ -200,26 +125,6 @@ def managed(arn: Node) -> Iterator[Tree]:
         yield document_of(properties["PolicyDocument"], logical_id)
     if not named:
         yield from managed_by_aws(text, arn.source, is_survey=arn.template.reading.is_survey)
-
-
-def _managed_in(origins: list[Origin], arn: Node, links: Links) -> Iterator[Tree]:
-    """Yield the managed policy of another stack."""
-    stack, logical_id = origins[0]
-    with _noting_failure(logical_id, stack, links):
-        if len(origins) > 1:
-            raise ValueError(f"several stacks export the policy {arn.text()}")
-        document = document_of(stack.resources[logical_id]()["Properties"]["PolicyDocument"], logical_id)
-        links.check(document)
-        yield document
-
-
-@contextmanager
-def _noting_failure(policy: str, stack: Template, links: Links) -> Iterator[None]:
-    """A failure in another stack is only a note, since that stack may never be deployed with this one."""
-    try:
-        yield
-    except UNREADABLE as error:
-        links.notes.append(f"{error}; the policy {policy} of {stack.source.name} is left out")
 
 
 def _policies_with_arn(template: Template, arn: str) -> Iterator[tuple[str, Node]]:
@@ -251,55 +156,7 @@ def attached(template: Template, role: str) -> Iterator[Tree]:
         for logical_id, properties, roles in attachments(stack):
             if handle in roles:
                 yield document_of(properties["PolicyDocument"], logical_id)
-    for stack in template.links.stacks if template.links else ():
-        if stack is not template:
-            yield from _attached_by(stack, Origin(template, role), template.links)
-
-
-def _attached_by(stack: Template, role: Origin, links: Links) -> Iterator[Tree]:
-    """Yield the policies of another stack."""
-    for logical_id, resource in _declared(stack, *ATTACHED):
-        with _noting_failure(logical_id, stack, links):
-            for written, meant in _roles_meant(resource, links):
-                if role in meant and _exists(resource):
-                    if len(meant) > 1:
-                        raise ValueError(f"several stacks have or export the role {written.text()}")
-                    document = document_of(resource["Properties"]["PolicyDocument"], logical_id)
-                    links.check(document)
-                    yield document
-                    break
-
-
-def _roles_meant(policy: Node, links: Links) -> Iterator[tuple[Node, list[Origin]]]:
-    """Yield each of a policy's roles that can be evaluated, with the resources that it may mean."""
-    with suppress(*UNREADABLE):
-        for written in _as_written(policy["Properties"][ATTACHED[policy["Type"].text()]]):
-            with suppress(*UNREADABLE):
-                if origins := links.origins(written):
-                    yield written, origins
-                    continue
-                for name in _one_or_many(written):
-                    if name.text() not in role_handles(policy.template):
-                        yield name, _roles_with_name(name.text(), links)
-
-
-def _roles_with_name(name: str, links: Links) -> list[Origin]:
-    found = []
-    for stack in links.stacks:
-        with suppress(*UNREADABLE):
-            role = role_handles(stack).get(name, "")  # it has logical ids too, which only their stack knows
-            if role in stack.resources and stack.resources[role]()["Properties"]["RoleName"].text() == name:
-                found.append(Origin(stack, role))
-    return found
-
-
-def _as_written(node: Node) -> list[Node]:
-    """Return the elements of a list, or a single value. Only the condition of an `Fn::If` around them is evaluated."""
-    node = node.branch()
-    match node.value:
-        case [*elements]:
-            return [node.child(*each) for each in enumerate(elements)]
-    return [node]
+    yield from attached_by_others(template, role)
 
 
 def attachments(template: Template) -> list[tuple[str, Node, set[str]]]:
@@ -318,32 +175,26 @@ def attachments(template: Template) -> list[tuple[str, Node, set[str]]]:
 
 
 def _role_ids(roles: Node) -> Iterator[str]:
-    implicit, ids = _implicit_roles(roles.template), role_handles(roles.template)
-    for written in _as_written(roles):
+    implicit, ids = implicit_roles(roles.template), role_handles(roles.template)
+    for written in as_written(roles):
         match written.value:
             case {"Ref": str(name)} if name in implicit:
                 yield ids[name]
-            case _ if not _is_of_other_stack(written):
-                yield from (ids.get(each.text(), each.text()) for each in _one_or_many(written))
-
-
-def _is_of_other_stack(value: Node) -> bool:
-    stack = value.template
-    with suppress(*UNREADABLE):  # its evaluation has the error
-        origins = stack.links.origins(value) if stack.links else []
-        return bool(origins) and all(each.stack is not stack for each in origins)
-    return False
+            case _ if not foreign_origins(written):
+                yield from (ids.get(each.text(), each.text()) for each in one_or_many(written))
 
 
 def _of_sam(properties: Node, function: str) -> Iterator[Tree]:
-    for policy in policies_in(properties["Policies"]):
-        if isinstance(policy.value, str) or _is_of_other_stack(policy):
-            yield from managed(policy)
+    def read(policy: Node) -> Iterator[Tree]:
+        if isinstance(policy.value, str):
+            yield from _managed_here(policy)
         elif "Statement" in policy.value:
             yield document_of(policy, function)  # SAM adds no Version, so variables need one in the template
         else:
             place = {SOURCE: policy.source} if policy.template.reading.is_survey else {}
             yield from (each | place for each in _of_policy_templates(policy))
+
+    yield from _policies_in(properties["Policies"], read)
     if any(event()["Type"].value == "DynamoDB" for _, event in properties["Events"].entries()):
         yield allowing(
             aws_policies.STREAM_READER, "*", (aws_policies.MANAGED[aws_policies.STREAM_READER], ("",))
@@ -380,7 +231,7 @@ def _of_connectors(template: Template, function: str) -> Iterator[Tree]:
         if source == "None":  # without an Id, it may name any role
             template.reading.count_choice()
         permissions = [each.text() for each in properties["Permissions"].elements()]
-        for destination in _one_or_many(properties["Destination"]):
+        for destination in one_or_many(properties["Destination"]):
             if source == function and (arn := table_of(destination)) is not None:
                 yield allowing(name, arn, *(aws_policies.CONNECTORS[each] for each in permissions))
             elif source in tables and destination["Id"].value == function:

@@ -7,17 +7,13 @@ from typing import Any
 from trinamo.permissions.policies import VERSION
 from trinamo.server.init.source import Source
 from trinamo.templates.cloudformation import Node, Template, aws_policies
-from trinamo.templates.cloudformation.roles import (
+from trinamo.templates.cloudformation.resources import (
     ROLE,
     ROLE_OF_SERVICE,
-    allowing,
-    attached,
-    document_of,
-    managed,
-    policies_in,
-    read_role,
     resources_of,
 )
+from trinamo.templates.cloudformation.roles import allowing, attached, managed, read_role
+from trinamo.templates.cloudformation.statements import document_of
 from trinamo.templates.reading import table_arn
 from trinamo.templates.serverless.variables import Variables
 from trinamo.templates.settings import table_of_stream
@@ -51,7 +47,7 @@ def read_function_role(
         if each.value is not None
     ]
     for arns in () if own else (shared["managedPolicies"], provider["iamManagedPolicies"]):
-        documents += [each for arn in policies_in(arns) for each in managed(arn)]
+        documents += managed(arns)
     if template.reading.is_survey:
         documents += [
             each for arn in function["iam"]["role"]["managedPolicies"].elements() for each in managed(arn)
