@@ -15,6 +15,7 @@ from trinamo.permissions.principals import read_principal
 from trinamo.server.init.tables import tell
 from trinamo.templates import Declared, Given, guarded, read_declaration
 from trinamo.templates.cloudformation import Template
+from trinamo.templates.cloudformation.exports import evaluated, exports_of
 from trinamo.templates.cloudformation.links import Links
 from trinamo.templates.cloudformation.resources import (
     FUNCTIONS,
@@ -23,7 +24,7 @@ from trinamo.templates.cloudformation.resources import (
 )
 from trinamo.templates.cloudformation.roles import read_role
 from trinamo.templates.documents import parse, read_source
-from trinamo.templates.reading import DeclaredRole
+from trinamo.templates.reading import DeclaredRole, advice
 from trinamo.templates.terraform.files import is_hcl
 from trinamo.templates.terraform.states import is_state
 
@@ -133,17 +134,19 @@ def _of_template(template: Declared, wanted: str | None, parameters: Mapping[str
     name = _name_of_template(template)
     found = read_declaration(template, Given(parameters, os.environ, wants_roles=True))
     described: Tree = {}
+    imported: set[str] = set()
+    exports = exports_of(found.stacks) if len(found.stacks) > 1 else {}
+    values = evaluated(exports)
     links = Links(
         found.stacks,
+        exports,
         lambda policy: read_principal({"policy": policy, "context": context or {}}, DEFAULT_ACCOUNT),
     )
 
     def read() -> None:
-        exports: dict[str, str] = {}
-        for stack in found.stacks if len(found.stacks) > 1 else ():
-            exports |= stack.exports()
+        last = {export: each[-1] for export, each in values.items()}
         for stack in found.stacks:
-            stack.reading.exports, stack.links = exports, links
+            stack.reading.exports, stack.reading.imported, stack.links = last, imported, links
         choices = [each for stack in found.stacks for each in _choices_in(stack)]
         choices += [each for find in found.roles for each in find()]
         described.update(_chosen(name, wanted, choices).read())
@@ -151,6 +154,11 @@ def _of_template(template: Declared, wanted: str | None, parameters: Mapping[str
     tell(f"{reason}; policies in this part are left out" for reason in dict.fromkeys(found.skipped))
     guarded(name, read)
     tell(links.notes)
+    tell(
+        f"{name}: the export {export} has several values, and {each[-1]} is used; or {advice(export)}"
+        for export, each in values.items()
+        if export in imported and export not in parameters and len(set(each)) > 1
+    )
     return described
 
 

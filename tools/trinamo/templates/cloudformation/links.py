@@ -4,14 +4,12 @@ The value of `Ref` is only a logical id here, and stacks often share these. So t
 """
 
 import re
-from collections.abc import Callable, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any, NamedTuple
 
 import attrs
 
 from trinamo.templates.cloudformation.template import STACKS, Node, Template
-from trinamo.templates.survey import UNREADABLE
 
 
 class Origin(NamedTuple):
@@ -26,6 +24,7 @@ class Links:
     """The stacks that are read together for a role. `check` raises `ValueError` for a policy that the caller cannot have."""
 
     stacks: Sequence[Template]
+    exports: Mapping[str, list[Node]]
     check: Callable[[dict[str, Any]], object]
     notes: list[str] = attrs.field(factory=list)
 
@@ -62,21 +61,4 @@ class Links:
         return self.origins(stack.nested(nested).root["Outputs"][output]["Value"])
 
     def _of_export(self, export: str) -> list[Origin]:
-        return [
-            each
-            for stack in self.stacks
-            if (value := _exported(stack).get(export)) is not None
-            for each in self.origins(value)
-        ]
-
-
-def _exported(stack: Template) -> dict[str, Node]:
-    if "exported" not in stack.indexes:
-        stack.indexes["exported"] = {}
-        for _, member in stack.root["Outputs"].entries():
-            with suppress(*UNREADABLE):  # most outputs have no Export
-                output = member()
-                if output["Condition"].value is None or stack.holds(output["Condition"]):
-                    stack.indexes["exported"][output["Export"]["Name"].text()] = output["Value"]
-    found: dict[str, Node] = stack.indexes["exported"]
-    return found
+        return [each for value in self.exports.get(export, ()) for each in self.origins(value)]

@@ -18,6 +18,7 @@ from trinamo.templates.cloudformation.resources import (
     FUNCTIONS,
     OF_SAM,
     ROLE,
+    ROLE_OF_SERVICE,
     implicit_roles,
     resources_of,
     role_handles,
@@ -41,8 +42,7 @@ def read_role(logical_id: str, resource: Node) -> Tree:
             document_of(each["PolicyDocument"], logical_id) for each in properties["Policies"].elements()
         ]
         documents += managed(properties["ManagedPolicyArns"])
-    elif properties["Role"].evaluate() is not None or resource["Type"].value not in OF_SAM:
-        found = role_named(properties["Role"])
+    elif found := _named_role(resource):
         if "handle" in found and _all_connectors(
             template
         ):  # those of other functions may add to a shared role
@@ -67,13 +67,32 @@ def boundary_of(arn: Node) -> list[Tree] | None:
     return None if arn.chosen().value is None else list(managed(arn))
 
 
-def role_named(arn: Node) -> Tree:
-    if origins := foreign_origins(arn):
-        (stack, logical_id), *others = origins
-        if others:
-            raise ValueError(f"{arn.source}: several stacks export this role: give its own template")
-        if (role := dict(resources_of(stack, ROLE)).get(logical_id)) is not None:
-            return read_role(logical_id, role)
+def imported_role(arn: Node) -> Tree | None:
+    """Return the role of another stack. None if the ARN is not from one. Raises `ValueError`."""
+    if not (origins := foreign_origins(arn)):
+        return None
+    (stack, logical_id), *others = origins
+    if others:
+        raise ValueError(f"{arn.source}: several stacks export this role: give its own template")
+    if (role := dict(resources_of(stack, ROLE)).get(logical_id)) is not None:
+        return read_role(logical_id, role)
+    if f"{logical_id}.Arn" in stack.reading.given.parameters:
+        return None
+    for name, function in resources_of(stack, *OF_SAM):
+        if logical_id == f"{name}Role" and function["Properties"]["Role"].evaluate() is None:
+            return read_role(name, function)
+    if logical_id == ROLE_OF_SERVICE:  # only its own service can read it
+        return None
+    raise ValueError(f"{arn.source}: {stack.source.name} creates no role {logical_id}: give its policy")
+
+
+def _named_role(function: Node) -> Tree | None:
+    """Return the role in a function's `Role`. None if SAM creates one instead."""
+    arn = function["Properties"]["Role"]
+    if imported := imported_role(arn):
+        return imported
+    if function["Type"].value in OF_SAM and arn.evaluate() is None:
+        return None
     name = arn.text().rpartition("/")[2]
     wanted = role_handles(arn.template).get(name, name)
     for stack in arn.template.related:

@@ -345,16 +345,6 @@ class Template:
                     found.update(attrs.evolve(section, value={key: written[key]}).entries())
         return found
 
-    def exports(self) -> dict[str, str]:
-        """Return the values that this stack exports, without those that cannot be evaluated here."""
-        found = {}
-        for _, member in self.root["Outputs"].entries():
-            with self.reading.optional("this export"):
-                output = member()
-                if output["Export"].value is not None:
-                    found[output["Export"]["Name"].text()] = output["Value"].text()
-        return found
-
     def include(self, location: Node) -> tuple[Source, Any]:
         """Return the file at a location. For a URL, that is the local file that matches the longest end of its path."""
         written = location.value

@@ -21,6 +21,7 @@ from trinamo.findings.model import Location
 from trinamo.model.settings.policy_documents import listed
 from trinamo.server.init.source import Source
 from trinamo.templates import cdk, guarded, terraform
+from trinamo.templates.cloudformation.exports import evaluated, exports_of
 from trinamo.templates.cloudformation.holders import holders_of
 from trinamo.templates.deployment.discovery import ASSEMBLY, ENTRIES_MAX, Repository, text_in
 from trinamo.templates.deployment.entry_points import EntryPoints
@@ -140,13 +141,9 @@ class _Surveyor:
 
     def _link(self, readings: list[Reading]) -> None:
         """Let stacks import from each other. An export with several values is not known."""
-        values: dict[str, set[str]] = {}
-        for stack in (each for reading in readings for each in reading.found.stacks):
-            self._survey.stacks.append(stack)
-            with suppress(*UNREADABLE):
-                for name, value in stack.exports().items():
-                    values.setdefault(name, set()).add(value)
-        exports = {name: min(each) for name, each in values.items() if len(each) == 1}
+        self._survey.stacks += [each for reading in readings for each in reading.found.stacks]
+        values = evaluated(exports_of(self._survey.stacks))
+        exports = {name: each[0] for name, each in values.items() if len(set(each)) == 1}
         for reading in readings:
             reading.exports = exports
 

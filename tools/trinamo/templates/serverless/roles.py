@@ -12,7 +12,7 @@ from trinamo.templates.cloudformation.resources import (
     ROLE_OF_SERVICE,
     resources_of,
 )
-from trinamo.templates.cloudformation.roles import allowing, attached, managed, read_role
+from trinamo.templates.cloudformation.roles import allowing, attached, imported_role, managed, read_role
 from trinamo.templates.cloudformation.statements import document_of
 from trinamo.templates.reading import table_arn
 from trinamo.templates.serverless.variables import Variables
@@ -25,13 +25,15 @@ def read_function_role(
     """Return the `policy`, `boundary` and `principal` of a function. Raises `ValueError`."""
     provider = Node(template, variables.lookup("provider"), source.at("provider"))
     function = Node(template, functions[name], source.at("functions", name))
-    shared = provider["iam"]["role"].chosen()
-    for role in (function["role"].chosen(), provider["role"].chosen(), shared):
-        if isinstance(role.value, str):
+    for written in (function["role"], provider["role"], provider["iam"]["role"]):
+        if imported := imported_role(written):
+            return imported
+        if isinstance((role := written.chosen()).value, str):
             for logical_id, resource in resources_of(template, ROLE):
                 if role.value.rpartition("/")[2] in (logical_id, template.handle(logical_id)):
                     return read_role(logical_id, resource)
             raise ValueError(f"{role.source}: the role {role.value} is not in this file: give its policy")
+    shared = provider["iam"]["role"].chosen()
     own = [
         each
         for each in (function["iamRoleStatements"], function["iam"]["role"]["statements"])
