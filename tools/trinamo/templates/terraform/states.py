@@ -94,7 +94,8 @@ def read_state(reading: Reading, source: Source, tree: Request) -> None:
 
 def _count_of_used(found: Declaration) -> int:
     """A resource adds nothing to this if it is for another service, or is left out with a note of its own."""
-    return sum(map(len, (found.tables, found.additions, found.replicas, found.triggers, found.scaling)))
+    lists = found.tables, found.additions, found.replicas, found.triggers, found.scaling
+    return sum(len(each) for each in lists)
 
 
 def _note_unknown(reading: Reading, place: Source, plan: Plan, resource: Request) -> None:
