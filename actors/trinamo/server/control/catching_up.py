@@ -6,7 +6,7 @@ from typing import Any, Final
 
 from trinamo.base import OperatingError, PartitionId, WrongEpoch
 from trinamo.base.log import Logger
-from trinamo.cluster import TableRecord
+from trinamo.cluster import PartitionRecord, TableRecord
 from trinamo.cluster.filling import wait_for_index
 from trinamo.model.tables.specs import TableStatus
 from trinamo.node.node import Node
@@ -19,21 +19,15 @@ POLL_S: Final = 0.005
 _log = Logger("trinamo.cluster")
 
 
-async def wait_for_copies(
-    cluster: LiveCluster, tables: Iterable[TableRecord], *, indexes: bool = True
-) -> None:
+async def wait_for_copies(cluster: LiveCluster, tables: Iterable[TableRecord]) -> None:
     """Wait for the GSIs that no fault delays, and in realistic mode for all followers. Raises operating errors."""
     node = live_node(cluster)
-    entries: list[tuple[int, int]] = []
-    for table in [each for each in tables if each.is_visible and each.status is not TableStatus.DELETING]:
+    readable = [each for each in tables if each.is_visible and each.status is not TableStatus.DELETING]
+    for table in readable:
         with suppress(WrongEpoch):  # the table was removed or split meanwhile
-            if indexes:
-                await _wait_for_indexes(node, table)
-            for route in () if node.config.settled else table.all_partitions:
-                at_leader = await node.router.call(route, ReadPrepared(route.epoch))
-                entries.append((route.partition, at_leader.applied))
-    if entries:
-        await everywhere(cluster, "wait applied", entries=entries)
+            await _wait_for_indexes(node, table)
+    if not node.config.settled:
+        await _wait_for_followers(cluster, [route for each in readable for route in each.all_partitions])
 
 
 async def wait_for_stream(cluster: LiveCluster, table: str) -> None:
@@ -41,9 +35,21 @@ async def wait_for_stream(cluster: LiveCluster, table: str) -> None:
     if not cluster.nodes or (node := live_node(cluster)).config.settled:
         return
     name = table.rpartition("/")[2]
-    tables = [each for each in node.view.tables.values() if each.address.name == name]
+    # The stream of a deleted table stays readable.
+    tables = [each for each in node.view.tables.values() if each.streams and each.user_address.name == name]
     with suppress(OperatingError):  # a partition without a leader soon serves no reads
-        await wait_for_copies(cluster, tables, indexes=False)
+        await _wait_for_followers(cluster, [route for each in tables for route in each.partitions])
+
+
+async def _wait_for_followers(cluster: LiveCluster, routes: Iterable[PartitionRecord]) -> None:
+    router = live_node(cluster).router
+    entries: list[tuple[int, int]] = []
+    for route in routes:
+        with suppress(WrongEpoch):  # the table was removed or split meanwhile
+            at_leader = await router.call(route, ReadPrepared(route.epoch))
+            entries.append((route.partition, at_leader.applied))
+    if entries:
+        await everywhere(cluster, "wait applied", entries=entries)
 
 
 async def _wait_for_indexes(node: Node, table: TableRecord) -> None:
