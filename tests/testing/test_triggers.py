@@ -351,3 +351,34 @@ async def test_caught_up_waits_for_followers_in_realistic_mode(autojump_clock: M
             await trigger.caught_up()
             assert len(recorder.taken) == count
             await trio.sleep(1)  # a shard allows ten reads per second
+
+
+@pytest.mark.parametrize("seed", range(4))
+async def test_caught_up_waits_for_the_last_records_of_a_deleted_table(autojump_clock, seed):
+    async with trinamo.testing.cluster(mode="realistic", seed=seed) as cluster:
+        await cluster.request("CreateTable", table())
+        await trio.sleep(5)  # until the table is ACTIVE
+        recorder = Recorder()
+        trigger = await cluster.trigger("orders", recorder)
+        await put(cluster, "a")
+        await cluster.request("DeleteTable", {"TableName": "orders"})
+        await trigger.caught_up()
+        assert recorder.taken == ["a"]
+
+
+async def test_caught_up_waits_for_the_stream_after_a_disabled_one(autojump_clock):
+    async with trinamo.testing.cluster() as cluster:
+        recorder = Recorder()
+
+        async def slowly(event):
+            await trio.sleep(1)
+            await recorder(event)
+
+        await cluster.request("CreateTable", table())
+        trigger = await cluster.trigger("orders", slowly)
+        await put(cluster, "a")
+        await cluster.request("DeleteTable", {"TableName": "orders"})
+        await cluster.request("CreateTable", table())
+        await put(cluster, "b")
+        await trigger.caught_up()
+        assert recorder.taken == ["a", "b"]

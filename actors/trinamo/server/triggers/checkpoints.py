@@ -3,8 +3,8 @@ data directory.
 
     trinamo-triggers     trigger (S, partition key) | shard (S, sort key) | at (S): a sequence number, or "finished"
 
-Finished streams also have an item, under their ARN. All sequence numbers have the same length, and "finished" sorts
-after them, so a checkpoint always increases as a string.
+Finished streams also have an item, under their ARN. A trigger that has skipped to LATEST has a finished item "start".
+All sequence numbers have the same length, and "finished" sorts after them, so a checkpoint always increases as a string.
 """
 
 from collections.abc import Awaitable, Callable, Iterable
@@ -15,6 +15,7 @@ from trinamo.model.requests.errors import ApiError
 
 CHECKPOINT_TABLE: Final = "trinamo-triggers"
 FINISHED: Final = "finished"
+START: Final = "start"
 
 Ask = Callable[[str, dict[str, Any]], Awaitable[dict[str, Any]]]
 
@@ -32,6 +33,10 @@ class Checkpoints:
 
     def __repr__(self) -> str:
         return f"<Checkpoints {len(self._checkpoints)}{'' if self._ask is None else ' stored'}>"
+
+    @property
+    def is_stored(self) -> bool:
+        return self._ask is not None
 
     def clear(self) -> None:
         """Remove all checkpoints, because all tables were removed."""

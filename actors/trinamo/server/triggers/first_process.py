@@ -37,6 +37,6 @@ async def run_in_first_process(
 
 
 def _from_oldest_record(spec: TriggerSpec) -> TriggerSpec:
-    """In a shard without a checkpoint, LATEST would skip what was written while no process ran the trigger."""
+    """If the last process never saw the stream, LATEST would skip what was written while no process ran the trigger."""
     mapping = attrs.evolve(spec.mapping, starting_position=StartingPosition.TRIM_HORIZON)
     return attrs.evolve(spec, mapping=mapping)

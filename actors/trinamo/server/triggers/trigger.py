@@ -5,7 +5,7 @@ process, so it continues when nodes crash.
 
 1. Parents before children: a shard is read only when its parent is finished. Other shards are read at the same time.
 2. A stream that existed when the trigger was created is read from the starting position. Later streams are read from
-   their beginning.
+   their beginning. With stored checkpoints, the starting position applies only to the first start.
 3. If the table or its stream does not exist, the trigger waits for it. It also follows a table that is created again.
 """
 
@@ -17,7 +17,7 @@ import trio
 from trinamo.actor import keep_running
 from trinamo.base.log import Logger
 from trinamo.model.requests.errors import ApiError
-from trinamo.server.triggers.checkpoints import FINISHED
+from trinamo.server.triggers.checkpoints import FINISHED, START
 from trinamo.server.triggers.functions import Function
 from trinamo.server.triggers.invoker import DiscardedRecords, Invoker, Statistics
 from trinamo.server.triggers.shard_reader import (
@@ -30,6 +30,7 @@ from trinamo.server.triggers.shard_reader import (
     Skipped,
     TriggerContext,
 )
+from trinamo.server.triggers.starting_position import last_skipped
 from trinamo.triggers import EventSourceMapping, StartingPosition
 
 _NOT_FOUND: Final = "ResourceNotFoundException"
@@ -239,6 +240,7 @@ class Trigger:
                 try:
                     status, shards = await self._shards(stream_arn)
                     listed = {shard["ShardId"] for shard in shards}
+                    from_start = from_start or await self._read_checkpoint(START) == FINISHED
                     waits = await self._read_shards(stream_arn, shards, nursery, from_start=from_start)
                 except ApiError as error:
                     if error.code == _NOT_FOUND:
@@ -250,10 +252,15 @@ class Trigger:
                     continue
                 self._failures.count = 0
                 from_start = True  # shards that appear from now on are children
+                is_read = not waits and all(reader.finished for reader in self._readers.values())
+                if status == "DISABLED" and is_read:
+                    break
+                if status != "DISABLED":
+                    await self._store_start()
                 self._positioned.set()
-                if not waits:
-                    if status == "DISABLED" and all(reader.finished for reader in self._readers.values()):
-                        break
+                # Another stream may follow. Only our own nodes are certain to end a disabled stream's shards.
+                is_ending = status == "DISABLED" and self._context.remote is None
+                if not waits and not is_ending:
                     self._record_idle(generation)
                 await self._wait()
             nursery.cancel_scope.cancel()
@@ -263,6 +270,12 @@ class Trigger:
                 self._streams_at_start.discard(stream_arn)
         self._readers = {}
         await self._context.checkpoints.finish(self.name, stream_arn, self._wait)
+
+    async def _store_start(self) -> None:
+        """Record that the trigger has skipped to LATEST, so that a restart skips nothing more."""
+        checkpoints = self._context.checkpoints
+        if self.mapping.starting_position is StartingPosition.LATEST and checkpoints.is_stored:
+            await checkpoints.write(self.name, START, FINISHED)
 
     # -- shards -----------------------------------------------------------------------------------------------
 
@@ -299,6 +312,10 @@ class Trigger:
             if latest and "EndingSequenceNumber" in shard.get("SequenceNumberRange", ()):
                 await self._context.checkpoints.finish(self.name, id_, self._wait)
                 continue
+            if latest and self._context.remote is None:
+                at, latest = await last_skipped(self._context.ask, stream_arn, id_), False
+                if at is not None and self._context.checkpoints.is_stored:
+                    await self._context.checkpoints.write(self.name, id_, at)
             await self._begin(stream_arn, id_, at, nursery, latest=latest)
         return waits
 

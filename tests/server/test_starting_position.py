@@ -1,0 +1,84 @@
+"""LATEST means the moment at which a trigger first started, also after a restart or an expired iterator."""
+
+from contextlib import asynccontextmanager
+
+import pytest
+import trio
+
+from cluster.clusters import running
+from testing.test_triggers import Recorder, table
+from trinamo.server.config import Config
+from trinamo.server.service.cluster import Cluster
+from trinamo.triggers import EventSourceMapping, StartingPosition
+
+LATEST = EventSourceMapping(starting_position=StartingPosition.LATEST)
+
+
+@asynccontextmanager
+async def opened(data):
+    cluster = Cluster(Config(data=data, partitions=2))
+    async with trio.open_nursery() as nursery:
+        await nursery.start(cluster.run)
+        yield cluster
+        nursery.cancel_scope.cancel()
+
+
+async def put(cluster, ids):
+    for each in ids:
+        await cluster.ask("PutItem", {"TableName": "orders", "Item": {"id": {"S": each}}})
+
+
+async def start(cluster):
+    recorder = Recorder()
+    trigger = cluster.triggers.add("orders", recorder, LATEST, name="totals")
+    await trigger.wait_positioned()
+    return trigger, recorder
+
+
+async def replace_stream(cluster):
+    for change in {"StreamEnabled": False}, {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}:
+        await cluster.ask("UpdateTable", {"TableName": "orders", "StreamSpecification": change})
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("earlier", ["", "uvwxyz"])
+async def test_a_restart_delivers_exactly_the_records_since_the_first_start(tmp_path, earlier):
+    async with opened(tmp_path) as cluster:
+        await cluster.ask("CreateTable", table())
+        await put(cluster, earlier)
+        trigger, _ = await start(cluster)
+        trigger.stop()
+        await put(cluster, "abc")
+        await replace_stream(cluster)
+        await put(cluster, "def")
+    async with opened(tmp_path) as cluster:
+        trigger, recorder = await start(cluster)
+        await trigger.caught_up()
+        assert sorted(recorder.taken) == list("abcdef")
+        assert trigger.show()["gaps"] == 0
+
+
+@pytest.mark.parametrize("earlier", ["", "z"])
+@pytest.mark.parametrize("hours", [1, 48])
+async def test_an_expired_iterator_skips_no_record(autojump_clock, earlier, hours):
+    async with running() as cluster:
+        await cluster.ask("CreateTable", table())
+        await put(cluster, earlier)
+        trigger, recorder = await start(cluster)
+        await trio.sleep(1)
+        await cluster.wall_clock.advance(hours * 3600)
+        await put(cluster, "a")
+        await trigger.caught_up()
+        assert (recorder.taken, trigger.show()["gaps"]) == (["a"], 0)
+
+
+async def test_earlier_streams_do_not_delay_the_starting_position(autojump_clock):
+    async with running() as cluster:
+        await cluster.ask("CreateTable", table())
+        for each in "xyz":
+            await replace_stream(cluster)
+            await put(cluster, each)
+        trigger, recorder = await start(cluster)
+        await put(cluster, "a")
+        await trigger.caught_up()
+        assert recorder.taken == ["a"]
