@@ -1,9 +1,13 @@
 """The control requests that reset tables, take snapshots of them, and restore them."""
 
+from trinamo.base.log import Logger
 from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope, Tree
+from trinamo.model.tables.specs import TableAddress
 from trinamo.server.control.snapshots import no_snapshot
 from trinamo.server.service.cluster import Cluster
 from trinamo.server.service.fault_routes import faults_within
+
+_log = Logger("trinamo.cluster")
 
 
 def reset_routes(cluster: Cluster) -> list[Route]:
@@ -26,7 +30,10 @@ def reset_routes(cluster: Cluster) -> list[Route]:
             await reset_account(account, keep_keys=True)
             await cluster.reset(account, snapshot=id_)
             return {}
-        await cluster.reset(*_namespace("reset", request))
+        named = _namespace("reset", request)
+        await cluster.reset(*named)
+        if _where_stored(cluster, *named) != named:  # the clients of other accounts and Regions use them too
+            _log.warning("reset kept the shared tables; to remove them, name no account or Region")
         if not body:
             await cluster.permissions.stop_acting(account)  # of a test run that was killed
             if account is not None:
@@ -35,7 +42,7 @@ def reset_routes(cluster: Cluster) -> list[Route]:
         return {}
 
     async def take(request: ControlRequest) -> Tree:
-        return {"id": await cluster.snapshots.take(*_namespace("snapshot", request))}
+        return {"id": await cluster.snapshots.take(*_where_stored(cluster, *_namespace("snapshot", request)))}
 
     async def restore(request: ControlRequest) -> Tree:
         if list(request.parameters) != ["id"] or not isinstance(id_ := request.parameters["id"], str):
@@ -64,6 +71,12 @@ def reset_routes(cluster: Cluster) -> list[Route]:
         Route("POST", "restore", restore, Scope.OWN_ACCOUNT, summary="Restores a snapshot."),
         Route("DELETE", "snapshot/{id}", remove, Scope.OWN_ACCOUNT, summary="Removes a snapshot."),
     ]
+
+
+def _where_stored(cluster: Cluster, account: str | None, region: str | None) -> tuple[str | None, str | None]:
+    """Return the account and the Region that hold the tables which these see. They differ if tables are shared."""
+    stored = cluster.node_config.namespace.locate(TableAddress(account or "", region or "", ""))
+    return account and stored.account, region and stored.region
 
 
 def _namespace(operation: str, request: ControlRequest) -> tuple[str | None, str | None]:
