@@ -112,6 +112,37 @@ def test_baseline_does_not_hide_another_race_through_the_same_helpers():
     assert bug.first == CANCEL
 
 
+def counter(callers, name):
+    return found("lost_answer", f"send:1 edit:5 {callers}", request=update(f"ADD {name} :n"))
+
+
+@pytest.mark.parametrize(
+    ("recorded", "later", "is_new"),
+    [
+        (counter("view:10", "views"), counter("pay:20", "paid"), True),
+        (counter("", "views"), counter("pay:20", "paid"), True),
+        (counter("view:10", "views"), counter("view:10 route:90", "views"), False),
+        (counter("view:10 route:90", "views"), counter("view:11", "visits"), False),
+        (counter("view:10", "views"), attrs.evolve(counter("renamed:10", "views"), request=""), False),
+        (found("short_pages", "a:1 b:5 c:9"), found("empty_pages", "a:1 b:5 d:20", helpers=2), True),
+        (found("short_pages", "a:1 b:5 c:9"), found("short_pages", "a:1 b:5 c:9 d:20", helpers=2), False),
+        (found("short_pages", "a:1 b:5 c:9"), found("short_pages", "a:1 b:5 d:20"), False),
+    ],
+)
+def test_baseline_hides_only_the_recorded_bug_behind_nested_wrappers(recorded, later, is_new):
+    roots = Roots(PurePosixPath("/ci/api"), PurePosixPath("/ci"))
+    baseline = Baseline.parse(report_of([recorded], roots=roots).as_baseline().dump())
+    report = report_of([recorded, later], baseline, roots)
+    assert [bug.first for bug in report.new()] == [later] * is_new
+    assert report_of([recorded, later], Baseline.parse(report.as_baseline().dump()), roots).new() == []
+
+
+def test_new_bug_behind_a_known_wrapper_is_shown_at_its_caller():
+    known, new = counter("view:10", "views"), counter("pay:20", "paid")
+    report = report_of([known, new], report_of([known]).as_baseline())
+    assert [bug.line.function for bug in (*report.new(), *report.known())] == ["pay", "view"]
+
+
 @pytest.mark.parametrize(
     ("function", "line", "caller", "kind"),
     [("send", 1, "save", "race"), ("save", 5, "book", "race"), ("load", 3, "book", "stale_reads")],

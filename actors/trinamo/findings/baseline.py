@@ -3,6 +3,9 @@
 An entry has no line number, so it survives edits elsewhere in the file. It names the direct caller, because otherwise one
 known finding in a shared wrapper would hide the bugs of all its future callers. It has a level, because advice often remains at the
 line of a fixed bug, and must not hide that bug's return.
+
+The direct caller may be a wrapper too. So an entry also has its request and all its functions. They count only if a new
+function sends another request or drops the response, because most new paths to a known bug add no bug.
 """
 
 import json
@@ -10,8 +13,18 @@ import re
 from collections.abc import Iterable, Iterator
 from typing import Any, Final, NamedTuple, Self
 
-from trinamo.findings.blame import READS, Stack, depth_of, family_of, fork_of, read_and_write
-from trinamo.findings.model import Finding
+from trinamo.findings.blame import (
+    READS,
+    Stack,
+    depth_of,
+    family_of,
+    fork_of,
+    own,
+    passing_helpers,
+    read_and_write,
+    request_form,
+)
+from trinamo.findings.model import Finding, Location
 
 VERSION: Final = 1
 
@@ -38,7 +51,7 @@ class Identity(NamedTuple):
     @classmethod
     def at(cls, stack: Stack, kind: str) -> Self:
         line, *callers = stack
-        caller = f"{callers[0].path} {callers[0].function}" if callers and not callers[0].in_test else ""
+        caller = _function_of(callers[0]) if callers and not callers[0].in_test else ""
         code = " ".join(line.code.split())
         return cls(line.path, line.function, code, line.occurrence, kind, caller)
 
@@ -50,19 +63,52 @@ class Identity(NamedTuple):
         return is_same_line and has_caller and _is_same_path(self.path, found.path)
 
 
+class Entry(NamedTuple):
+    identity: Identity
+    functions: tuple[str, ...] = ()
+    """Those that led to the request. Empty if the identity alone decides, as in version 0.4."""
+    request: str = ""
+
+    @classmethod
+    def of(cls, finding: Finding) -> Self:
+        identity = Identity.of(finding)
+        if not identity.caller or finding.kind in READS:  # those are identified above their helpers
+            return cls(identity)
+        return cls(identity, tuple(map(_function_of, own(finding.lines))), request_form(finding))
+
+    def has_author_of(self, finding: Finding) -> bool:
+        """Whether the function that made a finding's mistake is among the recorded ones."""
+        if not self.functions:
+            return True
+        suspects, request = own(finding.lines), request_form(finding)
+        if request == self.request or not (request and self.request):
+            above_caller = depth_of(finding) + 2
+            suspects = suspects[above_caller : passing_helpers(finding) + 1]
+        return all(
+            any(_is_same_path(recorded, _function_of(line)) for recorded in self.functions)
+            for line in suspects
+        )
+
+    def tree(self) -> dict[str, Any]:
+        wrapped = {"functions": self.functions, "request": self.request} if self.functions else {}
+        return self.identity._asdict() | wrapped
+
+
 class Baseline:
-    def __init__(self, entries: Iterable[tuple[Identity, bool]] = ()) -> None:
-        """Each identity comes with whether its finding was confirmed."""
-        self._is_confirmed: dict[Identity, bool] = {}
+    def __init__(self, entries: Iterable[tuple[Entry, bool]] = ()) -> None:
+        """Each entry comes with whether its finding was confirmed."""
+        self._is_confirmed: dict[Entry, bool] = {}
         for entry, is_confirmed in entries:
             self._is_confirmed[entry] = is_confirmed or self._is_confirmed.get(entry, False)
-        self._by_code: dict[str, list[Identity]] = {}
+        self._by_code: dict[str, list[Entry]] = {}
         for entry in self._is_confirmed:
-            self._by_code.setdefault(entry.code, []).append(entry)
+            self._by_code.setdefault(entry.identity.code, []).append(entry)
 
     def __contains__(self, finding: Finding) -> bool:
         return any(
-            entry.covers(each) and (self._is_confirmed[entry] or not finding.confirmed)
+            entry.identity.covers(each)
+            and entry.has_author_of(finding)
+            and (self._is_confirmed[entry] or not finding.confirmed)
             for each in _identities(finding)
             for entry in self._by_code.get(each.code, ())
         )
@@ -70,7 +116,7 @@ class Baseline:
     def dump(self) -> str:
         """Return the text of the file. It is sorted, so that it changes only when the findings do."""
         entries = [
-            entry._asdict() | {"level": "confirmed" if is_confirmed else "advice"}
+            entry.tree() | {"level": "confirmed" if is_confirmed else "advice"}
             for entry, is_confirmed in sorted(self._is_confirmed.items())
         ]
         return json.dumps({"version": VERSION, "findings": entries}, indent=2) + "\n"
@@ -90,7 +136,7 @@ class Baseline:
         raise ValueError(_INVALID)
 
 
-def _entries(findings: Iterable[Any]) -> Iterator[tuple[Identity, bool]]:
+def _entries(findings: Iterable[Any]) -> Iterator[tuple[Entry, bool]]:
     for number, fields in enumerate(findings, 1):
         try:
             yield _entry(fields)
@@ -98,14 +144,20 @@ def _entries(findings: Iterable[Any]) -> Iterator[tuple[Identity, bool]]:
             raise ValueError(f"{_INVALID}: entry {number} has a missing, unknown or invalid field") from None
 
 
-def _entry(fields: dict[str, Any]) -> tuple[Identity, bool]:
+def _entry(fields: dict[str, Any]) -> tuple[Entry, bool]:
     """An entry of version 0.4 has no level, and hides findings of both levels."""
     fields = {"level": "confirmed", **fields}
     is_confirmed = {"confirmed": True, "advice": False}[fields.pop("level")]
-    entry = Identity(**fields)
-    if not all(isinstance(fields[name], str) for name in ("path", "caller")):
+    functions, request = fields.pop("functions", []), fields.pop("request", "")
+    identity = Identity(**fields)
+    texts = identity.path, identity.caller, request, *functions
+    if not isinstance(functions, list) or not all(isinstance(each, str) for each in texts):
         raise TypeError
-    return entry, is_confirmed
+    return Entry(identity, tuple(functions), request), is_confirmed
+
+
+def _function_of(line: Location) -> str:
+    return f"{line.path} {line.function}"
 
 
 def _identities(finding: Finding) -> Iterator[Identity]:

@@ -21,7 +21,7 @@ _OF_RESPONSES: Final = (*PAGES, "unprocessed_items", "unprocessed_keys")
 _RETURNS_RESPONSE: Final = re.compile(
     r"(?!.*[=-]>)return (await )?([\w.#]|\(\))+\((new \w+\([^()]*\)|[^()]*)\);?"
 )
-_UPDATE: Final = re.compile(r'"UpdateExpression": "[^"]*"')
+_UPDATE: Final = re.compile(r'"UpdateExpression": "([^"]*)"')
 
 
 class Fork(NamedTuple):
@@ -53,6 +53,17 @@ def _related_stack(finding: Finding) -> Stack:
             if (line.path, line.function) == (other.path, other.function) and line.line != other.line:
                 return (*related[: index + 1], *lines[depth + 1 :])
     return ()
+
+
+def request_form(finding: Finding) -> str:
+    """Return the part of a request that tells the callers of a wrapper apart. It is empty if the request is unknown."""
+    updates = _UPDATE.findall(finding.request) if finding.kind == "lost_answer" else []
+    return " ".join([*finding.request.split()[:1], *updates])
+
+
+def passing_helpers(finding: Finding) -> int:
+    """Return how many of the innermost lines are known to pass on what the finding's code drops."""
+    return finding.helpers if finding.kind in _OF_RESPONSES else 0
 
 
 def own(stack: Stack) -> Stack:
@@ -109,8 +120,7 @@ class Blame:
     def depth(self, finding: Finding) -> int:
         """Return the depth of the line to fix in `finding.lines`."""
         if finding.kind not in READS:
-            helpers = finding.helpers if finding.kind in _OF_RESPONSES else 0
-            return max(depth_of(finding), helpers, self._above_wrappers(finding))
+            return max(depth_of(finding), passing_helpers(finding), self._above_wrappers(finding))
         if not _blames_read(finding):
             return depth_of(finding)
         depth = self.reader(finding)

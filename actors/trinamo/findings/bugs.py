@@ -77,9 +77,12 @@ class Group:
         return list(found.values())
 
 
-def bugs_of(findings: Sequence[Finding]) -> list[Group]:
-    """Return the bugs, worst first. Advice is listed under a worse finding at the same line, unless only one is about a template."""
-    blame = Blame(findings)
+def bugs_of(findings: Sequence[Finding], others: Sequence[Finding] = ()) -> list[Group]:
+    """Return the bugs, worst first. Advice is listed under a worse finding at the same line, unless only one is about a template.
+
+    `others` are further findings of the run, which only show which helpers are shared.
+    """
+    blame = Blame([*findings, *others])
     bugs: list[Group] = []
     by_place: dict[tuple[str, bool], int] = {}
     groups = (Group(tuple(each), blame.depth(each[0])) for each in _connected(findings, blame))

@@ -1,6 +1,6 @@
 """The findings of a run, without those of test code, and with those of a baseline set aside."""
 
-from trinamo.findings.baseline import Baseline, Identity
+from trinamo.findings.baseline import Baseline, Entry
 from trinamo.findings.bugs import Group, bugs_of
 from trinamo.findings.model import Finding
 from trinamo.findings.paths import Roots
@@ -24,7 +24,7 @@ class Report:
         self._new.append(finding)
         if not finding.confirmed:
             return False
-        bugs = bugs_of([each for each in self._new if each.confirmed])
+        bugs = bugs_of([each for each in self._new if each.confirmed], self._known)
         return any(bug.findings == (finding,) for bug in bugs)
 
     def bugs_with(self, findings: list[Finding]) -> list[Group]:
@@ -34,15 +34,15 @@ class Report:
 
     def new(self) -> list[Group]:
         """Return the bugs with findings that the baseline does not have, worst first."""
-        return bugs_of(self._new)
+        return bugs_of(self._new, self._known)
 
     def known(self) -> list[Group]:
         """Return the bugs that the baseline hides."""
         shown = {(bug.place, bug.first.id) for bug in self.new()}
-        return [bug for bug in bugs_of(self._known) if (bug.place, bug.first.id) not in shown]
+        return [bug for bug in bugs_of(self._known, self._new) if (bug.place, bug.first.id) not in shown]
 
     def as_baseline(self) -> Baseline:
         findings = *self._new, *self._known
         return Baseline(
-            (Identity.of(each.with_paths(self.roots.in_repository)), each.confirmed) for each in findings
+            (Entry.of(each.with_paths(self.roots.in_repository)), each.confirmed) for each in findings
         )
