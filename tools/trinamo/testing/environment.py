@@ -5,8 +5,11 @@ import re
 from collections.abc import Collection, Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
-from typing import Final
+from typing import TYPE_CHECKING, Final
 from urllib.parse import urlsplit
+
+if TYPE_CHECKING:
+    from configparser import RawConfigParser
 
 ENDPOINTS: Final = ("AWS_ENDPOINT_URL_DYNAMODB", "AWS_ENDPOINT_URL_DYNAMODB_STREAMS")
 REGIONS: Final = ("AWS_DEFAULT_REGION", "AWS_REGION")  # boto3 reads the first, other SDKs the second
@@ -73,18 +76,23 @@ def _endpoint_of_profile(service: str) -> str | None:
     text = _read_config()
     if "endpoint_url" not in text:
         return None
+    config, profile = _active_profile(text)
+    services = config.get(profile, "services", fallback="")
+    found = _ENDPOINT_IN_SERVICES.search(config.get(f"services {services}", service, fallback=""))
+    return found[1] if found else config.get(profile, "endpoint_url", fallback=None)
+
+
+def _active_profile(text: str) -> tuple["RawConfigParser", str]:
+    """Parse AWS's configuration file. Also return the section of the profile that clients use by default."""
     import configparser
 
     config = configparser.RawConfigParser(strict=False)
     try:
         config.read_string(text)
     except configparser.Error:  # SDKs report it
-        return None
+        config.clear()
     name = os.environ.get("AWS_PROFILE") or os.environ.get("AWS_DEFAULT_PROFILE") or "default"
-    profile = name if name == "default" and config.has_section(name) else f"profile {name}"
-    services = config.get(profile, "services", fallback="")
-    found = _ENDPOINT_IN_SERVICES.search(config.get(f"services {services}", service, fallback=""))
-    return found[1] if found else config.get(profile, "endpoint_url", fallback=None)
+    return config, name if name == "default" and config.has_section(name) else f"profile {name}"
 
 
 def missing_credentials(key: str = KEY) -> dict[str, str]:
@@ -122,8 +130,13 @@ def region() -> str:
 
 
 def _region_in_config() -> str | None:
-    found = re.search(r"^\s*region\s*=[ \t]*(\S*)", _read_config(), re.MULTILINE)
-    return found[1] if found else None
+    """Return the active profile's Region. If it has none, the code may name another profile, so return the first Region."""
+    text = _read_config()
+    first = re.search(r"^\s*region\s*=[ \t]*(\S*)", text, re.MULTILINE)
+    if first is None:
+        return None
+    config, profile = _active_profile(text)
+    return next(iter(config.get(profile, "region", fallback="").split()), first[1])
 
 
 def _read_config() -> str:
