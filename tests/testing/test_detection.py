@@ -10,6 +10,7 @@ from trinamo.testing.pytest_hooks.detection import Project
 
 OWN = "import pytest\n@pytest.fixture\ndef dynamodb_url(): ...\n"
 ASKS = "def test_a(dynamodb_url): ...\n"
+HELPER = "@fixture\ndef db(dynamodb_url): ...\n@fixture\ndef user(): ...\n"
 REGISTERS = "def pytest_configure(config):\n    config.addinivalue_line('markers', 'dynamodb: slow')\n"
 
 USES = {
@@ -28,6 +29,10 @@ USES = {
     },
     "after a mock": {"test_a.py": "@patch('a.b')\n@patch('a.c', 1)\ndef test_a(b, dynamodb): ...\n"},
     "own fixture elsewhere": {"a/conftest.py": OWN, "b/test_a.py": ASKS},
+    "helper's fixture": {"conftest.py": "from my.db import (\n    db as d,\n)\n", "my/db.py": HELPER},
+    "helper's fixture in a test": {"a/b/test_a.py": "from ..db import db\n", "a/db.py": HELPER},
+    "helper's fixtures in a test": {"a/test_a.py": "from db import *\n", "src/db/__init__.py": HELPER},
+    "helper's base class": {"test_a.py": "from db import Base\n", "db.py": f"class Base:\n    {ASKS}"},
     "plugin": {
         "conftest.py": "pytest_plugins = ['my.db']\n",
         "my/db.py": "@fixture\ndef db(dynamodb): ...\n",
@@ -52,6 +57,9 @@ OTHERS = {
         "conftest.py": "from db import (\n    a,\n    dynamodb_url,\n)\n",
         "test_a.py": ASKS,
     },
+    "helper's other fixture": {"conftest.py": "from db import user\n", "db.py": HELPER},
+    "own fixture for a helper": {"conftest.py": OWN, "test_a.py": "from db import db\n", "db.py": HELPER},
+    "own fixture in a helper": {"test_a.py": "from db import *\n", "db.py": OWN + HELPER},
     "own mark": {"conftest.py": REGISTERS, "test_a.py": "pytestmark = pytest.mark.dynamodb\n"},
     "decorator of moto": {"test_a.py": "from moto import mock_dynamodb  # not trinamo\n"},
     "installed package": {"env/pyvenv.cfg": "", "env/lib/test_a.py": ASKS},
@@ -87,3 +95,18 @@ def test_the_endpoint_of_the_active_profile_is_the_choice_of_the_project(
     monkeypatch.setenv("AWS_CONFIG_FILE", str(tmp_path / "config"))
     monkeypatch.setenv("AWS_PROFILE", profile)
     assert environment.chosen_endpoint("http://ours") == chosen
+
+
+@pytest.mark.parametrize(
+    ("profile", "region"), [("", "eu-west-1"), ("work", "ap-south-1"), ("empty", "us-west-2")]
+)
+def test_the_region_of_the_active_profile_comes_before_others(tmp_path, monkeypatch, profile, region):
+    (tmp_path / "config").write_text(
+        "[profile first]\nregion = us-west-2\n[default]\nregion = eu-west-1\n"
+        "[profile work]\nregion = ap-south-1\n[profile empty]\n"
+    )
+    for name in *environment.REGIONS, "AWS_DEFAULT_PROFILE":
+        monkeypatch.delenv(name, raising=False)
+    monkeypatch.setenv("AWS_CONFIG_FILE", str(tmp_path / "config"))
+    monkeypatch.setenv("AWS_PROFILE", profile)
+    assert environment.region() == region

@@ -3,7 +3,8 @@
 Modules create clients, and even send requests, when they are imported. So the guard against AWS cannot wait until pytest
 knows the fixtures. These are uses; comments and strings are not:
 
-1. a test or a fixture asks for a fixture of the plugin, and the project has none of that name;
+1. a test or a fixture asks for a fixture of the plugin, and the project has none of that name. It may be imported
+   from a helper module;
 2. the mark `dynamodb`, unless the project has registered a mark of that name and gives it none of our keywords;
 3. an import of `trinamo.testing`.
 
@@ -11,15 +12,17 @@ A file is parsed only if its text has one of these names. What is missed here is
 """
 
 import ast
+import copy
 import fnmatch
 import os
 import re
 from collections.abc import Collection, Iterable, Iterator, Sequence
-from functools import cached_property
+from functools import cache, cached_property
 from pathlib import Path
 from typing import Final
 
 from trinamo.testing.options import MARK_KEYWORDS
+from trinamo.testing.pytest_hooks.imports import imported_names, module_files
 
 WIDE_FIXTURES: Final = frozenset({"dynamodb_class", "dynamodb_module", "dynamodb_session"})
 FIXTURES: Final = WIDE_FIXTURES | {"dynamodb", "dynamodb_url", "dynamodb_cluster", "dynamodb_faults"}
@@ -29,6 +32,7 @@ _WORD: Final = re.compile(rb"dynamodb\w*")
 _DEFINITION: Final = re.compile(
     rb"""(?:\n|^|def |name\s*=\s*["']|import (?:\([^)]*|[\w, ]*))\b(?:%b)\b""" % "|".join(FIXTURES).encode()
 )
+_TEST_OR_FIXTURE: Final = re.compile(rb"fixture|def test")
 _DEFAULT: Final = re.compile(rb"""setdefault\(\s*["']AWS_""")
 _IN_DOTENV: Final = re.compile(rb"""^\s*(?:export\s+)?(AWS_\w+)\s*=[ \t"']*([\w-]*)""", re.MULTILINE)
 
@@ -57,6 +61,17 @@ class _Module:
                 return list(ast.walk(ast.parse(self.text)))
         except (SyntaxError, ValueError, RecursionError):
             return []
+
+    def part(self, names: Collection[str]) -> "_Module":
+        """Return the functions and classes that an import of these names takes."""
+        nodes, part = self.nodes, copy.copy(self)
+        if nodes and "*" not in names:
+            chosen = (each for each in ast.iter_child_nodes(nodes[0]) if getattr(each, "name", None) in names)
+            part.nodes = [node for each in chosen for node in ast.walk(each)]
+        return part
+
+    def named_fixtures(self) -> frozenset[str]:
+        return FIXTURES.intersection(word.decode() for word in _WORD.findall(self.text))
 
     def calls(self, name: str) -> Iterator[ast.Call]:
         return (node for node in self.nodes if isinstance(node, ast.Call) and _name_of(node.func) == name)
@@ -136,12 +151,26 @@ class Project:
         module = self._modules[path] = _Module(path, scope)
         if path == scope:
             return
-        bases = [folder for folder in path.parents if folder.is_relative_to(self.root)]
         for name in module.included_modules():
-            for base in *bases, self.root / "src":
-                stem = base.joinpath(*name.split("."))
-                self._add(Path(f"{stem}.py"), scope)
-                self._add(stem / "__init__.py", scope)
+            for included in module_files(name, path.parent, self.root):
+                self._add(included, scope)
+
+    def _imported_parts(self) -> Iterator[_Module]:
+        """Yield what the modules import from helpers that may have fixtures or tests for DynamoDB."""
+
+        @cache
+        def helper(path: Path) -> _Module | None:
+            module = _Module(path, path)
+            return module if module.named_fixtures() and _TEST_OR_FIXTURE.search(module.text) else None
+
+        @cache
+        def helpers(name: str, folder: Path) -> list[_Module]:
+            return list(filter(None, map(helper, module_files(name, folder, self.root))))
+
+        for module in self._modules.values():
+            for name, names in imported_names(module.text):
+                for each in helpers(name, module.path.parent):
+                    yield each.part(names)
 
     def uses_trinamo(self, *, has_own_mark: bool, other_fixtures: Collection[str]) -> bool:
         """`has_own_mark` says what the project's settings register. `other_fixtures` are those of other plugins."""
@@ -152,19 +181,23 @@ class Project:
         for module in modules:
             defined.setdefault(module.scope, set()).update(module.fixtures)
         has_own_mark = has_own_mark or any(map(_registers_mark, modules))
-        for module in modules:
+
+        def asks_for_fixture(module: _Module) -> bool:
             own = [defined.get(scope, ()) for scope in (module.scope, *module.scope.parents)]
-            named = FIXTURES.intersection(word.decode() for word in _WORD.findall(module.text))
-            if (
-                (b"trinamo" in module.text and module.imports_package())
-                or module.has_mark(with_keywords=has_own_mark)
-                or (
-                    (ours := named.difference(other_fixtures, *own))
-                    and not ours.isdisjoint(module.requested_fixtures())
-                )
-            ):
-                return True
-        return False
+            ours = module.named_fixtures().difference(other_fixtures, *own)
+            return bool(ours) and not ours.isdisjoint(module.requested_fixtures())
+
+        if any(
+            (b"trinamo" in module.text and module.imports_package())
+            or module.has_mark(with_keywords=has_own_mark)
+            or asks_for_fixture(module)
+            for module in modules
+        ):
+            return True
+        parts = list(self._imported_parts())
+        # A helper may serve any folder, so a fixture of the project counts wherever it is defined.
+        taken = set(other_fixtures).union(*(each.fixtures for each in (*modules, *parts)))
+        return any(not (FIXTURES - taken).isdisjoint(part.requested_fixtures()) for part in parts)
 
     def uses_mocks(self) -> bool:
         """Whether its tests name moto's mock, or ours."""
