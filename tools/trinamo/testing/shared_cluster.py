@@ -215,6 +215,11 @@ class SharedCluster:
         return bool(self._baselines)
 
     @property
+    def baseline_is_complete(self) -> bool:
+        """Whether the latest baseline has its snapshot, so that the next block discards what is written now."""
+        return self.has_baseline and self._baselines[-1].snapshot is not None
+
+    @property
     def _shares_data(self) -> bool:
         return self.in_block or self.outer_mock_has_data()
 

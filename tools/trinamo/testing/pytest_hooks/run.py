@@ -20,6 +20,7 @@ import pytest
 from trinamo.testing import environment
 from trinamo.testing.options import Options
 from trinamo.testing.pytest_hooks.detection import WIDE_FIXTURES, Project
+from trinamo.testing.pytest_hooks.fixture_order import FixtureOrder
 from trinamo.testing.pytest_hooks.marks import (
     BLOCK_FIXTURE,
     RUN_FIXTURE,
@@ -73,6 +74,7 @@ class Run:
         self._routes = False
         self._item: pytest.Item | None = None
         self._began = self._resets = False
+        self._order = FixtureOrder()
         self._other_tests: dict[object, list[pytest.Item]] | None = None  # by class, module and session
 
     def close(self) -> None:
@@ -147,6 +149,11 @@ class Run:
 
         def begin_baseline() -> None:
             life.enter_context(self._baseline(request.node))
+            life.enter_context(self._order.kept(fixturedef.argname))
+
+        def note_loss() -> None:
+            if self._item is not None and self.shared.baseline_is_complete:
+                life.enter_context(self._order.discarded(fixturedef.argname, self._item.nodeid))
 
         prepares = self._resets and routing == "always" and self._prepares_data(fixturedef, request)
         try:
@@ -157,7 +164,8 @@ class Run:
             fixturedef.cached_result = None, fixturedef.cache_key(request), (error, error.__traceback__)
             raise
         outer = self.shared.before_request
-        self.shared.before_request = begin_baseline if self._resets and not prepares else None
+        on_request = begin_baseline if self._resets else note_loss
+        self.shared.before_request = None if prepares else on_request
         try:
             with self._routed(routing):
                 return (yield)
@@ -233,7 +241,7 @@ class Run:
 
     @pytest.hookimpl(wrapper=True)
     def pytest_runtest_makereport(
-        self, call: pytest.CallInfo[None]
+        self, item: pytest.Item, call: pytest.CallInfo[None]
     ) -> Generator[None, pytest.TestReport, pytest.TestReport]:
         """Add the seed, and the requests of each `usage()`, to the report when a test that uses the cluster fails."""
         report = yield
@@ -245,6 +253,9 @@ class Run:
             report.sections.append(
                 ("dynamodb", f"to get the same random numbers: --dynamodb-seed={self.shared.seed}")
             )
+        if report.failed and self._began:
+            notes = self._order.notes(getattr(item, "fixturenames", ()))
+            report.sections += [("dynamodb", note) for note in notes]
         return report
 
 
