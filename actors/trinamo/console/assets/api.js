@@ -106,10 +106,10 @@ export async function writeAll(table, requests) {
 }
 
 // control("GET", "cluster"), control("POST", "faults", { verb: "crash", node: "n1" })
-export async function control(method, name, parameters, query = "") {
+export async function control(method, name, parameters, query = "", { token = session.controlToken } = {}) {
   const headers = { "content-type": "application/json" };
   const body = method === "GET" ? undefined : JSON.stringify(parameters ?? {});
-  if (session.controlToken) headers.authorization = `Bearer ${session.controlToken}`;
+  if (token) headers.authorization = `Bearer ${token}`;
   else if (session.secret) {
     // The keys of a sandbox get the views of that sandbox, and cannot leave it.
     const isOfServer = method !== "GET" || /^(cluster|sandboxes)/.test(name);

@@ -8,6 +8,7 @@ import { backupsPage } from "./backups.js";
 import { clusterPage } from "./cluster.js";
 import { boundInput, field, form, notice, open, select } from "./dialogs.js";
 import { readLocation, writeParameters } from "./location.js";
+import { ACCOUNT, DEFAULT_ACCOUNT, SANDBOX_PREFIX, ownAccount, readNamespace, shownAccount } from "./namespace.js";
 import { differencesPage, remoteLine } from "./remote.js";
 import { regionsPage } from "./regions.js";
 import { requestsPage } from "./requests.js";
@@ -16,9 +17,6 @@ import { tablesPage } from "./tables.js";
 import { usagePage } from "./usage.js";
 
 const REFRESH = 2000;
-const DEFAULT_ACCOUNT = "000000000000"; // of requests that name none
-const ACCOUNT = /^\d{12}$/;
-const SANDBOX_PREFIX = "000735"; // of their accounts
 const PAGES = {
   tables: ["Tables", tablesPage],
   requests: ["Requests", requestsPage],
@@ -79,12 +77,13 @@ function nodeCount() {
 
 // -- the account and Region whose tables are shown
 
-const present = () => `${session.sandbox?.id ?? (session.account || DEFAULT_ACCOUNT)} ${session.region}`;
+const present = () => `${shownAccount()} ${session.region}`;
 
 // The number of tables in each account and Region that has any: "000000000000 us-east-1" -> 4
 function countTables() {
   const counts = new Map();
   for (const { account, region } of cluster?.tables ?? []) {
+    if (session.secret && account !== ownAccount() && !sandboxes.has(account)) continue; // the keys cannot select it
     const namespace = `${account} ${region}`;
     counts.set(namespace, (counts.get(namespace) ?? 0) + 1);
   }
@@ -205,7 +204,7 @@ const refresh = poll(
   async () => {
     const isFirst = cluster === null;
     [cluster] = await Promise.all([control("GET", "cluster"), keepBodies()]);
-    await readSandboxes();
+    await Promise.all([readSandboxes(), readNamespace(cluster)]);
     problem = "";
     if (isFirst) chooseFirstNamespace();
     drawTop();

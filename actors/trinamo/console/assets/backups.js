@@ -5,6 +5,7 @@ import { call, control, session } from "./api.js";
 import { linkTo } from "./details.js";
 import { jobList } from "./jobs.js";
 import { boundInput, confirm, field, form, notice, open, select } from "./dialogs.js";
+import { readNamespace } from "./namespace.js";
 import { sortableTable } from "./sorting.js";
 
 const REFRESH = 1000;
@@ -66,11 +67,11 @@ class BackupsPage {
   }
 
   async #refresh() {
-    const account = session.sandbox?.id ?? (/^\d{12}$/.test(session.account) ? session.account : "0".repeat(12));
-    const query = `account=${account}&region=${encodeURIComponent(session.region)}`;
-    const [known, cluster] = await Promise.all([control("GET", "backups", undefined, query), control("GET", "cluster")]);
+    const cluster = await control("GET", "cluster");
+    const { account, region, has } = await readNamespace(cluster);
+    const known = await control("GET", "backups", undefined, `account=${account}&region=${encodeURIComponent(region)}`);
     this.backups = known.backups.reverse();
-    this.tables = cluster.tables.filter((each) => each.account === known.account && each.region === known.region);
+    this.tables = cluster.tables.filter(has);
     Object.assign(this, { copies: known.copies, nodes: cluster.nodes });
     this.#draw();
   }

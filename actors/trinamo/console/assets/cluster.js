@@ -5,6 +5,7 @@ import { duration } from "./alerts.js";
 import { control, session } from "./api.js";
 import { attempt, confirm, field, form, notice, open, select } from "./dialogs.js";
 import { faultTable, newFault, throttle } from "./faults.js";
+import { readNamespace } from "./namespace.js";
 import { upstreamView } from "./remote.js";
 import { colorOf, lagOf, latestEntry, rangeOf, ring } from "./ring.js";
 import { sortableTable } from "./sorting.js";
@@ -37,7 +38,8 @@ class ClusterPage {
       control("GET", "faults"),
       control("GET", "clock").catch(() => ({ offset_s: this.clockOffset })), // while no node is alive
     ]);
-    Object.assign(this, { cluster, faults, clockOffset: offset });
+    const namespace = await readNamespace(cluster);
+    Object.assign(this, { cluster, namespace, faults, clockOffset: offset });
     this.draw();
   }
 
@@ -51,15 +53,19 @@ class ClusterPage {
   }
 
   draw() {
-    const names = [...new Set(this.cluster.tables.map((table) => table.name))];
+    const { region, has } = this.namespace;
+    const names = this.cluster.tables.filter(has).map((table) => table.name);
     this.table = [CATALOG, ...names].includes(this.chosen) ? this.chosen : (names[0] ?? CATALOG);
     if (this.cluster.upstream) {
       const reset = () => confirm("Reset?", RESET_UPSTREAM, "Reset", () => this.change("reset", {}, "This run's tables were removed."));
       render(this.element, h("section", upstreamView(this.cluster, reset), this.activeFaults(names)));
       return;
     }
-    const partitions = this.cluster.partitions.filter((partition) => (partition.table ?? CATALOG) === this.table);
-    const hidden = this.cluster.hidden_partitions.filter((partition) => partition.table === this.table);
+    // A journal serves all Regions of its table.
+    const isHere = (each) => each.table === null || has(each.purpose === "journal" ? { ...each, region } : each);
+    const isShown = (each) => (each.table ?? CATALOG) === this.table && isHere(each);
+    const partitions = this.cluster.partitions.filter(isShown);
+    const hidden = this.cluster.hidden_partitions.filter(isShown);
     const ofTable = partitions.filter((partition) => partition.index === null);
     render(
       this.element,
@@ -150,7 +156,8 @@ class ClusterPage {
       this.chosen = event.target.value;
       this.draw();
     };
-    const split = () => this.change("split", { table: this.table }, `A partition of ${this.table} was split.`);
+    const { account, region } = this.namespace;
+    const split = () => this.change("split", { table: this.table, account, region }, `A partition of ${this.table} was split.`);
     const reset = () =>
       confirm("Reset the cluster?", RESET, "Reset", () => this.change("reset", {}, "The cluster is empty."));
     const options = [...tables.map((name) => [name, name]), [CATALOG, "the system tables"]];

@@ -3,6 +3,7 @@
 import { h, render, table } from "./dom.js";
 import { control, session } from "./api.js";
 import { boundInput, field, form, notice, open, select } from "./dialogs.js";
+import { readNamespace } from "./namespace.js";
 import { VERBS } from "./verbs.js"; // made by the server: the label of each verb, and the member for its amount
 
 const LABELS = { ms: "Milliseconds", lag_ms: "Milliseconds", items: "Items" };
@@ -41,7 +42,7 @@ export function throttle(name, done = () => {}) {
   ]);
   const start = async () => {
     const probability = share.value === "1" ? {} : { probability: Number(share.value) };
-    await control("POST", "faults", { verb: "throttle", table: name, sandbox: session.sandbox?.id, ...probability });
+    await inject({ verb: "throttle", table: name, ...probability });
     notice(`${name} is throttled until you end the fault on the Cluster page.`);
     done();
   };
@@ -87,16 +88,21 @@ export function newFault(tables, done) {
   };
   draw();
   const start = async () => {
-    await control("POST", "faults", parametersOf(fault));
+    await inject(parametersOf(fault));
     done();
   };
   open("New fault", (close) => form([fields], "Start", start, close));
 }
 
+async function inject(fault) {
+  const table = fault.table && (await readNamespace()).qualify(fault.table);
+  await control("POST", "faults", { ...fault, table, sandbox: session.sandbox?.id });
+}
+
 const isOfRequests = (fault) => fault.verb !== "index_lag";
 
 function parametersOf({ verb, table, operation, probability, amount }) {
-  const parameters = { verb, sandbox: session.sandbox?.id };
+  const parameters = { verb };
   if (table) parameters.table = table;
   if (isOfRequests({ verb }) && operation) parameters.operation = operation;
   if (isOfRequests({ verb }) && probability) parameters.probability = Number(probability);

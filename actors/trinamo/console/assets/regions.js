@@ -4,6 +4,7 @@ import { count, h, poll, render, table } from "./dom.js";
 import { control } from "./api.js";
 import { attempt, boundInput, field, form, open, select } from "./dialogs.js";
 import { faultTable } from "./faults.js";
+import { readNamespace } from "./namespace.js";
 import { inline } from "./values.js";
 
 const REFRESH = 1000;
@@ -23,7 +24,8 @@ class RegionsPage {
   }
 
   async refresh() {
-    const [shown, { faults }] = await Promise.all([control("GET", "regions"), control("GET", "faults")]);
+    const query = `account=${(await readNamespace()).account}`;
+    const [shown, { faults }] = await Promise.all([control("GET", "regions", undefined, query), control("GET", "faults")]);
     this.shown = shown;
     this.faults = faults.filter((fault) => VERBS.includes(fault.verb));
     const named = shown.tables.flatMap(({ members, witness }) => [...members.map((each) => each.region), witness]);

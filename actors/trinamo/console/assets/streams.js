@@ -4,6 +4,7 @@ import { count, h, poll, redirector, render, table } from "./dom.js";
 import { call, control, listTables, session } from "./api.js";
 import { attempt } from "./dialogs.js";
 import { Grid } from "./grid.js";
+import { readNamespace } from "./namespace.js";
 import { StreamReader } from "./stream_reader.js";
 import { attributeOf, preview, same, tree } from "./values.js";
 
@@ -68,10 +69,11 @@ class StreamsPage {
   }
 
   async #refresh() {
-    const [tables, { Streams: streams }, { triggers }] = await Promise.all([
+    const [tables, { Streams: streams }, { triggers }, { has }] = await Promise.all([
       listTables(),
       call("ListStreams", {}, { background: true }),
       control("GET", "triggers"),
+      readNamespace(),
     ]);
     const streaming = new Set(streams.map((stream) => stream.TableName));
     if (this.chosen === undefined && tables.length) {
@@ -89,7 +91,7 @@ class StreamsPage {
     );
     const summary = this.rows.length ? count(this.rows.length, "change") : "";
     render(this.head, h("h1", this.chosen ?? "Streams"), h("span.faint", summary));
-    render(this.triggers, triggerTable(triggers.filter((each) => each.table === this.chosen)));
+    render(this.triggers, triggerTable(triggers.filter((each) => each.table === this.chosen && has(each))));
     if (fresh.length || !this.rows.length) this.grid.setRows(this.rows, { empty: this.#explanation() });
   }
 

@@ -3,11 +3,11 @@
 import { count, h, poll, redirector, render } from "./dom.js";
 import { duration } from "./alerts.js";
 import { control, session } from "./api.js";
+import { readNamespace } from "./namespace.js";
 import { sortableTable } from "./sorting.js";
 import { capacityPlot, heatMap, number } from "./usage_plots.js";
 
 const REFRESH = 1000;
-const DEFAULT_ACCOUNT = "000000000000";
 const KEYS_MAX = 10;
 const SPANS = { "1 minute": 1, "5 minutes": 5, "1 hour": 60, "24 hours": 1440 }; // the seconds of a column
 const UNITS = [
@@ -18,10 +18,10 @@ const UNITS = [
 
 let span = "5 minutes"; // stays when another table is opened
 
-// The parameters are in the order of their names, as a signature needs them. With keys, the server knows the account.
-function read(name) {
-  const account = session.sandbox?.id ?? (/^\d{12}$/.test(session.account) ? session.account : DEFAULT_ACCOUNT);
-  const query = { ...((!session.secret || session.sandbox) && { account }), region: session.region, ...(name && { series: 1, table: name }) };
+// The parameters are in the order of their names, as a signature needs them.
+async function read(name) {
+  const { account } = await readNamespace();
+  const query = { account, region: session.region, ...(name && { series: 1, table: name }) };
   return control("GET", "usage", undefined, new URLSearchParams(query).toString());
 }
 

@@ -11,6 +11,7 @@ from trinamo.model.indexes.global_index_keys import partition_prefix_of
 from trinamo.model.indexes.indexes import IndexKey, make_partitioned_index
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.keys import KeySchema, encode_key_parameter, encode_typed, partition_prefix
+from trinamo.model.tables.specs import TableAddress
 from trinamo.model.values.validation import read_attributes
 from trinamo.node.node import Node
 from trinamo.partition.messages.requests import CountItems
@@ -18,7 +19,7 @@ from trinamo.server.control.live_cluster import LiveCluster, live_node
 from trinamo.supervisor.splits.split_points import find_split_key
 
 CHECK_S: Final = 0.5
-_MEMBERS: Final = ("table", "key", "index", "region")
+_MEMBERS: Final = ("table", "key", "index", "region", "account")
 
 
 def split_routes(cluster: LiveCluster) -> list[Route]:
@@ -36,18 +37,19 @@ def split_routes(cluster: LiveCluster) -> list[Route]:
 
 async def _split(cluster: LiveCluster, request: ControlRequest) -> Tree:
     body = request.parameters
-    table, key, index, region = map(body.get, _MEMBERS)
+    table, key, index, region, account = map(body.get, _MEMBERS)
     if (
         not isinstance(table, str)
         or not isinstance(key, dict | None)
         or not isinstance(index, str | None)
         or not isinstance(region, str | None)
+        or not isinstance(account, str | None)
         or body.keys() - _MEMBERS
     ):
         raise BadControlRequest(
-            'split takes {"table": "orders"}, and optionally a "key", an "index" and a "region"'
+            'split takes {"table": "orders"}, and optionally a "key", an "index", a "region" and an "account"'
         )
-    partitions = await split_table(cluster, table, key, index, region, request.confined_to)
+    partitions = await split_table(cluster, table, key, index, region, request.confined_to or account)
     return {
         "partitions": [
             {"id": each.partition, "range": [each.start.hex(), each.end.hex()], "replicas": each.replicas}
@@ -71,6 +73,8 @@ async def split_table(
     `BadControlRequest`.
     """
     node = live_node(cluster)
+    if account is not None:
+        account = node.config.namespace.locate(TableAddress(account, "", table)).account
     named = (each for each in node.view.tables.values() if each.spec.name == table and each.is_visible)
     named = (each for each in named if (region or not each.is_journal) and account in (None, each.owner))
     named = (each for each in named if node.config.shared or region in (None, each.region))

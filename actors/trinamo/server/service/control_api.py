@@ -45,7 +45,12 @@ def routes_of(cluster: Cluster) -> RouteTable:
         *backup_routes(cluster),
         *past_routes(cluster, cluster.config.region, partial(authorize, cluster.permissions)),
         *region_routes(cluster),
-        *trigger_routes(cluster.account, partial(everywhere, cluster, "show")),
+        *trigger_routes(
+            cluster.account,
+            partial(everywhere, cluster, "show"),
+            cluster.config.region,
+            cluster.node_config.namespace,
+        ),
         *usage_routes(cluster.usage, cluster.node_config.namespace, shared=cluster.config.shared),
         *cluster.advising.routes(),
         *chaos_routes(cluster.layers),

@@ -15,9 +15,16 @@ if TYPE_CHECKING:
 
 
 def cluster_status(
-    cluster: "Cluster", others: Iterable[NodeReport] = (), account: str | None = None
+    cluster: "Cluster",
+    others: Iterable[NodeReport] = (),
+    account: str | None = None,
+    signer: str | None = None,
 ) -> dict[str, Any]:
-    """Return the present status as a tree for JSON. `others` are the reports of other processes. `account` selects tables."""
+    """Return the present status as a tree for JSON. `others` are the reports of other processes. `account` selects tables.
+
+    Its `namespace` has the account and Region that a caller cannot choose: those of `--shared`, or the account `signer`.
+    """
+    namespace = cluster.node_config.namespace
     view = live_node(cluster).view if cluster.nodes else None
     reports = {report.node: report for report in (*map(report_of, cluster.slots), *others)}
     known = [] if view is None else list(filter(tables_of(account, None), view.tables.values()))
@@ -26,17 +33,17 @@ def cluster_status(
     found = [reports[node] for node in cluster.node_ids if node in reports]
     partitions = [_partition(found, system, None, None)]
     for record in tables:
-        name = record.spec.name
-        partitions += [_partition(found, route, name, None) for route in record.partitions]
+        partitions += [_partition(found, route, record, None) for route in record.partitions]
         for index in record.indexes:
-            partitions += [_partition(found, route, name, index.name) for route in index.partitions]
+            partitions += [_partition(found, route, record, index.name) for route in index.partitions]
     return {
         "nodes": [_node(node, view, reports.get(node)) for node in cluster.node_ids],
+        "namespace": {"account": account or namespace.account or signer, "region": namespace.region},
         "tables": [_table(found, record) for record in tables],
         "partitions": partitions,
         "ledger": {"partitions": [SYSTEM_PARTITION]},
         "hidden_partitions": [
-            _partition(found, route, record.spec.name, index) | {"purpose": purpose}
+            _partition(found, route, record, index) | {"purpose": purpose}
             for record in sorted(known, key=lambda record: record.catalog_key)
             for route, index, purpose in _hidden(record)
         ],
@@ -92,7 +99,7 @@ def _table(reports: Sequence[NodeReport], record: TableRecord) -> dict[str, Any]
 
 
 def _partition(
-    reports: Sequence[NodeReport], route: PartitionRecord, table: str | None, index: str | None
+    reports: Sequence[NodeReport], route: PartitionRecord, table: TableRecord | None, index: str | None
 ) -> dict[str, Any]:
     partition = route.partition
     replicas = [
@@ -104,7 +111,9 @@ def _partition(
     learners = {node for node, _ in replicas if voters and node != leader and node not in voters}
     return {
         "id": partition,
-        "table": table,
+        "table": None if table is None else table.spec.name,
+        "account": None if table is None else table.owner,
+        "region": None if table is None else table.region,
         "index": index,
         "range": [route.start.hex(), route.end.hex()],
         "epoch": route.epoch,

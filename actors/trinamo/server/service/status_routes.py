@@ -25,7 +25,7 @@ def status_routes(cluster: Cluster) -> list[Route]:
         return await HealthCheck(cluster, read_others).run()
 
     async def status(request: ControlRequest) -> Tree:
-        return cluster_status(cluster, await read_others(), request.confined_to)
+        return cluster_status(cluster, await read_others(), request.confined_to, request.account)
 
     async def differences(_: ControlRequest) -> Tree:
         return {}

@@ -114,8 +114,8 @@ class Triggers:
         context = attrs.evolve(self._context, ask=partial(self._context.ask, region=region, account=account))
         trigger = Trigger(name, table, mapping, self._function_of(handler), destination, context)
         self._all.append(trigger)
-        if account is not None:
-            self._of_stacks[name] = {"account": account}
+        place = {"account": account, "region": region}
+        self._of_stacks[name] = {field: value for field, value in place.items() if value}
         assert self._nursery is not None
         if mapping.ignored:
             _log.warning(
