@@ -109,3 +109,47 @@ def test_only_the_faulty_twins_get_advice(tmp_path, workspace, runner):
     }, output
     assert status == 0, output
     assert "chaos examined 14 tests and 16 request sites in 1 extra execution" in output
+
+
+HOLDERS = {
+    "vitest": {
+        "imported": 'import { db } from "../db.js";',
+        "destructured": 'const { db } = await import("../db.js");',
+        "second": 'const first = 1, db = (await import("../db.js")).db;',
+    },
+    "jest": {
+        "imported": 'const all = require("../db.js"), db = { send: (input) => all.db.send(input) };',
+        "destructured": 'const { db } = require("../db.js");',
+        "second": 'const first = 1, db = require("../db.js").db;',
+    },
+}
+
+
+@pytest.mark.parametrize("runner", HOLDERS)
+def test_a_mock_is_found_in_any_variable_of_a_module(tmp_path, workspace, runner):
+    api, export, load = {
+        "vitest": ("vi", "export", "await import"),
+        "jest": ("jest", "module.exports =", "require"),
+    }[runner]
+    files = {
+        "package.json": {"jest": {"setupFilesAfterEnv": ["trinamo/jest"]}},
+        "vitest.config.mjs": 'export default { test: { globals: true, setupFiles: ["trinamo/vitest"] } };',
+        "db.js": "",
+    }
+    for name, holder in HOLDERS[runner].items():
+        files[f"src/{name}.js"] = f"""{holder}
+async function clear() {{
+  await db.send({{ TableName: "books", Key: {{ isbn: "1" }}, UpdateExpression: "REMOVE status" }});
+}}
+{export} {{ clear }};
+"""
+        files[f"{name}.test.js"] = f"""
+{api}.mock("./db.js", () => ({{ __esModule: true, db: {{ send: {api}.fn(async () => ({{}})) }} }}));
+const app = {load}("./src/{name}.js");
+test("DynamoDB", async () => {{ await app.clear(); }});
+"""
+    Project(tmp_path, files)
+    _, output = _run_javascript(tmp_path, runner, workspace, chaos=True)
+    results = json.loads((tmp_path / SARIF).read_text())["runs"][0]["results"]
+    paths = {_found(tmp_path, each).path for each in results}
+    assert paths == {f"src/{name}.js" for name in HOLDERS[runner]}, output

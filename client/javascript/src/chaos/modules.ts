@@ -2,10 +2,11 @@
 
 import { DEFAULT_EXPORT, isProject, projectPath } from "../callers/frames.js";
 import { shared } from "../routing/shared.js";
+import { declarationsIn } from "./declarations.js";
 import type { Format } from "./instrument.js";
 import { findClients } from "./services.js";
 import { libraries, Variable } from "./snapshot.js";
-import { isClass, isMock, projectPrototypes, sourceOf, tryRead } from "./values.js";
+import { isClass, isMock, isObject, projectPrototypes, sourceOf, tryRead } from "./values.js";
 import { wrap, wrapClass, wrapExports } from "./wrappers.js";
 
 interface Loaded {
@@ -14,9 +15,8 @@ interface Loaded {
   format: Format;
 }
 
-// A match in a string or an inner scope is harmless, because that name cannot be evaluated.
-const DECLARATION = /(?:^|[;{}]) ?(?:export (?:default )?)?(?:const|let|var|class|(?:async )?function) +([\w$]+)/gm;
-const LIBRARY_IMPORT = /\b(?:const|let|var) ([\w$]+) = [^;\n{]*\brequire\(["'][^.]/g;
+const LIBRARY_IMPORT = /^[^;\n{]*\b(?:require|import)\(["'][^.]/;
+const BUILT_INS = new Set(Object.getOwnPropertyNames(globalThis));
 const TEST_RUNNER =
   /\b(?:from |require\(|__vite_ssr_import__\()["'](?:[^"']*node_modules\/)?(?:vitest|mocha|ava|node:test|@jest\/globals)["'/]/;
 
@@ -24,19 +24,26 @@ const TEST_RUNNER =
 export const variables = new Map<string, Variable[]>();
 /** The modules that import the test runner, such as a suite that several packages share. */
 export const sharedSuites = new Set<string>();
+/** What the project's modules hold. An import of it through an alias, such as "@/cache", is no library. */
+const held = new WeakSet<object>();
 
 /** `evaluate` runs code in the module's scope. */
 export function register({ path, source, format }: Loaded, evaluate: (code: string) => unknown): void {
   const name = projectPath(path);
   const read = (code: string) => tryRead(() => evaluate(code));
-  const declared = new Set([...source.matchAll(DECLARATION)].map((match) => match[1] as string));
-  if (format === "module") declared.add(DEFAULT_EXPORT);
-  const own = [...declared].flatMap((each) => {
+  const declared = declarationsIn(source);
+  if (format === "module") declared.set(DEFAULT_EXPORT, "");
+  const own = [...declared].flatMap(([each, origin]) => {
     const access = read(`${each}, [() => ${each}, ($value) => { ${each} = $value }]`);
-    return access ? [new Variable(each, ...(access as [() => unknown, () => void]))] : [];
+    if (!access) return [];
+    const variable = new Variable(each, ...(access as [() => unknown, () => void]));
+    const value = variable.get();
+    if (!isObject(value)) return [variable];
+    if (isBuiltIn(each, value)) return [];
+    if (LIBRARY_IMPORT.test(origin) && !held.has(value)) libraries.add(value);
+    return [variable];
   });
   variables.set(name, own.filter(mayHoldState));
-  for (const [, each = ""] of source.matchAll(LIBRARY_IMPORT)) libraries.add(Object(read(each)));
   findClients(path, source);
   if (TEST_RUNNER.test(source)) sharedSuites.add(name);
   const isTestCode = sharedSuites.has(name) || shared.file?.stacks?.isTestCode(path);
@@ -44,6 +51,7 @@ export function register({ path, source, format }: Loaded, evaluate: (code: stri
   const viteExports = read("__vite_ssr_exports__") as object | undefined;
   const exported = tryRead(() => Object.values(viteExports ?? module?.exports ?? {})) ?? [];
   for (const value of [...own.map((each) => each.get()), module?.exports, ...exported]) {
+    if (isObject(value)) held.add(value);
     if (!isClass(value) || !source.includes(sourceOf(value))) continue;
     projectPrototypes.add(value.prototype);
     if (!isTestCode) wrapClass(value, `${name}:${value.name}`);
@@ -52,6 +60,11 @@ export function register({ path, source, format }: Loaded, evaluate: (code: stri
   if (viteExports) wrapExports(viteExports, name);
   else if (format !== "module" && module) module.exports = wrapExports(module.exports, name);
   else for (const each of own) tryRead(() => each.set(wrap(each.get(), `${name}:${each.name}`)));
+}
+
+/** The name of an inner scope, such as `console`, may also be that of a global. */
+function isBuiltIn(name: string, value: object): boolean {
+  return BUILT_INS.has(name) && !isMock(value) && value === tryRead(() => Reflect.get(globalThis, name));
 }
 
 function mayHoldState(variable: Variable): boolean {

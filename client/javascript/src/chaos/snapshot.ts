@@ -86,13 +86,17 @@ export class Snapshot {
       return [];
     }
     if (ArrayBuffer.isView(value)) return [];
-    const send = Object.getOwnPropertyDescriptor(value, "send")?.value;
-    if (isMock(send) || (send && Object.hasOwn(value, "middlewareStack"))) this.clients.add(value);
+    if (isMockedClient(value)) this.clients.add(value);
     if (!isRestorable(value)) return mocksIn(value);
     const contents = contentsOf(value);
     this.#saved.set(value, contents);
     return contents.map(([, inner]) => inner);
   }
+}
+
+function isMockedClient(value: object): boolean {
+  const send = Object.getOwnPropertyDescriptor(value, "send")?.value;
+  return isMock(send) || (!!send && Object.hasOwn(value, "middlewareStack"));
 }
 
 function isRestorable(value: object): boolean {
@@ -112,7 +116,8 @@ const LIBRARY_NAMES = 100; // each call would search the hundreds of exports of 
 function mocksIn(value: object): unknown[] {
   if (withoutMocks.has(value)) return [];
   const names = Object.keys(value);
-  const mocks = names.map((name) => Object.getOwnPropertyDescriptor(value, name)?.value).filter(isMock);
+  const fields = names.map((name) => Object.getOwnPropertyDescriptor(value, name)?.value);
+  const mocks = fields.filter((each) => isMock(each) || (isObject(each) && isMockedClient(each)));
   if (names.length > LIBRARY_NAMES && !mocks.length) withoutMocks.add(value);
   return mocks;
 }

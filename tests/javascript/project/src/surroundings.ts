@@ -5,7 +5,8 @@ import { SendMessageCommand, SQSClient } from "@aws-sdk/client-sqs";
 import { increment } from "./entries";
 import { db } from "./notes";
 
-let isDone = false;
+let isDone = false, turns = 1;
+let { tickets, inner: [coins] } = { tickets: 1, inner: [1] };
 const seen = new Set<string>();
 
 export class Once {
@@ -14,6 +15,7 @@ export class Once {
   async count(ids: string[], report: (id: string) => void) {
     const id = ids.pop();
     if (!id || isDone || seen.has(id) || this.left-- < 1) return;
+    if (turns-- < 1 || tickets-- < 1 || coins-- < 1) return;
     isDone = true;
     seen.add(id);
     report(id);
