@@ -59,6 +59,24 @@ def test_chaos_repeats_a_call_that_builds_on_earlier_tests(project, runner):
     assert "in 1 extra execution" in output
 
 
+@pytest.mark.parametrize("kind", ["module", "commonjs"])
+def test_mocha_runs_typescript_with_the_documented_flags(project, kind):
+    manifest = {"type": kind, "trinamo": {"init": "tables.json"}}
+    (project.folder / "package.json").write_text(json.dumps(manifest))
+    (project.folder / "src/notes.js").rename(project.folder / "src/notes.ts")
+    (project.folder / "test/typed.ts").write_text("""
+        import assert from "node:assert";
+        import { add, ids, star } from "../src/notes.js";
+        it("writes", async (): Promise<void> => { await add("a"); await star("a"); });
+        it("is isolated", async () => assert.deepEqual(await ids(), ["init"]));
+    """)
+    command = (*RUNNERS["mocha"], "--require", "tsx", "test/typed.ts")
+    output = project.run(*CHAOS, "--chaos-runs", "2", "--", *command, status=1)
+    assert "2 passing" in output
+    assert re.findall(r"^(\S+): confirmed", output, re.MULTILINE) == ["src/notes.ts:12"], output
+    assert "in 1 extra execution" in output
+
+
 def test_files_stay_isolated_and_a_selected_test_gets_the_earlier_ones(project, recorder):
     share_data(project)
     shutil.copy(project.folder / "test/steps.js", project.folder / "test/steps2.js")

@@ -45,6 +45,7 @@ def install(folder, *pins):
         "aws-sdk-client-mock@4",
         "mocha@11",
         "ava@6",
+        "tsx@4",
         *pins,
     )
 
