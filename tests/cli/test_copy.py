@@ -226,6 +226,7 @@ def test_an_interrupted_copy_continues_and_its_verification_finds_every_kind_of_
     ended = run_in_process(*sides.words)
     assert (ended.status, json.loads(ended.stdout)) == (1, {"table": "orders", "items": 30, "differing": 3})
     assert 'orders differs at the key {"id": 99}' in ended.stderr
+    assert "--repair, which undoes all other writes to the target" in ended.stderr
     assert "99" in items(sides.target)
     ended = run_in_process(*sides.words, "--repair")
     assert (ended.status, json.loads(ended.stdout)["differing"]) == (0, 0)
@@ -283,6 +284,27 @@ def test_a_copy_that_follows_under_writes_splits_and_crashes_ends_equal_to_its_s
     assert (last.returncode, result["differing"]) == (0, 0)
     assert result["changes"] > 0
     assert sides.are_equal()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("repair", [False, True])
+def test_a_copy_that_follows_warns_before_it_can_undo_writes_to_the_target(sides, monkeypatch, repair):
+    monkeypatch.setenv("TRINAMO_STREAM_DELAY", "0")
+    sides.fill(1, **STREAM)
+    words = command(*sides.words, "--follow", *["--repair"] * repair)
+    with subprocess.Popen(words, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as copy:
+        try:
+            following = copy.stderr.readline()
+            for id_ in "0", "99":
+                sides.target.put_item(TableName="orders", Item={"id": {"N": id_}})
+            sides.source.delete_item(TableName="orders", Key={"id": {"N": "0"}})  # as TTL does
+            copy.send_signal(signal.SIGINT)
+            before_signal = following + copy.stderr.read().partition("applying the last changes")[0]
+        finally:
+            copy.kill()
+    assert list(items(sides.target)) == ([] if repair else ["99"])
+    assert "Do not write to the target until this command has ended" in before_signal
+    assert ("the first Ctrl-C starts --repair" in before_signal) == repair
 
 
 @pytest.mark.slow

@@ -32,7 +32,14 @@ from trinamo.server.remote import DELAY_VARIABLE, configured_stream_delay_s
 from trinamo.server.upstream.answers import credentials_hint
 
 SAVE_S: Final = 1.0
-FOLLOWING: Final = "trinamo: following the source; stop its writers, then press Ctrl-C to finish and verify"
+FOLLOWING: Final = (
+    "trinamo: following the source; stop its writers, then press Ctrl-C to finish and verify."
+    " Do not write to the target until this command has ended"
+)
+REPAIR_AHEAD: Final = (
+    "the first Ctrl-C starts --repair, which overwrites or deletes each item that another program has written"
+    " to the target"
+)
 STILL_FOLLOWING: Final = (
     "trinamo: {name} is not verified yet (differing items: {count:,}). The source's stream may be late, by 10 seconds on"
     " Alternator, so the copy follows it for up to {seconds:g} more seconds"
@@ -199,6 +206,8 @@ class Copier:
         if self.follow:
             self._following = True
             click.echo(FOLLOWING, err=True)
+            if self.repair:
+                warn(REPAIR_AHEAD)
         async with trio.open_nursery() as nursery:  # without --follow, this ends an earlier run that had it
             for copy in copies:
                 nursery.start_soon(copy.follow, lambda: self._stopped or not self.follow)
@@ -210,7 +219,7 @@ class Copier:
         if names := ", ".join(name for name, verdict in verdicts.items() if verdict.differing):
             raise CopyFailed(
                 f"the target differs from the source in {names}. If either side received writes during the copy, stop"
-                " the writers. Then run the same command with --repair to fix the target"
+                " the writers. Then run the same command with --repair, which undoes all other writes to the target"
             )
         for name in sources:
             del self._progress[name]
@@ -252,7 +261,10 @@ class Copier:
             task_status.started()
             async for _ in signals:
                 if self._stopped or not self._following:
-                    click.echo("trinamo: interrupted; run the same command to resume the copy", err=True)
+                    unless = ", unless the target is already in use" if self._following else ""
+                    click.echo(
+                        f"trinamo: interrupted; run the same command to resume the copy{unless}", err=True
+                    )
                     raise click.Abort
                 self._stopped = True
                 click.echo(
