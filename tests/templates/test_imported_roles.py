@@ -83,3 +83,7 @@ def test_an_imported_role_is_not_the_local_role_with_its_id(tmp_path, importer, 
 def test_an_imported_role_that_is_not_created_is_an_error(tmp_path, resources):
     with pytest.raises(ValueError, match=r"1\.json creates no role AppRole"):
         allowed(tmp_path, IMPORTERS["sam"], exporting((ROLE_ARN, "Yes"), **resources))
+
+
+def test_the_only_output_of_an_export_counts_although_its_condition_is_false(tmp_path):
+    assert allowed(tmp_path, {"Resources": {"Lend": role(IMPORT)}}, exporting(("books", "No"))) == ["books"]

@@ -93,3 +93,10 @@ def test_a_table_is_in_the_region_of_its_own_provider(tmp_path, written, region)
         "aws.west": {"expressions": {"region": written}},
     }
     assert [table.region for table in Project(tmp_path, {"plan.json": tree}).read().tables] == [region, None]
+
+
+@pytest.mark.parametrize(("scope", "region"), [({}, "eu-west-1"), ({"module_address": "module.db"}, None)])
+def test_only_a_provider_of_the_root_module_reads_root_variables(tmp_path, scope, region):
+    tree = plan({}, {}, inputs={}) | {"variables": {"key": {"value": "eu-west-1"}}}
+    tree["configuration"]["provider_config"] = {"aws": {"expressions": {"region": VARIABLE}, **scope}}
+    assert Project(tmp_path, {"plan.json": tree}).read().tables[0].region == region

@@ -11,19 +11,21 @@ from trinamo.templates.survey import UNREADABLE
 def exports_of(stacks: Iterable[Template]) -> dict[str, list[Node]]:
     """Return the values of each export as they are written.
 
-    An output whose condition cannot be evaluated counts if no other one has its export, since an importer needs one.
+    An output whose condition is unknown or false counts if no other one has its export, since an importer needs one.
+    The exporting stack may be deployed with other parameters.
     """
     certain: dict[str, list[Node]] = {}
     possible: dict[str, list[Node]] = {}
+    disabled: dict[str, list[Node]] = {}
     for stack in stacks:
         for name, output in _exporting_outputs(stack):
             try:
-                if exists(output):
-                    certain.setdefault(name, []).append(output["Value"])
+                value = output["Value"]
+                (certain if exists(output) else disabled).setdefault(name, []).append(value)
             except UNREADABLE:
                 with suppress(*UNREADABLE):
                     possible.setdefault(name, []).append(output["Value"])
-    return possible | certain
+    return disabled | possible | certain
 
 
 def evaluated(exports: dict[str, list[Node]]) -> dict[str, list[str]]:
