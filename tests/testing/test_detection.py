@@ -32,7 +32,6 @@ USES = {
     "helper's fixture": {"conftest.py": "from my.db import (\n    db as d,\n)\n", "my/db.py": HELPER},
     "helper's fixture in a test": {"a/b/test_a.py": "from ..db import db\n", "a/db.py": HELPER},
     "helper's fixtures in a test": {"a/test_a.py": "from db import *\n", "src/db/__init__.py": HELPER},
-    "helper's base class": {"test_a.py": "from db import Base\n", "db.py": f"class Base:\n    {ASKS}"},
     "plugin": {
         "conftest.py": "pytest_plugins = ['my.db']\n",
         "my/db.py": "@fixture\ndef db(dynamodb): ...\n",
@@ -60,6 +59,8 @@ OTHERS = {
     "helper's other fixture": {"conftest.py": "from db import user\n", "db.py": HELPER},
     "own fixture for a helper": {"conftest.py": OWN, "test_a.py": "from db import db\n", "db.py": HELPER},
     "own fixture in a helper": {"test_a.py": "from db import *\n", "db.py": OWN + HELPER},
+    "application's method": {"test_a.py": "from db import *\n", "db.py": f"class Health:\n    {ASKS}"},
+    "own fixture beside an import": {"test_a.py": "from db import db\n", "db.py": OWN + HELPER},
     "own mark": {"conftest.py": REGISTERS, "test_a.py": "pytestmark = pytest.mark.dynamodb\n"},
     "decorator of moto": {"test_a.py": "from moto import mock_dynamodb  # not trinamo\n"},
     "installed package": {"env/pyvenv.cfg": "", "env/lib/test_a.py": ASKS},
@@ -72,6 +73,12 @@ def test_only_code_that_asks_for_trinamo_is_a_use(tmp_path, name):
     write(tmp_path, (USES | OTHERS)[name])
     project = Project(tmp_path, [tmp_path], ["test_*.py"], [])
     assert project.uses_trinamo(has_own_mark=False, other_fixtures=()) == (name in USES)
+
+
+def test_a_helper_may_use_the_fixture_of_another_plugin(tmp_path):
+    write(tmp_path, USES["helper's fixture"])
+    project = Project(tmp_path, [tmp_path], ["test_*.py"], [])
+    assert not project.uses_trinamo(has_own_mark=False, other_fixtures=["dynamodb_url"])
 
 
 def test_variables_that_a_project_sets_by_default_are_found(tmp_path):

@@ -77,3 +77,9 @@ def test_a_session_fixture_with_autouse_keeps_no_data_of_a_module(tmp_path):
     printed = run(tmp_path, MODULE_FIRST, SEES_DRAFTS, "def test(dynamodb_url): 1 / 0", conftest=autouse)
     assert "1 failed, 3 passed" in printed, printed
     assert "remains" not in printed, printed
+
+
+def test_a_fixture_before_the_first_snapshot_gets_no_note(tmp_path):
+    printed = run(tmp_path, FIRST_WITHOUT_RESET + "def test_fails(filled, dynamodb_url): 1 / 0")
+    assert "1 failed, 3 passed" in printed, printed
+    assert "discarded" not in printed, printed

@@ -3,7 +3,7 @@
 Modules create clients, and even send requests, when they are imported. So the guard against AWS cannot wait until pytest
 knows the fixtures. These are uses; comments and strings are not:
 
-1. a test or a fixture asks for a fixture of the plugin, and the project has none of that name. It may be imported
+1. a test or a fixture asks for a fixture of the plugin, and the project has none of that name. The fixture may be imported
    from a helper module;
 2. the mark `dynamodb`, unless the project has registered a mark of that name and gives it none of our keywords;
 3. an import of `trinamo.testing`.
@@ -12,7 +12,6 @@ A file is parsed only if its text has one of these names. What is missed here is
 """
 
 import ast
-import copy
 import fnmatch
 import os
 import re
@@ -32,7 +31,6 @@ _WORD: Final = re.compile(rb"dynamodb\w*")
 _DEFINITION: Final = re.compile(
     rb"""(?:\n|^|def |name\s*=\s*["']|import (?:\([^)]*|[\w, ]*))\b(?:%b)\b""" % "|".join(FIXTURES).encode()
 )
-_TEST_OR_FIXTURE: Final = re.compile(rb"fixture|def test")
 _DEFAULT: Final = re.compile(rb"""setdefault\(\s*["']AWS_""")
 _IN_DOTENV: Final = re.compile(rb"""^\s*(?:export\s+)?(AWS_\w+)\s*=[ \t"']*([\w-]*)""", re.MULTILINE)
 
@@ -62,13 +60,11 @@ class _Module:
         except (SyntaxError, ValueError, RecursionError):
             return []
 
-    def part(self, names: Collection[str]) -> "_Module":
-        """Return the functions and classes that an import of these names takes."""
-        nodes, part = self.nodes, copy.copy(self)
-        if nodes and "*" not in names:
-            chosen = (each for each in ast.iter_child_nodes(nodes[0]) if getattr(each, "name", None) in names)
-            part.nodes = [node for each in chosen for node in ast.walk(each)]
-        return part
+    def requested_by(self, names: Collection[str]) -> Iterator[str]:
+        """Yield the parameters of the fixtures that an import of these names takes."""
+        for node in ast.iter_child_nodes(self.nodes[0]) if self.nodes else ():
+            if isinstance(node, _Function) and _fixture_name(node) and (node.name in names or "*" in names):
+                yield from _parameters(node) - _mocks(node, None)
 
     def named_fixtures(self) -> frozenset[str]:
         return FIXTURES.intersection(word.decode() for word in _WORD.findall(self.text))
@@ -155,13 +151,13 @@ class Project:
             for included in module_files(name, path.parent, self.root):
                 self._add(included, scope)
 
-    def _imported_parts(self) -> Iterator[_Module]:
-        """Yield what the modules import from helpers that may have fixtures or tests for DynamoDB."""
+    def _imports(self) -> Iterator[tuple[_Module, set[str]]]:
+        """Yield the helpers that may have fixtures for DynamoDB, with the names that a module imports."""
 
         @cache
         def helper(path: Path) -> _Module | None:
             module = _Module(path, path)
-            return module if module.named_fixtures() and _TEST_OR_FIXTURE.search(module.text) else None
+            return module if b"fixture" in module.text and module.named_fixtures() else None
 
         @cache
         def helpers(name: str, folder: Path) -> list[_Module]:
@@ -170,7 +166,7 @@ class Project:
         for module in self._modules.values():
             for name, names in imported_names(module.text):
                 for each in helpers(name, module.path.parent):
-                    yield each.part(names)
+                    yield each, names
 
     def uses_trinamo(self, *, has_own_mark: bool, other_fixtures: Collection[str]) -> bool:
         """`has_own_mark` says what the project's settings register. `other_fixtures` are those of other plugins."""
@@ -194,10 +190,10 @@ class Project:
             for module in modules
         ):
             return True
-        parts = list(self._imported_parts())
+        imports = list(self._imports())
         # A helper may serve any folder, so a fixture of the project counts wherever it is defined.
-        taken = set(other_fixtures).union(*(each.fixtures for each in (*modules, *parts)))
-        return any(not (FIXTURES - taken).isdisjoint(part.requested_fixtures()) for part in parts)
+        taken = set(other_fixtures).union(*(each.fixtures for each in (*modules, *dict(imports))))
+        return any(not (FIXTURES - taken).isdisjoint(each.requested_by(names)) for each, names in imports)
 
     def uses_mocks(self) -> bool:
         """Whether its tests name moto's mock, or ours."""
