@@ -37,7 +37,7 @@ def report_of(findings, baseline=None, roots=Roots()):
 
 
 def update(expression):
-    return f'UpdateItem {{"UpdateExpression": "{expression}"}}'
+    return {"request": "UpdateItem {...", "updates": (expression,)}
 
 
 BOOK = found("race", "send:1 save:5 book:12 route:90", "send:1 load:3 book:10 route:90")
@@ -73,7 +73,7 @@ CASES = {
         "short_pages:7 short_pages:9",
     ),
     "callers write the expressions": (
-        [found("lost_answer", f"edit:1 a:{line}", request=update(f"ADD n{line} :n")) for line in (7, 9)],
+        [found("lost_answer", f"edit:1 a:{line}", **update(f"ADD n{line} :n")) for line in (7, 9)],
         "lost_answer:7 lost_answer:9",
     ),
     "two bugs in one request": (
@@ -113,7 +113,7 @@ def test_baseline_does_not_hide_another_race_through_the_same_helpers():
 
 
 def counter(callers, name):
-    return found("lost_answer", f"send:1 edit:5 {callers}", request=update(f"ADD {name} :n"))
+    return found("lost_answer", f"send:1 edit:5 {callers}", **update(f"ADD {name} :n"))
 
 
 @pytest.mark.parametrize(
@@ -123,7 +123,21 @@ def counter(callers, name):
         (counter("", "views"), counter("pay:20", "paid"), True),
         (counter("view:10", "views"), counter("view:10 route:90", "views"), False),
         (counter("view:10 route:90", "views"), counter("view:11", "visits"), False),
-        (counter("view:10", "views"), attrs.evolve(counter("renamed:10", "views"), request=""), False),
+        (
+            counter("view:10", "views"),
+            attrs.evolve(counter("renamed:10", "views"), request="", updates=()),
+            False,
+        ),
+        (
+            found("throttle", "a:1 b:5 c:9", request="Query"),
+            found("throttle", "a:1 b:5 d:20", request="Scan"),
+            True,
+        ),
+        (
+            found("race", "a:1 b:5 c:9", request="PutItem"),
+            found("race", "a:1 b:5 d:20", request="UpdateItem"),
+            False,
+        ),
         (found("short_pages", "a:1 b:5 c:9"), found("empty_pages", "a:1 b:5 d:20", helpers=2), True),
         (found("short_pages", "a:1 b:5 c:9"), found("short_pages", "a:1 b:5 c:9 d:20", helpers=2), False),
         (found("short_pages", "a:1 b:5 c:9"), found("short_pages", "a:1 b:5 d:20"), False),

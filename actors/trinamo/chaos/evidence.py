@@ -22,6 +22,7 @@ STEPS_MAX: Final = 8  # of one caller in a row
 _EARLIER_IDS: Final = {GROWING_ITEM: "growing-item"}  # baselines and SARIF know it by the adviser's id
 _NOISE: Final = ("ClientRequestToken", "ReturnConsumedCapacity")
 _CONSTANTS: Final = {"None": "null", "True": "true", "False": "false"}
+_UPDATE: Final = re.compile(r'"UpdateExpression": "([^"]*)"')
 _TOKEN: Final = re.compile(r"""'(?:[^'\\]|\\.)*'?|"(?:[^"\\]|\\.)*"?|raises .*|[\w.-]+""", re.DOTALL)
 """A string, which may have been cut off, an error with its message, or a word."""
 
@@ -47,6 +48,7 @@ def finding_of(call: Call, kind: str, explanation: Explanation, verdict: Verdict
         origin=origin,
         related=tuple(each for each in related if not each.in_test and each not in lines),
         request=_shown(request) if request.parameters else "",
+        updates=_updates(request),
         steps=steps,
         expected=expected,
         actual=actual,
@@ -65,6 +67,11 @@ def _shown(request: Request) -> str:
     members = {name: value for name, value in request.parameters.items() if name not in _NOISE}
     text = json.dumps(members, ensure_ascii=False)
     return f"{request.operation} {text[:REQUEST_LENGTH_MAX]}{'...' * (len(text) > REQUEST_LENGTH_MAX)}"
+
+
+def _updates(request: Request) -> tuple[str, ...]:
+    """The request may be invalid, so its structure is not relied on."""
+    return tuple(sorted(set(_UPDATE.findall(json.dumps(request.parameters, ensure_ascii=False)))))
 
 
 def _steps(run: Run) -> Iterator[Step]:

@@ -21,7 +21,6 @@ _OF_RESPONSES: Final = (*PAGES, "unprocessed_items", "unprocessed_keys")
 _RETURNS_RESPONSE: Final = re.compile(
     r"(?!.*[=-]>)return (await )?([\w.#]|\(\))+\((new \w+\([^()]*\)|[^()]*)\);?"
 )
-_UPDATE: Final = re.compile(r'"UpdateExpression": "([^"]*)"')
 
 
 class Fork(NamedTuple):
@@ -57,7 +56,7 @@ def _related_stack(finding: Finding) -> Stack:
 
 def request_form(finding: Finding) -> str:
     """Return the part of a request that tells the callers of a wrapper apart. It is empty if the request is unknown."""
-    updates = _UPDATE.findall(finding.request) if finding.kind == "lost_answer" else []
+    updates = finding.updates if finding.kind == "lost_answer" else ()
     return " ".join([*finding.request.split()[:1], *updates])
 
 
@@ -106,7 +105,7 @@ class Blame:
         for inner in _inner_parts(own(finding.lines)):
             self._operations[inner].update(finding.request.split()[:1])
             if finding.kind == "lost_answer":
-                self._updates[inner].update(_UPDATE.findall(finding.request))
+                self._updates[inner].update(finding.updates)
         if finding.kind in READS:
             read, write = read_and_write(finding)
             if fork := fork_of(read, write):

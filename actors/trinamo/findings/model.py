@@ -75,6 +75,8 @@ class Finding:
     """How many of the first `lines` are known to pass a cursor or unprocessed items on to their caller."""
     rule: str = ""
     """The id of the adviser's rule, which SARIF and baselines have in place of `kind`."""
+    updates: tuple[str, ...] = ()
+    """The update expressions of the request. The text in `request` may end before them."""
 
     @property
     def id(self) -> str:
@@ -114,8 +116,8 @@ class Finding:
         fields = dict(tree)
         for name in ("lines", "related", "origin"):
             fields[name] = tuple(Location(**each) for each in tree.get(name, ()))
-        for name in ("expected", "actual"):
-            fields[name] = tuple(tree[name])
+        for name in ("expected", "actual", "updates"):
+            fields[name] = tuple(tree.get(name, ()))
         fields["steps"] = tuple(
             Step(each["caller"], each["text"], each["location"] and Location(**each["location"]))
             for each in tree["steps"]
