@@ -82,3 +82,29 @@ async def test_earlier_streams_do_not_delay_the_starting_position(autojump_clock
         await put(cluster, "a")
         await trigger.caught_up()
         assert recorder.taken == ["a"]
+
+
+async def test_all_records_of_the_last_log_entry_are_skipped(autojump_clock):
+    async with running() as cluster:
+        await cluster.ask("CreateTable", table())
+        puts = [{"PutRequest": {"Item": {"id": {"S": each}}}} for each in "xyz"]
+        await cluster.ask("BatchWriteItem", {"RequestItems": {"orders": puts}})
+        trigger, recorder = await start(cluster)
+        await put(cluster, "a")
+        await trigger.caught_up()
+        assert recorder.taken == ["a"]
+
+
+@pytest.mark.slow
+async def test_a_name_that_was_used_for_another_table_starts_anew(tmp_path):
+    async with opened(tmp_path) as cluster:
+        for name in "orders", "others":
+            await cluster.ask("CreateTable", table(name))
+        await put(cluster, "z")
+        other = cluster.triggers.add("others", Recorder(), LATEST, name="totals")
+        await other.wait_positioned()
+        cluster.triggers.remove(other)
+        trigger, recorder = await start(cluster)
+        await put(cluster, "a")
+        await trigger.caught_up()
+        assert recorder.taken == ["a"]

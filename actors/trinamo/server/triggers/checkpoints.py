@@ -3,7 +3,7 @@ data directory.
 
     trinamo-triggers     trigger (S, partition key) | shard (S, sort key) | at (S): a sequence number, or "finished"
 
-Finished streams also have an item, under their ARN. A trigger that has skipped to LATEST has a finished item "start".
+Finished streams also have an item, under their ARN. A trigger that has skipped to LATEST has a finished item "start TABLE".
 All sequence numbers have the same length, and "finished" sorts after them, so a checkpoint always increases as a string.
 """
 
@@ -15,7 +15,6 @@ from trinamo.model.requests.errors import ApiError
 
 CHECKPOINT_TABLE: Final = "trinamo-triggers"
 FINISHED: Final = "finished"
-START: Final = "start"
 
 Ask = Callable[[str, dict[str, Any]], Awaitable[dict[str, Any]]]
 

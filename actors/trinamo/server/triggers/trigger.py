@@ -17,7 +17,7 @@ import trio
 from trinamo.actor import keep_running
 from trinamo.base.log import Logger
 from trinamo.model.requests.errors import ApiError
-from trinamo.server.triggers.checkpoints import FINISHED, START
+from trinamo.server.triggers.checkpoints import FINISHED
 from trinamo.server.triggers.functions import Function
 from trinamo.server.triggers.invoker import DiscardedRecords, Invoker, Statistics
 from trinamo.server.triggers.shard_reader import (
@@ -55,6 +55,7 @@ class Trigger:
         self.table = table
         self.mapping = mapping
         self._context = context
+        self._start = f"start {table}"  # the key of a checkpoint; the name may later serve another table
         self._progress = Progress()
         self._skipped = Skipped()
         self._failures = ReadFailures(name, self._on_lasting_failure)
@@ -240,7 +241,7 @@ class Trigger:
                 try:
                     status, shards = await self._shards(stream_arn)
                     listed = {shard["ShardId"] for shard in shards}
-                    from_start = from_start or await self._read_checkpoint(START) == FINISHED
+                    from_start = from_start or await self._read_checkpoint(self._start) == FINISHED
                     waits = await self._read_shards(stream_arn, shards, nursery, from_start=from_start)
                 except ApiError as error:
                     if error.code == _NOT_FOUND:
@@ -275,7 +276,7 @@ class Trigger:
         """Record that the trigger has skipped to LATEST, so that a restart skips nothing more."""
         checkpoints = self._context.checkpoints
         if self.mapping.starting_position is StartingPosition.LATEST and checkpoints.is_stored:
-            await checkpoints.write(self.name, START, FINISHED)
+            await checkpoints.write(self.name, self._start, FINISHED)
 
     # -- shards -----------------------------------------------------------------------------------------------
 
