@@ -26,3 +26,19 @@ def test_each_name_of_a_declaration_is_found(project, workspace):
     """
     module = workspace / "node_modules/trinamo/dist/chaos/declarations.js"
     assert project.run("node", "-e", script, str(module), *DECLARED).splitlines() == list(DECLARED.values())
+
+
+def test_instrumenting_a_module_changes_no_string_and_no_destructured_library(project, workspace):
+    source = """import fs from "node:fs"; import util from "node:util";
+const { promises } = fs, { format } = util;
+setImmediate(() => console.log("a;const{b}=c", format === util.format, util.types.isProxy(promises.readFile)));
+"""
+    script = """
+        const [, folder, source] = process.argv, path = `${process.cwd()}/instrumented.mjs`;
+        const { instrument, REGISTER } = require(`${folder}/instrument.js`);
+        globalThis[Symbol.for(REGISTER)] = require(`${folder}/modules.js`).register;
+        fs.writeFileSync(path, instrument(source, path, "module"));
+        import(path);
+    """
+    printed = project.run("node", "-e", script, str(workspace / "node_modules/trinamo/dist/chaos"), source)
+    assert printed.split() == ["a;const{b}=c", "true", "false"]

@@ -17,16 +17,22 @@ const OPENING = /^[([{]$/;
 const CLOSING = /^[)\]}]?$/; // or the end of the source
 const END = /^(?:[,;]|const|let|var|export)$/; // semicolons are optional
 
-/** Returns each name with the source of the value that it is taken from, if there is one. */
-export function declarationsIn(source: string): Map<string, string> {
-  const declared = new Map<string, string>();
+export interface Declaration {
+  /** The source of the value that the name is taken from, if there is one. */
+  origin: string;
+  isDestructured: boolean;
+}
+
+export function declarationsIn(source: string): Map<string, Declaration> {
+  const declared = new Map<string, Declaration>();
   for (const match of source.matchAll(KEYWORD)) {
     const reader = new Reader(source, match.index + match[0].length);
     const isVariable = match[1] !== undefined;
     do {
+      const isDestructured = reader.isAtPattern();
       const names = reader.binding();
-      const value = isVariable && reader.skip("=") ? reader.expression() : "";
-      for (const name of names) if (!declared.has(name)) declared.set(name, value);
+      const origin = isVariable && reader.skip("=") ? reader.expression() : "";
+      for (const name of names) if (!declared.has(name)) declared.set(name, { origin, isDestructured });
     } while (isVariable && reader.skip(","));
   }
   return declared;
@@ -47,10 +53,15 @@ class Reader {
     return this.#token === token && this.#take() !== "";
   }
 
+  isAtPattern(): boolean {
+    return this.#token === "{" || this.#token === "[";
+  }
+
   /** Reads a name or a destructuring pattern. */
   binding(): string[] {
+    const isPattern = this.isAtPattern();
     const first = this.#take();
-    if (first !== "{" && first !== "[") return NAME.test(first) ? [first] : [];
+    if (!isPattern) return NAME.test(first) ? [first] : [];
     const names: string[] = [];
     while (!CLOSING.test(this.#token)) {
       const inner = this.binding();

@@ -31,7 +31,7 @@ export function instrument(source: string, file: string, format: Format): string
 
 /** The exports of a native module change only if the module assigns to its variables. */
 function withAssignableExports(source: string): string {
-  const assignable = source.replace(/(^(?:export )?|[;}])const(?=[ {[])/gm, "$1let  "); // tsx removes the line breaks
+  const assignable = source.replace(/(^(?:export )?|[;}])const /gm, "$1let   "); // tsx removes the line breaks
   if (!UNNAMED_DEFAULT.test(source)) return assignable;
   return `${assignable.replace(UNNAMED_DEFAULT, `let ${DEFAULT_EXPORT} = `)}\n;export { ${DEFAULT_EXPORT} as default };`;
 }

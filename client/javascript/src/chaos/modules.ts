@@ -32,8 +32,8 @@ export function register({ path, source, format }: Loaded, evaluate: (code: stri
   const name = projectPath(path);
   const read = (code: string) => tryRead(() => evaluate(code));
   const declared = declarationsIn(source);
-  if (format === "module") declared.set(DEFAULT_EXPORT, "");
-  const own = [...declared].flatMap(([each, origin]) => {
+  if (format === "module") declared.set(DEFAULT_EXPORT, { origin: "", isDestructured: false });
+  const own = [...declared].flatMap(([each, { origin }]) => {
     const access = read(`${each}, [() => ${each}, ($value) => { ${each} = $value }]`);
     if (!access) return [];
     const variable = new Variable(each, ...(access as [() => unknown, () => void]));
@@ -59,7 +59,10 @@ export function register({ path, source, format }: Loaded, evaluate: (code: stri
   if (isTestCode) return;
   if (viteExports) wrapExports(viteExports, name);
   else if (format !== "module" && module) module.exports = wrapExports(module.exports, name);
-  else for (const each of own) tryRead(() => each.set(wrap(each.get(), `${name}:${each.name}`)));
+  else {
+    const defined = own.filter((each) => !declared.get(each.name)?.isDestructured); // the others may be a library's
+    for (const each of defined) tryRead(() => each.set(wrap(each.get(), `${name}:${each.name}`)));
+  }
 }
 
 /** The name of an inner scope, such as `console`, may also be that of a global. */
