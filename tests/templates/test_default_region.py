@@ -56,3 +56,25 @@ def test_a_part_that_fails_in_all_regions_gets_one_note(tmp_path):
     resources = BOOKS["Resources"] | {"Child": nested({"Fn::Sub": "${AWS::Region}.json"})}
     initial = Project(tmp_path, {"a.json": {"Resources": resources}}).read(".", ENVIRONMENT)
     assert (copies(initial), len(initial.notes)) == ({"books": []}, 1)
+
+
+@pytest.mark.parametrize("argument", ["name", "region"])
+def test_a_data_source_that_names_a_region_returns_it_for_every_copy(tmp_path, argument):
+    module = """
+        data "aws_region" "other" { ARGUMENT = "us-west-2" }
+        resource "aws_dynamodb_table" "books" {
+          name         = "books-${data.aws_region.other.id}"
+          billing_mode = "PAY_PER_REQUEST"
+          hash_key     = "isbn"
+          attribute {
+            name = "isbn"
+            type = "S"
+          }
+        }
+    """
+    initial = Project(tmp_path, {"main.tf": module.replace("ARGUMENT", argument)}).read(".", ENVIRONMENT)
+    assert [table.name for table in initial.tables] == ["books-us-west-2"] * 2
+    unknown = module.replace('ARGUMENT = "us-west-2"', f"{argument} = var.other") + 'variable "other" {}\n'
+    initial = Project(tmp_path, {"main.tf": unknown}).read(".", ENVIRONMENT)
+    assert initial.tables[0].name == "books-eu-west-1"
+    assert "the Region is left out" in initial.notes[0]

@@ -289,6 +289,9 @@ class Module:
             case "aws_partition", "partition" | "id":
                 return aws_partition(self.region(body) or DEFAULT_REGION)
             case "aws_region", "name" | "region" | "id":
+                with self.reading.optional("the Region"):
+                    if body is not None and (named := body.get("region") or body.get("name")):
+                        return named
                 return self.region(body) or DEFAULT_REGION
         if body is None:
             return self._require(address, source, f"no file here declares {address.rpartition('.')[0]}")
