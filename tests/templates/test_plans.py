@@ -100,3 +100,13 @@ def test_only_a_provider_of_the_root_module_reads_root_variables(tmp_path, scope
     tree = plan({}, {}, inputs={}) | {"variables": {"key": {"value": "eu-west-1"}}}
     tree["configuration"]["provider_config"] = {"aws": {"expressions": {"region": VARIABLE}, **scope}}
     assert Project(tmp_path, {"plan.json": tree}).read().tables[0].region == region
+
+
+@pytest.mark.parametrize("own", [None, "us-west-2"])
+@pytest.mark.parametrize("written", [VARIABLE, {"references": ["local.region"]}])
+def test_a_computed_region_gets_a_note_unless_the_table_has_its_own(tmp_path, written, own):
+    tree = plan({}, {}, VALUES | {"region": own}) | {"variables": {"key": {"value": "prod"}}}
+    tree["configuration"]["provider_config"] = {"aws": {"expressions": {"region": written}}}
+    initial = Project(tmp_path, {"plan.json": tree}).read()
+    assert initial.tables[0].region == own
+    assert any("lacks the Region of the provider aws" in each for each in initial.notes) == (own is None)

@@ -5,13 +5,14 @@
 """
 
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from trinamo.templates.accounting import Path
 from trinamo.templates.reading import Request
 
 _INSTANCE_KEY: Final = re.compile(r'\[(?:"(?:[^"\\]|\\.)*"|[0-9]+)\]')
+_REGION: Final = re.compile(r"[a-z]+(-[a-z]+)+-[0-9]+")
 _NEVER_COMPUTED: Final = (
     *("tags", "enabled", "attribute_name", "range_key", "non_key_attributes"),
     *("local_secondary_index", "replica", "filter_criteria", "pattern"),
@@ -32,17 +33,22 @@ class Plan:
             if "deposed" not in each
         }
 
-    def region(self, resource: Request) -> Any:
-        """Return the Region of a resource's provider, or else of the default provider."""
+    def region(self, resource: Request, on_unknown: Callable[[str], None]) -> Any:
+        """Return the Region of a resource's provider, or else of the default provider. `on_unknown` gets a provider's key."""
         block, _ = self._configuration(resource)
-        for key in (str(_at(block, "provider_config_key")), "aws"):
+        for key in dict.fromkeys((str(_at(block, "provider_config_key")), "aws")):
             provider = _at(self._tree, "configuration", "provider_config", key)
             match _at(provider, "expressions", "region"):
                 case {"constant_value": region}:
                     return region
                 case {"references": [str(name)]} if "module_address" not in provider:
-                    if region := _at(self._tree, "variables", name.removeprefix("var."), "value"):
+                    region = _at(self._tree, "variables", name.removeprefix("var."), "value")
+                    # A conditional on one variable has the same references as that variable alone.
+                    if isinstance(region, str) and (_REGION.fullmatch(region) or name.endswith("region")):
                         return region
+                case None:
+                    continue
+            on_unknown(key)
         return None
 
     def unknown_arguments(self, resource: Request) -> Iterator[Path]:

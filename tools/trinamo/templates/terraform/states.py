@@ -43,6 +43,7 @@ def read_state(reading: Reading, source: Source, tree: Request) -> None:
     of_roles: list[Resource] = []
     reading.found.roles.append(Roles(of_roles).declared)
     plan = Plan(tree)
+    region_of = partial(plan.region, on_unknown=partial(_note_unknown_region, reading, source))
     for place, resource, values in instances(source, tree):
         count = _count_of_used(reading.found)
         kind = resource.get("type") if resource.get("mode") != "data" else None
@@ -52,14 +53,14 @@ def read_state(reading: Reading, source: Source, tree: Request) -> None:
             if "planned_values" in tree and "name" not in values:
                 raise ValueError(f"{place}: the name of this table is not known before the plan is applied")
             # A state has the warm throughput that AWS reported, which nobody asked for.
-            named = values.get("region") or region_of_arn(values.get("arn")) or plan.region(resource)
+            named = values.get("region") or region_of_arn(values.get("arn")) or region_of(resource)
             with accounted_table(reading, place, _without_warm_throughput(values)) as table:
                 request = table_request(reading, place, table, {})
                 reading.add_table(place, request, reading.region(named))
                 read_replica_blocks(reading, place, table, request, reading.region(named))
         elif kind in ADDITIONS:
             arn = values.get("arn") or values.get("resource_arn")
-            named = values.get("region") or region_of_arn(arn) or plan.region(resource)
+            named = values.get("region") or region_of_arn(arn) or region_of(resource)
             if "planned_values" not in tree:
                 values = {**values, "warm_throughput": None}
             with reading.optional(f"this {ADDITIONS[kind][0]}"):
@@ -83,13 +84,20 @@ def read_state(reading: Reading, source: Source, tree: Request) -> None:
             with reading.optional("this item"):
                 read_item(reading, place, values)
         elif kind in SCALING:
-            named = values.get("region") or _region_of(values.get("arn")) or plan.region(resource)
+            named = values.get("region") or _region_of(values.get("arn")) or region_of(resource)
             with reading.optional("this auto scaling"):
                 read_scaling(reading, place, reading.region(named), kind, values)
         elif is_of_dynamodb(kind):
             reading.note(f"{place}: this has no effect here; {kind} is left out")
         if _count_of_used(reading.found) > count:
             _note_unknown(reading, place, plan, resource)
+
+
+def _note_unknown_region(reading: Reading, source: Source, provider: str) -> None:
+    if "AWS::Region" not in reading.given.parameters:
+        reading.note(
+            f"{source}: the plan lacks the Region of the provider {provider}; give the module's directory instead"
+        )
 
 
 def _count_of_used(found: Declaration) -> int:
