@@ -73,7 +73,7 @@ class Triggers:
         self._nursery: trio.Nursery | None = None
         self._all: list[Trigger] = []
         self._permanent: set[str] = set()  # names of the triggers of the command line
-        self._of_stacks: dict[str, dict[str, str]] = {}  # what `show` adds, by the name of the trigger
+        self._places: dict[Trigger, dict[str, str]] = {}  # the account and Region, if a trigger names them
         self.around: Around | None = None
         """Makes the calls of all functions, for chaos."""
 
@@ -115,7 +115,7 @@ class Triggers:
         trigger = Trigger(name, table, mapping, self._function_of(handler), destination, context)
         self._all.append(trigger)
         place = {"account": account, "region": region}
-        self._of_stacks[name] = {field: value for field, value in place.items() if value}
+        self._places[trigger] = {field: value for field, value in place.items() if value}
         assert self._nursery is not None
         if mapping.ignored:
             _log.warning(
@@ -141,6 +141,7 @@ class Triggers:
         """Stop a trigger. A new one with the same name continues where it stopped."""
         trigger.stop()
         self._all = [each for each in self._all if each is not trigger]
+        self._places.pop(trigger, None)
 
     async def catch_up(self) -> None:
         """Let the triggers process the changes so far, but wait at most `CATCH_UP_MAX_S`."""
@@ -163,7 +164,7 @@ class Triggers:
 
     def show(self) -> list[dict[str, Any]]:
         """Return all triggers as JSON."""
-        return [trigger.show() | self._of_stacks.get(trigger.name, {}) for trigger in self._all]
+        return [trigger.show() | self._places[trigger] for trigger in self._all]
 
 
 # The command line
