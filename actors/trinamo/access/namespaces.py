@@ -43,6 +43,11 @@ class Namespace(NamedTuple):
         )
         return TableAddress(account, self.region or address.region, address.name)
 
+    def locate_scope(self, account: str | None, region: str | None) -> tuple[str | None, str | None]:
+        """Return where the catalog has the tables that an account sees in a Region. None means any."""
+        stored = self.locate(TableAddress(account or "", region or "", ""))
+        return account and stored.account, region and stored.region
+
     def of(self, account: str) -> "Namespace":
         """Return the namespace as a caller's policies see it. In a sandbox, the ARN in a policy may have any account."""
         return self._replace(account=account) if self.is_sandbox(account) else self

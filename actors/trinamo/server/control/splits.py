@@ -11,7 +11,6 @@ from trinamo.model.indexes.global_index_keys import partition_prefix_of
 from trinamo.model.indexes.indexes import IndexKey, make_partitioned_index
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.keys import KeySchema, encode_key_parameter, encode_typed, partition_prefix
-from trinamo.model.tables.specs import TableAddress
 from trinamo.model.values.validation import read_attributes
 from trinamo.node.node import Node
 from trinamo.partition.messages.requests import CountItems
@@ -73,8 +72,7 @@ async def split_table(
     `BadControlRequest`.
     """
     node = live_node(cluster)
-    if account is not None:
-        account = node.config.namespace.locate(TableAddress(account, "", table)).account
+    account, _ = node.config.namespace.locate_scope(account, region)
     named = (each for each in node.view.tables.values() if each.spec.name == table and each.is_visible)
     named = (each for each in named if (region or not each.is_journal) and account in (None, each.owner))
     named = (each for each in named if node.config.shared or region in (None, each.region))

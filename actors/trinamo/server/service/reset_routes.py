@@ -2,7 +2,6 @@
 
 from trinamo.base.log import Logger
 from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope, Tree
-from trinamo.model.tables.specs import TableAddress
 from trinamo.server.control.snapshots import no_snapshot
 from trinamo.server.service.cluster import Cluster
 from trinamo.server.service.fault_routes import faults_within
@@ -11,6 +10,8 @@ _log = Logger("trinamo.cluster")
 
 
 def reset_routes(cluster: Cluster) -> list[Route]:
+    locate = cluster.node_config.namespace.locate_scope
+
     async def may_use(request: ControlRequest, id_: str) -> bool:
         return request.confined_to is None or await cluster.snapshots.is_of(id_, request.confined_to)
 
@@ -32,7 +33,7 @@ def reset_routes(cluster: Cluster) -> list[Route]:
             return {}
         named = _namespace("reset", request)
         await cluster.reset(*named)
-        if _where_stored(cluster, *named) != named:  # the clients of other accounts and Regions use them too
+        if locate(*named) != named:  # the clients of other accounts and Regions use them too
             _log.warning("reset kept the shared tables; to remove them, name no account or Region")
         if not body:
             await cluster.permissions.stop_acting(account)  # of a test run that was killed
@@ -42,7 +43,7 @@ def reset_routes(cluster: Cluster) -> list[Route]:
         return {}
 
     async def take(request: ControlRequest) -> Tree:
-        return {"id": await cluster.snapshots.take(*_where_stored(cluster, *_namespace("snapshot", request)))}
+        return {"id": await cluster.snapshots.take(*locate(*_namespace("snapshot", request)))}
 
     async def restore(request: ControlRequest) -> Tree:
         if list(request.parameters) != ["id"] or not isinstance(id_ := request.parameters["id"], str):
@@ -71,12 +72,6 @@ def reset_routes(cluster: Cluster) -> list[Route]:
         Route("POST", "restore", restore, Scope.OWN_ACCOUNT, summary="Restores a snapshot."),
         Route("DELETE", "snapshot/{id}", remove, Scope.OWN_ACCOUNT, summary="Removes a snapshot."),
     ]
-
-
-def _where_stored(cluster: Cluster, account: str | None, region: str | None) -> tuple[str | None, str | None]:
-    """Return the account and the Region that hold the tables which these see. They differ if tables are shared."""
-    stored = cluster.node_config.namespace.locate(TableAddress(account or "", region or "", ""))
-    return account and stored.account, region and stored.region
 
 
 def _namespace(operation: str, request: ControlRequest) -> tuple[str | None, str | None]:
