@@ -116,8 +116,9 @@ class Finding:
         fields = dict(tree)
         for name in ("lines", "related", "origin"):
             fields[name] = tuple(Location(**each) for each in tree.get(name, ()))
-        for name in ("expected", "actual", "updates"):
-            fields[name] = tuple(tree.get(name, ()))
+        for name in ("expected", "actual"):
+            fields[name] = tuple(tree[name])
+        fields["updates"] = tuple(tree.get("updates", ()))
         fields["steps"] = tuple(
             Step(each["caller"], each["text"], each["location"] and Location(**each["location"]))
             for each in tree["steps"]
