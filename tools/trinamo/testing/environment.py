@@ -28,6 +28,7 @@ _CREDENTIALS: Final = (
 _CREDENTIALS_IN_CONFIG: Final = re.compile(
     r"^\s*(aws_access_key_id|credential_process|role_arn|sso_\w+)\s*=", re.MULTILINE
 )
+_REGION_IN_CONFIG: Final = re.compile(r"^\s*region\s*=[ \t]*(\S*)", re.MULTILINE)
 _ENDPOINT_IN_SERVICES: Final = re.compile(r"^endpoint_url\s*=\s*(\S+)", re.MULTILINE)
 
 
@@ -117,7 +118,7 @@ def missing_region(defaults: Mapping[str, str | None] | None = None) -> dict[str
     `defaults` are the variables that the project may still set, with their values if these are known.
     """
     missing = [name for name in REGIONS if not os.environ.get(name)]
-    if not missing or _region_in_config() is not None:
+    if not missing or _REGION_IN_CONFIG.search(_read_config()):
         return {}
     defaults = defaults or {}
     other = next(filter(None, map(defaults.get, REGIONS)), None) or region()
@@ -132,7 +133,7 @@ def region() -> str:
 def _region_in_config() -> str | None:
     """Return the active profile's Region. If it has none, the code may name another profile, so return the first Region."""
     text = _read_config()
-    first = re.search(r"^\s*region\s*=[ \t]*(\S*)", text, re.MULTILINE)
+    first = _REGION_IN_CONFIG.search(text)
     if first is None:
         return None
     config, profile = _active_profile(text)
