@@ -87,6 +87,8 @@ async def test_earlier_streams_do_not_delay_the_starting_position(autojump_clock
 async def test_all_records_of_the_last_log_entry_are_skipped(autojump_clock):
     async with running() as cluster:
         await cluster.ask("CreateTable", table())
+        await put(cluster, "w")
+        await trio.sleep(5)  # in a new table, the batch would not be the last log entry
         puts = [{"PutRequest": {"Item": {"id": {"S": each}}}} for each in "xyz"]
         await cluster.ask("BatchWriteItem", {"RequestItems": {"orders": puts}})
         trigger, recorder = await start(cluster)
