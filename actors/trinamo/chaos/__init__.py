@@ -4,6 +4,7 @@
     compare                     when two outcomes differ
     experiments, schedule       what a rule works with; which checks are made, and their proof
     suite, coverage             what the calls of all tests share; what was left out, and why
+    budget                      which behaviors come first if time is limited
     rules                       one file for each rule
     paging, ranges, fillers, rivals, writes, arguments, hints       what several rules share
     evidence, contrasts         the text of a finding

@@ -36,6 +36,7 @@ RACE: Final = "race"
 GROWING_ITEM: Final = "growing_item"
 REJECTED_REQUEST: Final = "rejected_request"
 """These kinds of findings have several rules each, and are no `Behaviour` of one request."""
+MAY_HOLD_LOCK: Final = "Chaos only simulated B's requests, so a lock outside DynamoDB may prevent this"
 PAGES: Final = frozenset({Behaviour.SHORT_PAGES, Behaviour.EMPTY_PAGES})
 BATCHES: Final = frozenset({Behaviour.UNPROCESSED_ITEMS, Behaviour.UNPROCESSED_KEYS})
 LAGS: Final = frozenset({Behaviour.STALE_READS, Behaviour.INDEX_LAG, Behaviour.REPLICA_LAG})

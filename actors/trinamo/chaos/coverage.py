@@ -12,6 +12,10 @@ from trinamo.findings.text import LISTED_MAX, counted
 REASONS: Final = {
     "unreached": "the test did not reach the call when it ran again; make the test independent of earlier runs",
     "different": "the call sends other requests when it is repeated; reset its caches or files in a fixture",
+    "ending": "the call ends differently when it is repeated; it may need its own thread, as SQLite does",
+    "effects": "the call or its test has a side effect that chaos cannot undo",
+    "made up": "the check needs made-up input, which a call with side effects never gets",
+    "budget": "the time budget ended; raise it",
     "flaky": "the test passes only sometimes; make it independent of time and of earlier runs",
     "failed": "the test fails without chaos; make it pass",
     "skipped": "the test was skipped; add a test that runs to its end",
@@ -25,7 +29,7 @@ REASONS: Final = {
     "entry": "the call cannot be caught at its entry; call a plain function or method in a test",
     "concurrent": "other threads send requests during the call; add a test that makes the call alone",
     "tables": "the call creates, changes or deletes a table; create the table in a fixture",
-    "network": "the call connects to another host; mock that connection",
+    "network": "the call connects to another host; mock that connection",  # from adapters of version 0.5
     "blocked": "the call waits for a lock or does not end; check that its loops have a limit",
     "exempt": "a marker exempts the test; remove the marker, or add another test",
     "faults": "the test injects faults itself; add a test without faults",
@@ -41,6 +45,8 @@ REASONS: Final = {
 }
 """Why a site was not examined, and what the user can do about it."""
 
+ALLOW_COMMENT: Final = "chaos: allow effects"
+
 
 @attrs.define
 class Coverage:
@@ -51,6 +57,10 @@ class Coverage:
     """A key of `REASONS` for each site. It no longer counts once the site is examined."""
     unfinished: dict[str, str] = attrs.Factory(dict)
     """A key of `REASONS` for each check that ended without a verdict."""
+    effects: dict[str, str] = attrs.Factory(dict)
+    """The first side effect of each call or test that was therefore not repeated."""
+    untried: set[str] = attrs.Factory(set)
+    """The kinds of bugs that some calls were not tried for, because the time budget ended."""
     errors: set[str] = attrs.Factory(set)
     kinds: set[str] = attrs.Factory(set)
     """The kinds of bugs that were tried. If there is none, the run has disturbed nothing."""
@@ -69,6 +79,16 @@ class Coverage:
     def skip(self, sites: Iterable[Site], reason: str) -> None:
         self.skipped |= dict.fromkeys(map(name_of, sites), reason)
 
+    def skip_for_effect(self, subject: str, effect: str, sites: Iterable[Site] = ()) -> None:
+        """Take a call such as `pay (test_shop.py:9)`, with an effect such as `connects to host:443 at shop.py:7`."""
+        self.effects.setdefault(subject, effect)
+        self.skip(sites, "effects")
+
+    @property
+    def was_held_back(self) -> bool:
+        """Whether safety or the budget has left work undone. Such a run does not fail for examining nothing."""
+        return bool(self.effects or self.untried)
+
     def has_examined(self, site: Site) -> bool:
         return name_of(site) in self.examined
 
@@ -84,8 +104,16 @@ class Coverage:
             else:
                 getattr(self, name).update(value)
 
-    def lines(self) -> Iterator[str]:
+    def lines(self, allow_flag: str = "--chaos-allow-effects") -> Iterator[str]:
         """Yield the part of a summary that says what was left out."""
+        if self.effects:
+            yield f"  did not repeat {counted(len(self.effects), 'call')} with side effects:"
+            yield from (
+                f"    {printable(f'{name} {effect}')}" for name, effect in sorted(self.effects.items())
+            )
+            yield f"    mock each effect, or allow it with the comment `{ALLOW_COMMENT}` or with {allow_flag}"
+        if self.untried:
+            yield f"  the time budget ended before all calls were tried for: {', '.join(sorted(self.untried))}"
         skipped = {site: reason for site, reason in self.skipped.items() if site not in self.examined}
         for verb, noun, entries in ("examine", "request site", skipped), ("finish", "check", self.unfinished):
             for reason in sorted(set(entries.values())):

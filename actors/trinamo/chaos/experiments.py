@@ -8,6 +8,7 @@ import attrs
 from trinamo.chaos.behaviours import Explanation
 from trinamo.chaos.compare import Difference, Noise
 from trinamo.chaos.plans import USUAL, Plan
+from trinamo.chaos.results import Result
 from trinamo.chaos.runs import Abandoned, Address, ItemId, Request, Run, Sender, path_of
 from trinamo.chaos.suite import Suite
 
@@ -45,6 +46,10 @@ class Subject:
     partners: Sequence[Partner] = ()
     """The latest first."""
     history: Sequence[EarlierWrite] = ()
+    ending: Result | None = None
+    """How the original call has ended, if the adapter knows that already. The control runs must end likewise."""
+    has_effects: bool = False
+    """Whether it has side effects that the user has allowed. It then gets no made-up input."""
 
 
 @attrs.frozen(eq=False)
@@ -127,7 +132,12 @@ class Call:
     def run(self, plan: Plan, number: int | None = None) -> Trial[Run]:
         """Return the run of a plan in this round. It is made only once."""
         number = self.round if number is None else number
+        if self.subject.has_effects and plan.is_made_up:
+            raise Abandoned("made up")
         while len(self._runs.get(plan, ())) <= number:
+            if self.suite.is_out_of_time():
+                self.suite.coverage.untried.update(map(str, self.subject.kinds))
+                raise Abandoned("budget")
             self.add(plan, (yield plan))
             self.suite.coverage.runs += 1
         run = self._runs[plan][number]

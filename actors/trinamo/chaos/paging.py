@@ -15,7 +15,7 @@ from trinamo.access.statements import attributes_of
 from trinamo.chaos.behaviours import LIMIT_MAX, Behaviour
 from trinamo.chaos.experiments import Call, Trial, Verdict
 from trinamo.chaos.fillers import Likeness, filler, varied
-from trinamo.chaos.plans import Ask, Perform, Plan, Steps
+from trinamo.chaos.plans import Ask, Genuine, Perform, Plan, Steps
 from trinamo.chaos.ranges import covers, cursor_attributes, made_up_item, reads_range
 from trinamo.chaos.runs import Abandoned, Address, Answer, Request, Run, Tree, written
 from trinamo.model.requests.errors import ApiError
@@ -58,7 +58,7 @@ def first_pages(call: Call) -> Iterator[Request]:
 
 
 @attrs.frozen
-class LastCursor:
+class LastCursor(Genuine):
     """Gives each last page the database's own cursor, so that the database checks the next request."""
 
     address: Address

@@ -42,6 +42,10 @@ class Interfere(NamedTuple):
 Steps = Generator[Perform | Ask | Interfere, Answer, Answer]
 
 
+class Genuine:
+    """Marks a disturbance that shows a call only data from its test. Any other disturbance counts as made-up input."""
+
+
 class Disturbance(Protocol):
     def respond(self, request: Request, run: Run) -> Steps:
         """Respond to any request of the run. The request is the last one in `run.requests`."""
@@ -66,12 +70,18 @@ class Plan(NamedTuple):
     redelivers: bool = False
     """Whether a trigger's function gets each batch twice."""
 
+    @property
+    def is_made_up(self) -> bool:
+        """Whether a caller gets arguments, items or cursors that its test never had."""
+        has_arguments = bool(self.arguments or (self.second and self.second.arguments))
+        return has_arguments or not isinstance(self.disturbance, Genuine | None)
+
 
 USUAL: Final = Plan()
 
 
 @attrs.frozen
-class Once:
+class Once(Genuine):
     """Shows a behavior to one request, so that any loop of retries absorbs it."""
 
     address: Address
@@ -82,7 +92,7 @@ class Once:
 
 
 @attrs.frozen
-class Outage:
+class Outage(Genuine):
     """Fails all of A's requests from a site."""
 
     site: Site
@@ -93,7 +103,7 @@ class Outage:
 
 
 @attrs.frozen
-class FailedCondition:
+class FailedCondition(Genuine):
     """Rejects all requests from a site, as if their first condition did not hold."""
 
     site: Site

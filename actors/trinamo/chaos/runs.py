@@ -62,6 +62,8 @@ class Sender(NamedTuple):
     is_test_code: bool = False
     variables: tuple[str, ...] = ()
     """`NAME=value` for the environment variables of another process that may name tables."""
+    may_hold_lock: bool = False
+    """Whether the call has used another database, a socket or a file lock, so that it may hold a lock there."""
 
 
 class Site(NamedTuple):
@@ -162,6 +164,8 @@ class Run:
     labels: Mapping[str, str] = attrs.Factory(dict)
     memory: Tree = attrs.Factory(dict)
     """What the disturbance of this run keeps from one request to the next."""
+    simulates_b: bool = False
+    """Whether caller B is only replayed or made-up requests, which take no lock outside DynamoDB."""
 
     @property
     def result(self) -> Result:

@@ -3,9 +3,12 @@
 from collections.abc import Iterator
 from typing import Final
 
+import attrs
+
+from trinamo.chaos.behaviours import MAY_HOLD_LOCK, RACE
 from trinamo.chaos.coverage import name_of
 from trinamo.chaos.evidence import finding_of
-from trinamo.chaos.experiments import Call, Check, Experiment, Trial
+from trinamo.chaos.experiments import Call, Check, Experiment, Trial, Verdict
 from trinamo.chaos.plans import USUAL
 from trinamo.chaos.rules import KINDS, RULES
 from trinamo.chaos.runs import Abandoned, path_of
@@ -28,7 +31,7 @@ def examine(call: Call) -> Trial[bool]:
 
 
 def control(call: Call) -> Trial[bool]:
-    """Run a call twice without a disturbance. Return whether it has taken its original path both times.
+    """Run a call twice without a disturbance. Return whether it has taken its original path to its original ending.
 
     One run is enough if other calls have left nothing to check.
     """
@@ -38,6 +41,8 @@ def control(call: Call) -> Trial[bool]:
         original = usual.requests if original is None else original
         if path_of(usual.requests) != path_of(original):
             raise Abandoned("different")
+        if call.subject.ending is not None and not usual.result.ends_like(call.subject.ending):
+            raise Abandoned("ending")
         is_known = all(coverage.has_examined(each.site) for each in original)
         if not is_known or call.subject.unit != "call" or any(checks_of(call)):
             yield from call.run(USUAL, 1)
@@ -71,6 +76,7 @@ def make(call: Call, check: Check) -> Trial[None]:
     runs = call.runs
     try:
         if verdict := (yield from _proven(call, check)):
+            verdict = _graded_by_locks(verdict) if check.kind == RACE else verdict
             suite.add(verdict.request.site, finding_of(call, check.kind, KINDS[check.kind], verdict))
         suite.tried[check.key] += call.runs - runs > CHEAP_RUNS_MAX
         suite.coverage.kinds.add(str(check.kind))
@@ -84,6 +90,14 @@ def make(call: Call, check: Check) -> Trial[None]:
         suite.coverage.errors.add(f"{name}: {error!r}")
     finally:
         call.round = 0
+
+
+def _graded_by_locks(verdict: Verdict) -> Verdict:
+    """A real second caller might have waited for a lock that a simulated one never takes."""
+    has_real_b = verdict.compared is not None and not verdict.compared[1].simulates_b
+    if has_real_b or not verdict.request.sender.may_hold_lock:
+        return verdict
+    return attrs.evolve(verdict, text=f"{verdict.text}. {MAY_HOLD_LOCK}", confirmed=False)
 
 
 def _proven(call: Call, check: Check) -> Experiment:

@@ -4,7 +4,7 @@ An adapter shows all ordinary calls to `Suite.observe` before it has any call ex
 """
 
 from collections import Counter, defaultdict
-from collections.abc import Collection, Hashable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Hashable, Iterator, Mapping, Sequence
 from typing import Final
 
 import attrs
@@ -36,6 +36,8 @@ class Suite:
         """The reads that have continued at a cursor in some test."""
         self.attentive: set[Site] = set()
         """The requests whose call has acted on a cursor or on unprocessed items."""
+        self.is_out_of_time: Callable[[], bool] = bool
+        """Says whether the time budget has ended. No further run begins then."""
         self._paths: Counter[Hashable] = Counter()
         self._writes: dict[Site, list[Access]] = {}
         self._findings: dict[tuple[str, Site], Finding] = {}

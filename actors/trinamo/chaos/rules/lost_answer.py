@@ -11,7 +11,7 @@ from trinamo.chaos.behaviours import Behaviour, Explanation
 from trinamo.chaos.compare import Difference
 from trinamo.chaos.experiments import Call, Check, Experiment, Rule, Verdict
 from trinamo.chaos.facts import untyped
-from trinamo.chaos.plans import Once, Perform, Plan, Steps, outage
+from trinamo.chaos.plans import Genuine, Once, Perform, Plan, Steps, outage
 from trinamo.chaos.runs import (
     Address,
     Request,
@@ -26,7 +26,7 @@ from trinamo.chaos.writes import has_condition, is_relative, locked_attributes, 
 
 
 @attrs.frozen
-class _FailsAfterwards:
+class _FailsAfterwards(Genuine):
     """The write takes effect, but its error outlasts the SDK's retries."""
 
     address: Address

@@ -19,6 +19,7 @@ from trinamo.chaos.behaviours import (
 )
 from trinamo.chaos.experiments import Call, Check, Experiment, Rule, Trial, Verdict
 from trinamo.chaos.plans import (
+    Genuine,
     Perform,
     Plan,
     Steps,
@@ -28,7 +29,7 @@ from trinamo.chaos.runs import Request, Run, Sender, Site, changes_of, path_of, 
 
 
 @attrs.frozen
-class _Lag:
+class _Lag(Genuine):
     site: Site
     kind: Behaviour
 

@@ -14,7 +14,7 @@ from trinamo.access.batches import add_unprocessed, has_tables, split_batch
 from trinamo.chaos.behaviours import BATCHES, Behaviour, Explanation, fitting
 from trinamo.chaos.experiments import Call, Check, Experiment, Rule, Trial, Verdict
 from trinamo.chaos.facts import shortened
-from trinamo.chaos.plans import Perform, Plan, Steps
+from trinamo.chaos.plans import Genuine, Perform, Plan, Steps
 from trinamo.chaos.runs import (
     Address,
     Request,
@@ -27,7 +27,7 @@ HOLDS: Final = 2  # so code that tries only once more is found, and a loop of th
 
 
 @attrs.frozen
-class _Hold:
+class _Hold(Genuine):
     """Holds back all items of a batch but the first, also when they are sent again.
 
     A batch of one stands for the larger batches of production, so its only item is held back too.

@@ -49,6 +49,7 @@ class Replay:
     async def play(self, stage: Stage) -> None:
         """Abandon the run if a real caller might have gone another way."""
         run = stage.run
+        run.simulates_b = True
         for recorded in self.requests:
             parameters, table = self._translated(recorded.parameters), recorded.accesses[0].table
             parameters.pop("ClientRequestToken", None)

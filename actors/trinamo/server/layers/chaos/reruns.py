@@ -50,7 +50,15 @@ def examine(
             entry = "".join(each.function or str(each) for each in address.site.lines[-1:])
             call = Call(
                 suite,
-                Subject(usual.name, entry, kinds, unit, traced.requests, history=history_of(traced.history)),
+                Subject(
+                    usual.name,
+                    entry,
+                    kinds,
+                    unit,
+                    traced.requests,
+                    history=history_of(traced.history),
+                    has_effects=usual.has_effects,
+                ),
             )
             for trace in usual, again:
                 call.add(USUAL, trace.run_of(address))

@@ -37,6 +37,8 @@ class Order(NamedTuple):
     """Replacements in `Subject.arguments`, each with its path."""
     requests_max: int
     """The adapter ends a call that sends more requests, with `Abandoned("blocked")`."""
+    is_made_up: bool = False
+    """Whether the run has made-up input. The adapter then stops the call before any side effect, even an allowed one."""
 
 
 class Session:
@@ -110,18 +112,18 @@ class Session:
 
     async def _make_calls(self, plan: Plan) -> Run:
         number, second = next(_numbers), plan.second
-        call_b = second and partial(self._call, number, "B", second.partner, second.arguments)
+        call_b = second and partial(self._call, number, plan, "B", second.partner, second.arguments)
         stage = self._stage = Stage(
             self._journal, plan, began_at=self._began_at, salt=str(number), on_pause=call_b
         )
         if second and call_b and second.when == "before":
             await call_b()
-        await self._call(number, "A", plan.first, plan.arguments)
+        await self._call(number, plan, "A", plan.first, plan.arguments)
         if second and call_b and second.when == "after":
             await call_b()
         return stage.run
 
-    async def _call(self, number: int, caller: str, partner: int | None, edits: Edits) -> None:
+    async def _call(self, number: int, plan: Plan, caller: str, partner: int | None, edits: Edits) -> None:
         if self._stage is None or (run := self._stage.run).abandoned:
             return
         usual = self._usual_requests
@@ -129,7 +131,7 @@ class Session:
         arguments = [(path, orjson.loads(value)) for path, value in edits]
         try:
             run.results[caller] = await self._make_call(
-                Order(number, caller, partner, arguments, requests_max)
+                Order(number, caller, partner, arguments, requests_max, plan.is_made_up)
             )
         except Abandoned as reason:
             run.abandoned = str(reason)

@@ -157,6 +157,7 @@ class Stage:
         )
         if isinstance(step, Ask):
             return parsed(await Downstream(handle, own).perform_as_it_is())
+        self.run.simulates_b = True
         other = await self._admit(own, Sender(caller="B"))
         self.run.requests.insert(self.run.requests.index(request), other)
         self._finish(other, parsed(await self._perform(handle, other, own)))

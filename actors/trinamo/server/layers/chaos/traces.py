@@ -75,6 +75,8 @@ class Trace:
         self.passed: bool | None = None
         self.flaw = ""
         """A key of `coverage.REASONS`, if the trace can give no verdict."""
+        self.has_effects = False
+        """Whether the test has side effects that the user has allowed."""
         self.spared: frozenset[str] = frozenset()
         """The behaviors that the test's adapter has excluded."""
         self.calls: dict[Address, TracedCall] = {}

@@ -33,6 +33,7 @@ class MockedSuite(Suite):
         self._real = real
         self.tests: set[str] = set()
         self.attentive = real.attentive
+        self.is_out_of_time = lambda: real.is_out_of_time()  # the budget may begin later
 
     def check(self, subject: Subject, exchanges: Sequence[Exchange], obstacle: str) -> Subject | None:
         """Validate the requests of an ordinary call. Return the subject for a `Replay` if the call is worth repeating.
