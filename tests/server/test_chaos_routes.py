@@ -20,7 +20,7 @@ async def examining():
     async with outside() as out, trio.open_nursery() as nursery:
         cluster, suite = out.cluster, Suite()
         parts = Sources(Path.cwd()), cluster.layers.engine, cluster.clock, nursery
-        layer = Subjects(suite, ["a test"], ["race"], *parts, lambda _: False)
+        layer = Subjects(suite, {"a test": ["race"]}, *parts, lambda _: False)
         cluster.layers.set(Place.CHAOS, layer)
         cluster.sandboxes.on_report.append(layer.on_report)
         yield await out.sandbox(name="a test"), suite

@@ -94,6 +94,7 @@ ROUTES = {
     "POST sandboxes/{id}/checkpoint": Entry(WHOLE, "sandboxes/1/checkpoint", status=404),
     "POST sandboxes/{id}/reset": Entry(WHOLE, "sandboxes/1/reset", status=404),
     "DELETE sandboxes/{id}": Entry(WHOLE, "sandboxes/1", status=404),
+    "POST chaos/effects": Entry(WHOLE, "chaos/effects", status=400),
     "POST chaos/subjects": Entry(WHOLE, "chaos/subjects", status=400),
     "POST chaos/subjects/{id}/next": Entry(WHOLE, "chaos/subjects/1/next", status=400),
     "POST chaos/subjects/{id}/requests": Entry(WHOLE, "chaos/subjects/1/requests", status=400),

@@ -58,6 +58,10 @@ class Caller:
     """`NAME=value` for each environment variable that TRINAMO_TABLE_VARIABLES names."""
     spared: frozenset[str] = frozenset()
     """The behaviors that chaos must not try on any request of this test."""
+    watches_effects: bool = False
+    """Whether the adapter reports the side effects of this test."""
+    may_hold_lock: bool = False
+    """Whether the call has used a socket, another database or a file lock before this request."""
 
     def header(self) -> str:
         """Return the value of the header that declares this caller."""
@@ -67,6 +71,8 @@ class Caller:
             ("call", self.call),
             ("test-code", "1" if self.test_code else ""),
             ("retries-off", "1" if self.retries_off else ""),
+            ("watches-effects", "1" if self.watches_effects else ""),
+            ("may-hold-lock", "1" if self.may_hold_lock else ""),
             *(("accept", name) for name in sorted(self.accepted)),
             ("spare", ",".join(sorted(self.spared))),
             *(("at", line) for line in lines),
@@ -84,6 +90,11 @@ def declared_caller(request: ApiRequest) -> Caller:
 
 def read_caller(header: bytes, sandbox_name: str | None) -> Caller:
     return _read(header[: HEADER_SIZE_MAX + 1], sandbox_name or "") if header or sandbox_name else UNKNOWN
+
+
+def as_field(text: str) -> str:
+    """Return a text as the server reads it from a field of the header."""
+    return _CONTROL.sub(" ", text[:TEXT_SIZE_MAX])
 
 
 def with_callers(shown: dict[str, Any]) -> dict[str, Any]:
@@ -104,7 +115,7 @@ def _read(header: bytes, sandbox_name: str) -> Caller:
         header = header.rpartition(b"&")[0]
     fields: dict[str, list[str]] = {}
     for name, value in parse_qsl(header.decode(errors="replace")):
-        fields.setdefault(name, []).append(_CONTROL.sub(" ", value[:TEXT_SIZE_MAX]))
+        fields.setdefault(name, []).append(as_field(value))
     if not fields and b"=" not in header and header.strip():
         _warn_once("it does not have the form name=value&name=value")
     return Caller(
@@ -121,6 +132,8 @@ def _read(header: bytes, sandbox_name: str) -> Caller:
         waited_s=_number(fields, "waited-ms") / 1000,
         variables=tuple(fields.get("variable", ())),
         spared=frozenset(filter(None, fields.get("spare", [""])[0].split(","))),
+        watches_effects=_choice(fields, "watches-effects", "1", "0") == "1",
+        may_hold_lock=_choice(fields, "may-hold-lock", "1", "0") == "1",
     )
 
 

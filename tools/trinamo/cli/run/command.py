@@ -33,7 +33,16 @@ _OWN_SECTIONS: Final = {
         "--policy-file",
         "--prices",
     ),
-    "Chaos": ("--chaos-only", "--chaos-test", "--chaos-runs", "--chaos-timeout", "--deployment", "--seed"),
+    "Chaos": (
+        "--chaos-only",
+        "--chaos-test",
+        "--chaos-allow-effects",
+        "--chaos-budget",
+        "--chaos-runs",
+        "--chaos-timeout",
+        "--deployment",
+        "--seed",
+    ),
     "Server": DEV_SECTIONS["Common options"],
 }
 _SECTIONS: Final = {**_OWN_SECTIONS, **DEV_SECTIONS, "Common options": _OWN_SECTIONS["Common options"]}

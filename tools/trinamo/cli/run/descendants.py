@@ -5,7 +5,9 @@ import subprocess
 from collections.abc import Collection, Iterator
 from contextlib import suppress
 from pathlib import Path
-from typing import NamedTuple
+from typing import Final, NamedTuple
+
+TOOL_WAIT_S: Final = 10.0  # for a program of the system that lists or ends processes
 
 
 class Process(NamedTuple):
@@ -39,10 +41,10 @@ def _processes() -> Iterator[tuple[Process, int]]:
                 fields = (folder / "stat").read_bytes().rpartition(b")")[2].split()
                 yield Process(int(folder.name), fields[19].decode()), int(fields[1])
     elif os.name == "posix":
-        with suppress(OSError, ValueError):
+        with suppress(OSError, ValueError, subprocess.TimeoutExpired):
             command = ["ps", "-A", "-o", "pid=", "-o", "ppid=", "-o", "lstart="]
             for line in subprocess.run(
-                command, capture_output=True, text=True, check=False
+                command, capture_output=True, text=True, check=False, timeout=TOOL_WAIT_S
             ).stdout.splitlines():
                 pid, parent, began = line.split(maxsplit=2)
                 yield Process(int(pid), began), int(parent)

@@ -42,9 +42,14 @@ _REMOVED: Final = frozenset(
         "AWS_USE_FIPS_ENDPOINT",
         "AWS_USE_DUALSTACK_ENDPOINT",
         # Those of an enclosing `trinamo run`.
+        "TRINAMO_ALLOW_EFFECTS",
         "TRINAMO_CALLERS",
+        "TRINAMO_GUARD_EFFECTS",
+        "TRINAMO_REPEAT_CALLS",
+        "TRINAMO_SKIPPED_TESTS",
         "TRINAMO_TESTS",
         "TRINAMO_TCP_URL",
+        "TRINAMO_WATCH_EFFECTS",
     }
 )
 _AWS_DOMAINS: Final = (".amazonaws.com", ".amazonaws.com.cn", ".amazonaws.eu", ".api.aws", ".on.aws")

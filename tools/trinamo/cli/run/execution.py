@@ -18,7 +18,7 @@ import attrs
 import click
 import trio
 
-from trinamo.cli.run.descendants import Process, descendants_of, signal_survivors
+from trinamo.cli.run.descendants import TOOL_WAIT_S, Process, descendants_of, signal_survivors
 from trinamo.gateway.control_routes import Tree
 from trinamo.world import new_secret
 
@@ -61,6 +61,7 @@ class Command:
         """The first signal that asked the run to end. No further execution should begin then."""
         self.environment = dict(environment)
         self._process: subprocess.Popen[bytes] | None = None
+        self._limit = trio.CancelScope()
         self._has_own_group = False
         self._descendants: list[Process] = []
 
@@ -91,6 +92,7 @@ class Command:
             process = self._process = self._start(variables, output)
             try:
                 with clock.cancel_scope(began + timeout_s) as limit:
+                    self._limit = limit
                     await trio.to_thread.run_sync(process.wait, abandon_on_cancel=True)
             finally:
                 self._kill()
@@ -106,6 +108,10 @@ class Command:
                 seconds=seconds,
                 timed_out=limit.cancelled_caught,
             )
+
+    def time_out(self) -> None:
+        """End the execution in progress, as if its time were over."""
+        self._limit.cancel()
 
     def pass_on(self, number: int) -> None:
         """Give the command a signal that this process has received."""
@@ -145,9 +151,9 @@ class Command:
         elif (
             sys.platform == "win32" and self._process.poll() is None
         ):  # a .cmd file runs as a child of cmd.exe
-            subprocess.run(
-                ["taskkill", "/F", "/T", "/PID", str(self._process.pid)], capture_output=True, check=False
-            )
+            with suppress(subprocess.TimeoutExpired):  # the process itself is still killed
+                command = ["taskkill", "/F", "/T", "/PID", str(self._process.pid)]
+                subprocess.run(command, capture_output=True, check=False, timeout=TOOL_WAIT_S)
         self._process.kill()
 
     async def _end_sandboxes(self) -> None:

@@ -88,9 +88,9 @@ class Session:
 
     async def _execute(self, command: Command, summary: Summary) -> int:
         if self._wishes.chaos:
-            from trinamo.cli.run.chaos.search import Search
+            from trinamo.cli.run.chaos.search import run_with_chaos
 
-            return await Search(command, self._wishes, summary).run()
+            return await run_with_chaos(command, self._wishes, summary)
         execution = await command.execute()
         await summary.close(execution)
         return execution.status

@@ -31,6 +31,8 @@ class Summary:
         self.notices: list[str] = []
         """Lines that follow the findings."""
         self.has_examined_mocks = False
+        self.may_have_missed_mocks = False
+        """Whether chaos has left out tests that may only mock the SDK, for a reason that the summary gives."""
         self.problems: list[str] = []
         """Reasons why the run cannot be trusted. Each makes it fail."""
         self.signal: int | None = None
@@ -89,7 +91,8 @@ class Summary:
     def conclude(self, status: int) -> int:
         """Print the summary and write the files. `status` is that of the command; returns that of the run."""
         wishes = self._wishes
-        needs_requests = wishes.usage or wishes.policy or wishes.policy_file or not self.has_examined_mocks
+        may_only_mock = self.has_examined_mocks or self.may_have_missed_mocks
+        needs_requests = wishes.usage or wishes.policy or wishes.policy_file or not may_only_mock
         if needs_requests and not self._actions.actions and status == 0:
             unused = "no request reached the cluster; the command may set its own endpoint, or may have cached its tests"
             (self.problems if wishes.has_report else self.notices).append(unused)

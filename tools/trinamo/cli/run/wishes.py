@@ -23,6 +23,8 @@ class Wishes:
     chaos_test: Sequence[str] = ()
     chaos_runs: int = CHAOS_RUNS
     chaos_timeout: float | None = None
+    chaos_budget: float | None = None
+    chaos_allow_effects: bool = False
     deployment: Sequence[str] = ()
     template_parameters: Mapping[str, str] = attrs.Factory(dict)
     advice: bool = False

@@ -1,43 +1,69 @@
-"""Passes the orders of a session to an adapter in another process, and its results back."""
+"""What an adapter in another process offers, the orders that a session gives it, and its results."""
 
-from collections.abc import Sequence
-from typing import Final
+from collections.abc import Callable, Sequence
+from typing import Any, Final, NamedTuple
 
 import trio
 
 from trinamo.chaos.results import Result
 from trinamo.chaos.runs import Abandoned, Tree
+from trinamo.server.layers.chaos.effects import Effect
 from trinamo.server.layers.chaos.sessions import Order
 from trinamo.world.clock import Clock
 
 RESULT_WAIT_S: Final = 30.0  # less than an adapter waits for the next order
 
 
-class Orders:
-    """`call` is the adapter's id of the examined call. `partners` has those of the others, by `Partner.id`."""
+class Offer(NamedTuple):
+    """A call that has just ended. `call` is the adapter's id for it."""
 
-    def __init__(self, clock: Clock, call: str, partners: Sequence[str]) -> None:
+    call: str
+    entry: str
+    arguments: Any = None
+    obstacle: str = ""
+    """A key of `coverage.REASONS`, if the adapter cannot repeat the call."""
+    ending: Result | None = None
+    has_effects: bool = False
+    """Whether it has had side effects that the user has allowed."""
+    effect: Effect | None = None
+    """The side effect that is its obstacle."""
+
+
+class Orders:
+    """`call` is the adapter's id of the examined call. `partners` has those of the others, by `Partner.id`.
+
+    `on_stop` gets the id of a call whose repeat was stopped before a side effect, and that effect.
+    """
+
+    def __init__(
+        self, clock: Clock, call: str, partners: Sequence[str], on_stop: Callable[[str, Effect], None]
+    ) -> None:
+        self._on_stop = on_stop
         self._clock = clock
         self._call = call
         self._partners = partners
         self._is_silent = False
         self._send, self._receive = trio.open_memory_channel[Tree](2)  # one for each caller
-        self._waiting: dict[tuple[int, str], trio.MemorySendChannel[Result | str]] = {}
+        self._waiting: dict[tuple[int, str], trio.MemorySendChannel[Result | Effect | str]] = {}
 
     async def make_call(self, order: Order) -> Result:
         """Raises `Abandoned`. An adapter that misses one result, as when its process has died, gets no further order."""
         if self._is_silent:
             raise Abandoned("silent")
         key = order.run, order.caller
-        self._waiting[key], results = trio.open_memory_channel[Result | str](1)
+        self._waiting[key], results = trio.open_memory_channel[Result | Effect | str](1)
         tree = order._asdict()
         partner = tree.pop("partner")
-        result: Result | str = "silent"
+        call = self._call if partner is None else self._partners[partner]
+        result: Result | Effect | str = "silent"
         with self._clock.cancel_scope(self._clock.monotonic() + RESULT_WAIT_S) as limit:
-            await self._send.send(tree | {"call": self._call if partner is None else self._partners[partner]})
+            await self._send.send(tree | {"call": call})
             result = await results.receive()
         self._waiting.pop(key, None)
         self._is_silent |= limit.cancelled_caught
+        if isinstance(result, Effect):
+            self._on_stop(call, result)
+            raise Abandoned("effects")
         if isinstance(result, str):
             raise Abandoned(result)
         return result
@@ -49,8 +75,8 @@ class Orders:
         """Wait for the next order. Return None after `close`."""
         return await anext(self._receive, None)
 
-    def report(self, run: int, caller: str, result: Result | str) -> bool:
-        """Take a result, or the reason why there is none. Return whether it was expected."""
+    def report(self, run: int, caller: str, result: Result | Effect | str) -> bool:
+        """Take a result, or the effect or other reason why there is none. Return whether it was expected."""
         if waiting := self._waiting.pop((run, caller), None):
             waiting.send_nowait(result)
         return waiting is not None

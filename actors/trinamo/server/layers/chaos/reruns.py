@@ -3,8 +3,9 @@
 A test takes the next check that no other test has taken. So tests that run at the same time share the work.
 """
 
-from collections.abc import Collection, Generator
+from collections.abc import Collection, Generator, Sequence
 from functools import partial
+from itertools import product
 from typing import Final, Literal, TypeVar
 
 import attrs
@@ -38,8 +39,12 @@ def examine(
     kinds: Collection[str],
     sites: Collection[Site],
     unit: Literal["test", "command"],
+    stages: Sequence[Collection[str]] = (),
 ) -> Reruns[None]:
-    """Add the findings at `sites` to the suite. `usual` is an undisturbed run in which the test has passed."""
+    """Add the findings at `sites` to the suite. `usual` is an undisturbed run in which the test has passed.
+
+    With the `stages` of a time budget, all calls get the checks of one stage before those of the next.
+    """
     again = yield None
     if again.passed is False:
         usual.flaw = "flaky"
@@ -65,8 +70,10 @@ def examine(
             subject = _Subject(call, address, {None: usual}, traced.is_guessed)
             if (yield from subject.follow(schedule.control(call))):
                 subjects.append(subject)
-    for is_minor in False, True:
+    for number, stage in enumerate(stages or [kinds]):
         for subject in subjects:
+            subject.begin_stage(number, frozenset(kinds).intersection(stage))
+        for is_minor, subject in product((False, True), subjects):
             for check in schedule.checks_of(subject.call):
                 if check.request.site in sites and (check.kind in _MINOR) == is_minor:
                     yield from subject.make(check)
@@ -82,6 +89,11 @@ class _Subject:
     is_guessed: bool
     controls: int = 2
     has_failed: bool = False
+    stage: int = 0
+
+    def begin_stage(self, number: int, kinds: Collection[str]) -> None:
+        self.stage = number
+        self.call.subject = attrs.evolve(self.call.subject, kinds=kinds)
 
     def make(self, check: Check) -> Reruns[None]:
         if not check.request.site.lines:  # the site may stand for other code in each test
@@ -103,7 +115,7 @@ class _Subject:
         usual = self.models[None]
         if usual.flaw:
             return Run(abandoned=usual.flaw)
-        trace = yield Target(self.address, plan, self.models.get(plan.position, usual), is_minor)
+        trace = yield Target(self.address, plan, self.models.get(plan.position, usual), is_minor, self.stage)
         if plan == USUAL and trace.passed is False:
             usual.flaw = "flaky"
         run = trace.run_of(self.address)

@@ -6,9 +6,9 @@
 """
 
 import functools
-from collections.abc import Callable, Collection, Container
+from collections.abc import Callable, Collection, Container, Mapping
 from itertools import count
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
 import attrs
 import trio
@@ -21,9 +21,10 @@ from trinamo.findings.names import event_names
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError, validation
 from trinamo.server.layers.callers import Caller, declared_caller
+from trinamo.server.layers.chaos.effects import Effect, EffectLog
 from trinamo.server.layers.chaos.journal import Entry, Journal
 from trinamo.server.layers.chaos.mocked.offers import MockedOffers
-from trinamo.server.layers.chaos.orders import Orders
+from trinamo.server.layers.chaos.orders import Offer, Orders
 from trinamo.server.layers.chaos.recent_writes import LAG_S, WRITES_MAX
 from trinamo.server.layers.chaos.sessions import FIRST_REQUESTS_MAX, Session
 from trinamo.server.layers.chaos.stage import Stage
@@ -50,6 +51,7 @@ def sender_of(caller: Caller, sources: Sources) -> Sender:
         caller.waited_s,
         caller.test_code,
         variables=caller.variables,
+        may_hold_lock=caller.may_hold_lock,
     )
 
 
@@ -100,11 +102,13 @@ class _Sandbox:
 
 @attrs.define(eq=False)
 class Subjects:
-    """A `Layer`. Only the calls of `tests` are examined. `has_faults` tells whether a fault affects an account."""
+    """A `Layer`. Only the calls of `tests` are examined, each for the kinds of bugs that its test maps to.
+
+    `has_faults` tells whether a fault affects an account.
+    """
 
     suite: Suite
-    tests: Collection[str]
-    kinds: Collection[str]
+    tests: Mapping[str, Collection[str]]
     _sources: Sources
     _engine: Handle
     _clock: Clock
@@ -113,6 +117,9 @@ class Subjects:
     orders: dict[str, Orders] = attrs.field(factory=dict, init=False)
     """Those of the examinations in progress, by the id of their subject."""
     mocked: MockedOffers | None = attrs.field(default=None, init=False)
+    effects: EffectLog = attrs.field(factory=EffectLog, init=False)
+    repeated: set[str] = attrs.field(factory=set, init=False)
+    """The tests that have waited for an examination."""
     _sandboxes: dict[str, _Sandbox] = attrs.field(factory=dict, init=False)
     _numbers: "count[int]" = attrs.field(factory=lambda: count(1), init=False)
 
@@ -135,19 +142,26 @@ class Subjects:
             return await handle(request)
         return await self._record(box, caller, sender, handle, request)
 
-    def offer(self, sandbox: str, call_id: str, entry: str, arguments: Any, obstacle: str) -> str | None:
+    def offer(self, sandbox: str, offer: Offer) -> str | None:
         """Begin to examine a call that has just ended, and return the id of its subject. Return None if it is left out."""
         box = self._sandboxes.get(sandbox)
-        if box is None or (call := box.open.pop(call_id, None)) is None:
+        if box is None or (call := box.open.pop(offer.call, None)) is None:
             return None
-        call.entry = entry
-        if obstacle := obstacle or _obstacle_of(box, call):
+        call.entry = offer.entry
+        if offer.effect is not None:
+            self._skip_for_effect(call, offer.effect)
+            return None
+        if obstacle := offer.obstacle or _obstacle_of(box, call):
             self._skip(call, obstacle)
             return None
-        writers = [each for each in reversed(box.offered) if any(request.wrote for request in each.requests)]
+        # A call of another test would run without the patches and fixtures of that test.
+        own = (each for each in reversed(box.offered) if each.test == call.test)
+        writers = [each for each in own if any(request.wrote for request in each.requests)]
         box.offered = [*box.offered, call][-PARTNERS_MAX:]
-        previous = next((each.entry for each in writers if each.test == call.test), None)
-        if call.test not in self.tests or not self.suite.is_new_path(call.requests, previous):
+        if call.test not in self.tests:
+            return None
+        kinds, previous = frozenset(self.tests[call.test]), writers[0].entry if writers else None
+        if not self.suite.is_new_path(call.requests, (previous, kinds)):  # each stage of a budget counts anew
             return None
         latest = {path_of(each.requests): each for each in reversed(writers)}.values()
         writers = [each for each in writers if each in latest]
@@ -155,9 +169,26 @@ class Subjects:
             Partner(number, each.entry, each.requests, each.position if each.epoch == call.epoch else None)
             for number, each in enumerate(writers)
         ]
-        subject = Subject(call.test, entry, self.kinds, "call", call.requests, arguments, partners)
+        subject = Subject(
+            call.test,
+            call.entry,
+            kinds,
+            "call",
+            call.requests,
+            offer.arguments,
+            partners,
+            ending=offer.ending,
+            has_effects=offer.has_effects,
+        )
+        by_id = {each.id: each for each in (*writers, call)}
         id_ = str(next(self._numbers))
-        self.orders[id_] = Orders(self._clock, call.id, [each.id for each in writers])
+        self.orders[id_] = Orders(
+            self._clock,
+            call.id,
+            [each.id for each in writers],
+            lambda stopped, effect: self._skip_for_effect(by_id[stopped], effect),
+        )
+        self.repeated.add(call.test)
         box.examination, box.is_free = trio.CancelScope(), trio.Event()
         self._nursery.start_soon(self._examine, id_, box, subject, call.position)
         return id_
@@ -183,6 +214,13 @@ class Subjects:
     def _skip(self, call: _Call, reason: str) -> None:
         if call.test in self.tests:
             self.suite.coverage.skip((each.site for each in call.requests if each.schema), reason)
+
+    def _skip_for_effect(self, call: _Call, effect: Effect) -> None:
+        effect = effect._replace(call=call.id, entry=call.entry)
+        self.effects.add(call.test, [effect])
+        if call.test in self.tests:
+            sites = (each.site for each in call.requests if each.schema)
+            self.suite.coverage.skip_for_effect(effect.subject(call.test), effect.text, sites)
 
     async def _record(
         self, box: _Sandbox, caller: Caller, sender: Sender, handle: Handle, request: ApiRequest

@@ -5,7 +5,7 @@ begins a new call, since to take two calls for one would blame a caller for miss
 """
 
 from collections import Counter
-from collections.abc import Awaitable, Callable, Hashable, Sequence
+from collections.abc import Awaitable, Callable, Hashable, Mapping, Sequence
 from contextlib import suppress
 from typing import Final, NamedTuple
 
@@ -36,6 +36,8 @@ class Target(NamedTuple):
     model: "Trace"
     is_minor: bool = False
     """Whether the run can only lead to advice."""
+    stage: int = 0
+    """The index of its behavior's stage, if the run has a time budget."""
 
 
 @attrs.define(eq=False)
@@ -77,6 +79,8 @@ class Trace:
         """A key of `coverage.REASONS`, if the trace can give no verdict."""
         self.has_effects = False
         """Whether the test has side effects that the user has allowed."""
+        self.watches_effects = False
+        """Whether the test's adapter reports its side effects."""
         self.spared: frozenset[str] = frozenset()
         """The behaviors that the test's adapter has excluded."""
         self.calls: dict[Address, TracedCall] = {}
@@ -99,6 +103,11 @@ class Trace:
         trace = cls(Journal(float))
         trace.flaw = flaw
         return trace
+
+    @property
+    def named_calls(self) -> Mapping[Hashable, TracedCall]:
+        """The calls by the name that their adapter has given them."""
+        return self._named
 
     @property
     def invites_retry(self) -> bool:

@@ -1,10 +1,16 @@
 """`trinamo run --chaos`: finds bugs in a program of any language from its requests (docs/design/finding-bugs.md).
 
-    options         the flags
-    search          executes the command again and again, as `server.layers.chaos.reruns` asks
-    handover        lets pytest examine its calls itself
-    recorder        the layer that sorts requests by test
-    summary         what was examined, and what was not
+    options           the flags
+    search            the ordinary execution, and the order of what follows it
+    recorder          the layer that sorts requests by test
+    safety            which tests may run again, given their side effects
+    hidden            makes one further execution, within the limits of the run
+    handover          lets pytest examine its calls itself
+    calls             lets another adapter repeat single calls
+    reruns            reruns whole tests, as `server.layers.chaos.reruns` asks
+    failures          why a hidden execution has failed
+    summary           what was examined, and what was not
+    repeat_command    the command that finds one finding again
 
 Of its sibling packages it may import none.
 """

@@ -1,67 +1,152 @@
-"""The hidden execution in which an adapter, such as that for Vitest or Jest, repeats single calls."""
+"""The hidden executions in which an adapter, such as that for Vitest or Jest, repeats single calls."""
 
-import json
+import math
 import re
-import tempfile
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Mapping
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
+import attrs
 import trio
 
+from trinamo.chaos.coverage import name_of
+from trinamo.chaos.runs import Tree
 from trinamo.chaos.suite import Suite
+from trinamo.cli.run.chaos.failures import with_outcome
+from trinamo.cli.run.chaos.hidden import HiddenExecutions, watching
 from trinamo.cli.run.chaos.recorder import has_faults
-from trinamo.cli.run.execution import Command, Execution
-from trinamo.server.layers.chain import Place
+from trinamo.cli.run.chaos.safety import Safety
+from trinamo.cli.run.execution import Execution
+from trinamo.findings.text import counted
 from trinamo.server.layers.chaos.mocked.offers import MockedOffers
 from trinamo.server.layers.chaos.mocked.suite import MockedSuite
 from trinamo.server.layers.chaos.subjects import Subjects, sender_of
+from trinamo.server.layers.chaos.traces import Trace
 from trinamo.server.layers.sources import Sources
-
-if TYPE_CHECKING:
-    from trinamo.server.service.cluster import Cluster
+from trinamo.testing.chaos.progress import Status
 
 TICK_S: Final = 0.25
 
+_TOO_SLOW: Final = "Test timed out in"  # Vitest also says so after a test has ended
 
-async def repeat_calls(
-    command: Command,
-    suite: Suite,
-    first: Execution,
-    tests: Collection[str],
-    *,
-    kinds: Collection[str],
-    sources: Sources,
-    mocked: MockedSuite,
-    timeout_s: float,
-) -> Execution | None:
-    """Execute the command once, and add the findings and the coverage of the calls of `tests` to the suite.
 
-    `first` is the ordinary execution. Return None after the timeout, for which the time of repeats does not count.
-    """
-    cluster, execution = command.cluster, None
-    with tempfile.TemporaryDirectory() as folder:
-        path = trio.Path(folder, "tests.json")
-        await path.write_text(json.dumps(sorted({*tests, *_earlier_tests(first, tests)})))
-        environment = {"TRINAMO_TESTS": str(path), "TRINAMO_REPEAT_CALLS": "1"}
+@attrs.define(eq=False)
+class CallRepeats:
+    """Adds the findings and the coverage of calls to the suite. `traces` are those of the ordinary execution."""
+
+    _hidden: HiddenExecutions
+    _suite: Suite
+    _mocked: MockedSuite
+    _safety: Safety
+    _sources: Sources
+    _traces: Collection[Trace]
+    _staged: set[str] = attrs.field(factory=set, init=False)
+    """The tests that still need the later stages."""
+
+    async def begin(self, tests: Collection[str], stage: frozenset[str], kinds: frozenset[str]) -> None:
+        """Try the first stage. Mocked calls, and tests that may run only once more, get all `kinds` now."""
+        safety = self._safety
+        wanted = {
+            test: kinds if safety.runs_only_once(test) else stage
+            for test in tests
+            if safety.is_worth_a_run(test)
+        }
+        if reason := wanted and self._hidden.why_stopped():
+            self._leave(kinds, reason)
+        elif wanted:
+            await self._execute(wanted, kinds)
+            has_examined = self._suite.coverage.has_examined
+            examined = {each.name for each in self._traces if any(map(has_examined, each.sites))}
+            self._staged = examined & wanted.keys()
+
+    async def go_on(self, stage: frozenset[str]) -> None:
+        """Try a later stage."""
+        tests = [each for each in self._staged if not self._safety.runs_only_once(each)]
+        if reason := tests and self._hidden.why_stopped():
+            self._leave(stage, reason)
+        elif tests:
+            await self._execute(dict.fromkeys(tests, stage), frozenset())
+
+    def _leave(self, kinds: Collection[str], reason: str) -> None:
+        coverage = self._suite.coverage
+        if reason == "budget":
+            coverage.untried.update(kinds)
+        elif self._staged:  # otherwise the sites are listed
+            coverage.unfinished |= {f"{kind} for the repeated calls": reason for kind in kinds}
+
+    async def _execute(self, tests: Mapping[str, frozenset[str]], mocked_kinds: frozenset[str]) -> None:
+        hidden, cluster = self._hidden, self._hidden.command.cluster
+        await hidden.prepare(f"repeating the calls of {counted(len(tests), 'test')}")
+        skipped = self._safety.skipped_in_repeats(tests)
+        lists = {
+            "TRINAMO_TESTS": {*tests, *_earlier_tests(hidden.first, tests)} - skipped,
+            "TRINAMO_SKIPPED_TESTS": skipped,
+        }
+        ended: set[str] = set()
+
+        def on_report(report: Tree) -> None:
+            layer.on_report(report)
+            if report["outcome"] and report["test"] in tests:
+                ended.add(report["test"])
+
+        def read_status() -> Status:
+            return Status(len(ended), len(tests), f"{counted(self._suite.coverage.runs, 'repeat')} so far")
+
         async with trio.open_nursery() as nursery:
-            faults = partial(has_faults, cluster)
-            layer = Subjects(
-                suite, tests, kinds, sources, cluster.layers.engine, cluster.clock, nursery, faults
-            )
-            sender = partial(sender_of, sources=sources)
-            layer.mocked = MockedOffers(mocked, tests, kinds, layer.orders, sender, cluster.clock, nursery)
-            cluster.layers.set(Place.CHAOS, layer)
-            cluster.sandboxes.on_report.append(layer.on_report)
-            nursery.start_soon(_supervise, cluster, layer, timeout_s, nursery.cancel_scope)
-            try:
-                execution = await command.execute(environment=environment, capture=True)
-            finally:
-                nursery.cancel_scope.cancel()
-                cluster.sandboxes.on_report.remove(layer.on_report)
-                cluster.layers.set(Place.CHAOS, None)
-    return execution
+            layer = self._layer(tests, mocked_kinds, nursery)
+            nursery.start_soon(self._supervise, layer)
+            with watching(cluster, layer, on_report):
+                execution = await hidden.execute(lists, {"TRINAMO_REPEAT_CALLS": "1"}, read_status, math.inf)
+            nursery.cancel_scope.cancel()
+        self._safety.effects.merge(layer.effects)
+        if hidden.command.signal is None:
+            self._explain(execution, layer.repeated, has_begun=bool(ended))
+
+    def _layer(
+        self, tests: Mapping[str, frozenset[str]], mocked_kinds: frozenset[str], nursery: trio.Nursery
+    ) -> Subjects:
+        cluster, sources = self._hidden.command.cluster, self._sources
+        faults = partial(has_faults, cluster)
+        layer = Subjects(self._suite, tests, sources, cluster.layers.engine, cluster.clock, nursery, faults)
+        layer.mocked = MockedOffers(
+            self._mocked,
+            tests if mocked_kinds else (),
+            mocked_kinds,
+            layer.orders,
+            layer.effects,
+            layer.repeated,
+            partial(sender_of, sources=sources),
+            cluster.clock,
+            nursery,
+        )
+        return layer
+
+    async def _supervise(self, layer: Subjects) -> None:
+        """The time of repeats does not count for the timeout. Each of them has its own limit."""
+        command, left_s = self._hidden.command, self._hidden.timeout_s
+        clock = command.cluster.clock
+        while left_s > 0:
+            await clock.sleep_until(clock.monotonic() + TICK_S)
+            layer.forget_ended(command.cluster.sandboxes)
+            if not layer.orders:
+                left_s -= TICK_S
+        command.time_out()
+
+    def _explain(self, execution: Execution, repeated: set[str], *, has_begun: bool) -> None:
+        """A test that has made all its calls, and has then failed for the time of their repeats, has cost nothing."""
+        hidden = self._hidden
+        failed = with_outcome(execution, "failed") - with_outcome(hidden.first, "failed")
+        too_slow = (failed & repeated) - self._cut_short() if _TOO_SLOW in execution.output else set()
+        if execution.status and not has_begun:
+            hidden.failures.add(hidden.count, execution, failed)
+        else:
+            hidden.failures.compare(hidden.count, execution, failed - too_slow, is_harmless=bool(too_slow))
+
+    def _cut_short(self) -> set[str]:
+        coverage = self._suite.coverage
+        unreached = {site for site, why in coverage.skipped.items() if why == "unreached"} - coverage.examined
+        return {each.name for each in self._traces if not unreached.isdisjoint(map(name_of, each.sites))}
 
 
 def mocking_tests(first: Execution) -> set[str]:
@@ -86,14 +171,5 @@ def _earlier_tests(first: Execution, tests: Collection[str]) -> Iterator[str]:
     for report in reversed(first.reports):
         if report["test"] in tests:
             needed.add(report["id"])
-        elif report["id"] in needed:
+        elif report["id"] in needed and report["test"]:
             yield report["test"]
-
-
-async def _supervise(cluster: "Cluster", layer: Subjects, left_s: float, scope: trio.CancelScope) -> None:
-    while left_s > 0:
-        await cluster.clock.sleep_until(cluster.clock.monotonic() + TICK_S)
-        layer.forget_ended(cluster.sandboxes)
-        if not layer.orders:
-            left_s -= TICK_S
-    scope.cancel()

@@ -8,14 +8,24 @@ import json
 import os
 import shlex
 import tempfile
-from pathlib import PurePath
+from collections.abc import Collection
+from pathlib import Path, PurePath
+from typing import Any, Final
 
-import trio
+import attrs
 
 from trinamo.chaos.coverage import Coverage
-from trinamo.cli.run.execution import Command
+from trinamo.cli.run.chaos.failures import plain_lines
+from trinamo.cli.run.chaos.hidden import TIMEOUT_FACTOR, HiddenExecutions, watching
+from trinamo.cli.run.chaos.safety import Safety
+from trinamo.cli.run.execution import Command, Execution
 from trinamo.cli.run.wishes import Wishes
 from trinamo.findings.model import Finding
+from trinamo.findings.text import counted
+from trinamo.server.layers.chaos.effects import OnlyEffects
+
+_NO_TESTS: Final = 5  # pytest's exit status if all tests are deselected
+_BUDGET_MIN_S: Final = 0.001  # pytest takes only a budget above 0
 
 
 def is_of_pytest(test: str) -> bool:
@@ -27,32 +37,95 @@ def names_pytest(command: Command) -> bool:
     return any(PurePath(each).stem == "pytest" for each in command.arguments)
 
 
-async def hand_over(
-    command: Command, wishes: Wishes, coverage: Coverage, mocking_tests: set[str], timeout_s: float
-) -> list[Finding]:
-    """Return pytest's findings, and add to `coverage` and `mocking_tests`. The sites that it has not examined are left to reruns."""
-    only = ",".join(wishes.chaos_only)
-    options = [f"--dynamodb-chaos-only={only}" if only else "--dynamodb-chaos"]
-    if wishes.test_code:
-        options += ["-o", "dynamodb_test_code=" + "\n".join(wishes.test_code)]
-    if wishes.deployment:
-        paths = (each if each == "none" else os.path.join(os.getcwd(), each) for each in wishes.deployment)
-        options += ["-o", f"dynamodb_deployment={shlex.join(paths)}"]
-    findings: list[Finding] = []
-    with tempfile.TemporaryDirectory() as folder:
-        await trio.Path(folder, "tests").write_text(json.dumps(wishes.chaos_test))
+@attrs.define(eq=False)
+class Handover:
+    """Adds to `coverage` and `mocking_tests`. The sites that pytest has not examined are left to reruns."""
+
+    _hidden: HiddenExecutions
+    _wishes: Wishes
+    _safety: Safety
+    _coverage: Coverage
+    _mocking_tests: set[str]
+    findings: list[Finding] = attrs.field(factory=list, init=False)
+
+    async def run(self, tests: Collection[str], passed: Collection[str]) -> None:
+        """`tests` send requests. Those that have `passed` the ordinary execution should pass again."""
+        hidden, layer = self._hidden, OnlyEffects()
+        skipped = self._safety.skipped_in_handover()
+        count = len(set(tests) - skipped)
+        await hidden.prepare(
+            f"repeating the calls of {counted(count, 'test') if count else 'tests with mocks'}"
+        )
+        with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as name:
+            folder = Path(name)
+            with watching(hidden.command.cluster, layer, lambda _: None):
+                execution = await hidden.execute(
+                    {"TRINAMO_SKIPPED_TESTS": skipped},
+                    self._environment(folder),
+                    lambda: None,
+                    self._timeout_s(),
+                )
+            results = _results_in(folder)
+        self._safety.effects.merge(layer.effects)
+        for result in results:
+            self._take(result)
+        if hidden.command.signal is not None:
+            return
+        if results:
+            is_empty = execution.status == _NO_TESTS and bool(skipped)
+            hidden.failures.compare(hidden.count, execution, _failed(execution, passed), is_harmless=is_empty)
+        else:
+            hidden.failures.add(hidden.count, execution, remark=", and pytest left no result")
+
+    def _environment(self, folder: Path) -> dict[str, str]:
+        (folder / "tests").write_text(json.dumps(self._wishes.chaos_test))
         # The setting dynamodb_parameters would make the plugin take the project for one that uses Trinamo.
-        await trio.Path(folder, "parameters").write_text(json.dumps(dict(wishes.template_parameters)))
-        environment = {
-            "PYTEST_ADDOPTS": f"{os.environ.get('PYTEST_ADDOPTS', '')} {shlex.join(options)}",
-            "TRINAMO_HANDOVER": folder,
+        (folder / "parameters").write_text(json.dumps(dict(self._wishes.template_parameters)))
+        return {
+            "PYTEST_ADDOPTS": f"{os.environ.get('PYTEST_ADDOPTS', '')} {shlex.join(self._options())}",
+            "TRINAMO_HANDOVER": str(folder),
         }
-        await command.execute(environment=environment, capture=True, timeout_s=timeout_s)
-        for path in await trio.Path(folder).glob("*.json"):  # the command may start pytest several times
-            result = json.loads(await path.read_bytes())
-            findings += map(Finding.of, result["findings"])
-            mocking_tests.update(result["mocking"])
-            skipped = result["coverage"].pop("skipped")
-            coverage.merge(result["coverage"])
-            coverage.skipped |= {site: skipped[site] for site in coverage.skipped.keys() & skipped}
-    return findings
+
+    def _options(self) -> list[str]:
+        wishes = self._wishes
+        only = ",".join(wishes.chaos_only)
+        options = [f"--dynamodb-chaos-only={only}" if only else "--dynamodb-chaos"]
+        if wishes.chaos_allow_effects:
+            options.append("--dynamodb-chaos-allow-effects")
+        if wishes.chaos_budget:
+            options.append(f"--dynamodb-chaos-budget={max(self._hidden.seconds_left, _BUDGET_MIN_S):.3f}")
+        if wishes.test_code:
+            options += ["-o", "dynamodb_test_code=" + "\n".join(wishes.test_code)]
+        if wishes.deployment:
+            paths = (
+                each if each == "none" else os.path.join(os.getcwd(), each) for each in wishes.deployment
+            )
+            options += ["-o", f"dynamodb_deployment={shlex.join(paths)}"]
+        return options
+
+    def _timeout_s(self) -> float:
+        """This one execution makes all the checks. With a budget, pytest ends them by itself."""
+        hidden, wishes = self._hidden, self._wishes
+        if wishes.chaos_timeout:
+            return wishes.chaos_timeout
+        return hidden.timeout_s * TIMEOUT_FACTOR + (max(hidden.seconds_left, 0) if wishes.chaos_budget else 0)
+
+    def _take(self, result: dict[str, Any]) -> None:
+        coverage = self._coverage
+        self.findings += map(Finding.of, result["findings"])
+        self._mocking_tests.update(result["mocking"])
+        skipped = result["coverage"].pop("skipped")
+        coverage.merge(result["coverage"])
+        coverage.skipped |= {site: skipped[site] for site in coverage.skipped.keys() & skipped}
+
+
+def _results_in(folder: Path) -> list[dict[str, Any]]:
+    """The command may start pytest several times."""
+    return [json.loads(path.read_bytes()) for path in sorted(folder.glob("*.json"))]
+
+
+def _failed(execution: Execution, tests: Collection[str]) -> set[str]:
+    """Return those of the tests that pytest's short summary lists. No sandbox reports their outcomes."""
+    lines = (line.partition(" ") for line in plain_lines(execution.output))
+    listed = (rest.partition(" - ")[0] for word, _, rest in lines if word in ("FAILED", "ERROR"))
+    return set(listed).intersection(tests)

@@ -1,5 +1,6 @@
 """The flags that narrow and bound `trinamo run --chaos`."""
 
+import math
 from collections.abc import Callable
 from typing import Any, Final, TypeVar
 
@@ -23,6 +24,17 @@ _OPTIONS: Final = (
         help="Disturb only this test. May be repeated. Implies --chaos.",
     ),
     click.option(
+        "--chaos-allow-effects",
+        is_flag=True,
+        help="Also repeat calls and tests that change files, start processes, or use sockets or other databases. Implies --chaos.",
+    ),
+    click.option(
+        "--chaos-budget",
+        type=click.FloatRange(min=0, min_open=True),
+        metavar="SECONDS",
+        help="Begin no check after this time, and try the most productive behaviors first. Implies --chaos.",
+    ),
+    click.option(
         "--chaos-runs",
         type=click.IntRange(min=2),
         metavar="N",
@@ -43,6 +55,7 @@ _OPTIONS: Final = (
         help="A template that --chaos checks requests against, or none. May be repeated. [default: those of the project]",
     ),
 )
+_IMPLYING_CHAOS: Final = ("chaos", "chaos_only", "chaos_test", "chaos_allow_effects", "chaos_budget")
 _UNRESTORABLE: Final = ("data", "upstream", "compare")
 
 
@@ -54,13 +67,15 @@ def chaos_options(command: _F) -> _F:
 
 def read_chaos_options(values: dict[str, Any]) -> dict[str, Any]:
     """Return the values of all flags, with the kinds of findings as `chaos_only`. Raises `click.UsageError`."""
-    if not (values["chaos"] or values["chaos_only"] or values["chaos_test"]):
+    if not any(values[name] for name in _IMPLYING_CHAOS):
         if values["deployment"]:
             raise click.UsageError("--deployment needs --chaos")
         return values
     from trinamo.chaos.rules import KINDS
     from trinamo.findings.names import event_names
 
+    if not math.isfinite(values["chaos_budget"] or 0):
+        raise click.UsageError("--chaos-budget must be a number of seconds")
     for name in _UNRESTORABLE:
         if values[name]:
             raise click.UsageError(

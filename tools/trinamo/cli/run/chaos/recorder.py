@@ -8,10 +8,12 @@ import attrs
 import click
 import orjson
 
+from trinamo.base.text import printable
 from trinamo.chaos.runs import Tree
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.callers import Caller, declared_caller
+from trinamo.server.layers.chaos.effects import EffectLog
 from trinamo.server.layers.chaos.engine import can_be_copied
 from trinamo.server.layers.chaos.journal import Entry, Journal
 from trinamo.server.layers.chaos.recent_writes import LAG_S, WRITES_MAX
@@ -58,6 +60,7 @@ class Recorder:
         usual: Mapping[TestId, Trace],
     ) -> None:
         self.traces: dict[TestId, Trace] = {}
+        self.effects = EffectLog()
         self.marks_test_code = False
         self.repeating_tests: set[str] = set()
         """The tests whose adapter can repeat single calls."""
@@ -79,12 +82,13 @@ class Recorder:
         test, now = self._test_of(account, caller, request), self._cluster.clock.monotonic
         trace = self.traces[test]
         trace.spared |= caller.spared
+        trace.watches_effects |= caller.watches_effects
         self.marks_test_code |= caller.test_code
         if caller.repeats_calls:
             self.repeating_tests.add(caller.test)
         if caller.warning and not self._has_warned:
             self._has_warned = True
-            click.echo(f"trinamo: {caller.warning}", err=True)
+            click.echo(f"trinamo: {printable(caller.warning)}", err=True)
         is_setup = caller.test_code or request.operation == "CreateTable"
         if not (self._targets is None or test in self._targets or is_setup):
             return await following(request)

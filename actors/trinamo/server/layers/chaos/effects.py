@@ -1,0 +1,96 @@
+"""The side effects that adapters report for their tests (docs/design/adapters.md)."""
+
+from collections.abc import Iterable, Iterator
+from typing import Final, NamedTuple, Protocol, runtime_checkable
+
+from trinamo.gateway.http.protocol import ApiRequest, Handle
+from trinamo.model.requests.errors import ApiError
+from trinamo.server.layers.callers import TEXT_SIZE_MAX, as_field
+
+SAME_KIND_MAX: Final = 50  # of one test; as many as an adapter sends
+EFFECTS_MAX: Final = 100_000
+
+_SUITE_SEPARATOR: Final = " > "
+
+
+class Effect(NamedTuple):
+    """The fields are the members of an effect in `POST chaos/effects`."""
+
+    effect: str
+    call: str = ""
+    in_call: bool = False
+    entry: str = ""
+    origin: str = ""
+    at: str = ""
+    allowed: bool = False
+    stopped: bool = False
+
+    @property
+    def text(self) -> str:
+        return f"{self.effect} at {self.at}" if self.at else self.effect
+
+    def subject(self, test: str) -> str:
+        """Name the call that has the effect, or else its test."""
+        if self.in_call and self.entry:
+            return f"{self.entry} ({self.origin or test})"
+        return test or "a test without a name"
+
+
+class EffectLog:
+    """The effects by test. One that is reported for a file or a suite counts for each of its tests."""
+
+    def __init__(self) -> None:
+        self.names: set[str] = set()
+        """The tests and suites that have effects, as their adapter spells them."""
+        self._by_name: dict[str, list[Effect]] = {}
+        self._of_all: list[Effect] = []
+        self._count = 0
+
+    def add(self, name: str, effects: Iterable[Effect]) -> None:
+        """Beyond `EFFECTS_MAX`, an effect counts for all tests, so that a full log makes no test look safe."""
+        for effect in effects:
+            kept = self._of_all
+            if self._count < EFFECTS_MAX:
+                self.names.add(name[:TEXT_SIZE_MAX])
+                kept = self._by_name.setdefault(as_field(name), [])
+            similar = sum(_kind_of(each) == _kind_of(effect) for each in kept)
+            if effect not in kept and similar < SAME_KIND_MAX:
+                kept.append(effect)
+                self._count += 1
+
+    def merge(self, other: "EffectLog") -> None:
+        for name in sorted(other.names):
+            self.add(name, other._by_name[as_field(name)])
+        self._of_all = [*self._of_all, *other._of_all][:EFFECTS_MAX]
+
+    def of(self, test: str) -> list[Effect]:
+        return [effect for _, effect in self.with_owners(test)]
+
+    def with_owners(self, test: str) -> Iterator[tuple[str, Effect]]:
+        """Yield each effect of a test, with the name of the test or suite that has reported it."""
+        parts = as_field(test).split(_SUITE_SEPARATOR)
+        for length in range(len(parts), 0, -1):
+            name = _SUITE_SEPARATOR.join(parts[:length])
+            yield from ((name, each) for each in self._by_name.get(name, ()))
+        yield from (("another test", each) for each in self._of_all)
+
+
+def _kind_of(effect: Effect) -> tuple[bool, bool, bool]:
+    return effect.allowed, effect.stopped, effect.in_call
+
+
+@runtime_checkable
+class TakesEffects(Protocol):
+    """A layer at `Place.CHAOS` for which `POST chaos/effects` works."""
+
+    effects: EffectLog
+
+
+class OnlyEffects:
+    """A `Layer` that leaves all requests alone."""
+
+    def __init__(self) -> None:
+        self.effects = EffectLog()
+
+    async def __call__(self, handle: Handle, request: ApiRequest) -> bytes | ApiError:
+        return await handle(request)

@@ -1,0 +1,70 @@
+"""Says why a hidden execution has failed, by comparing it with the ordinary one."""
+
+import re
+from collections.abc import Collection, Iterator
+from typing import Final
+
+from trinamo.base.text import printable
+from trinamo.cli.run.execution import Execution
+from trinamo.findings.text import LISTED_MAX, counted
+
+EXPLAINED_MAX: Final = 3  # executions; later ones mostly fail for the same reason
+OUTPUT_LINES_MAX: Final = 20
+LINE_SIZE_MAX: Final = 300
+
+_STYLES: Final = re.compile(r"\x1b\[[0-9;?]*[A-Za-z]")
+
+
+class Failures:
+    """Collects lines for the summary."""
+
+    def __init__(self, first: Execution) -> None:
+        self.count = 0
+        self._first = first
+        self._lines: list[str] = []
+
+    def lines(self) -> Iterator[str]:
+        yield from self._lines
+        if self.count > EXPLAINED_MAX:
+            yield f"  {counted(self.count - EXPLAINED_MAX, 'more execution')} failed or timed out"
+
+    def compare(
+        self, number: int, execution: Execution, failed: Collection[str], *, is_harmless: bool = False
+    ) -> None:
+        """Take an execution that should have ended like the ordinary one. The `failed` tests have passed there.
+
+        It `is_harmless` if the caller knows a reason for its status that has cost chaos nothing.
+        """
+        has_new_status = execution.status not in (0, self._first.status)
+        if execution.timed_out or failed or (has_new_status and not is_harmless):
+            self.add(number, execution, failed)
+
+    def add(self, number: int, execution: Execution, failed: Collection[str] = (), remark: str = "") -> None:
+        self.count += 1
+        if self.count > EXPLAINED_MAX:
+            return
+        ending = f"exited with status {execution.status}"
+        if execution.timed_out:
+            ending = f"timed out after {execution.seconds:,.0f} s (--chaos-timeout)"
+        self._lines.append(f"  chaos execution {number} {ending}{remark}")
+        if failed:
+            self._lines.append(f"    {counted(len(failed), 'test')} failed only there:")
+            self._lines += (f"      {name}" for name in sorted(failed)[:LISTED_MAX])
+        has_survivor = any(report["outcome"] == "passed" for report in execution.reports)
+        if execution.timed_out or not (failed and has_survivor):
+            self._lines += _end_of(execution.output)
+
+
+def with_outcome(execution: Execution, outcome: str) -> set[str]:
+    return {each["test"] for each in execution.reports if each["test"] and each["outcome"] == outcome}
+
+
+def plain_lines(output: str) -> list[str]:
+    """Return the lines that are not blank, without colors."""
+    return [line.rstrip() for line in _STYLES.sub("", output).splitlines() if line.strip()]
+
+
+def _end_of(output: str) -> Iterator[str]:
+    lines = plain_lines(output)[-OUTPUT_LINES_MAX:]
+    yield "    its output ends with:" if lines else "    it printed nothing"
+    yield from (f"    | {printable(line.expandtabs(4)[:LINE_SIZE_MAX])}" for line in lines)

@@ -1,0 +1,225 @@
+"""Reruns whole tests: once undisturbed, and then under the plans of the engine.
+
+Tests in sandboxes do not affect each other, so each meets a plan in every execution. Any other test is disturbed alone.
+"""
+
+from collections.abc import Collection, Mapping, Sequence
+from typing import Final
+
+import attrs
+import click
+
+from trinamo.chaos.suite import Suite
+from trinamo.cli.run.chaos.hidden import HiddenExecutions, watching
+from trinamo.cli.run.chaos.recorder import Recorder, TestId
+from trinamo.cli.run.chaos.safety import Safety
+from trinamo.cli.run.execution import Execution
+from trinamo.findings.text import counted
+from trinamo.server.layers.chaos import reruns
+from trinamo.server.layers.chaos.effects import EffectLog
+from trinamo.server.layers.chaos.traces import Target, Trace
+from trinamo.server.layers.sources import Sources
+from trinamo.testing.chaos.progress import Status
+
+MISSES_MAX: Final = 2  # executions in which a test does not make the call of its plan
+
+_Targets = Mapping[TestId, Target | None]
+
+
+@attrs.define(eq=False)
+class _Job:
+    """A test that waits for a run under `target`."""
+
+    usual: Trace
+    steps: reruns.Reruns[None]
+    target: Target | None
+    is_alone: bool = False
+    misses: int = 0
+
+    @property
+    def stage(self) -> int:
+        return self.target.stage if self.target else 0
+
+
+@attrs.define(eq=False)
+class TestReruns:
+    """`ordinary` has recorded the first execution. `stages` divide the behaviors to try."""
+
+    _hidden: HiddenExecutions
+    _suite: Suite
+    _safety: Safety
+    _sources: Sources
+    _ordinary: Recorder
+    _stages: Sequence[frozenset[str]]
+    _jobs: dict[TestId, _Job] = attrs.field(factory=dict, init=False)
+    _total: int = attrs.field(default=0, init=False)
+    _has_warned: bool = attrs.field(default=False, init=False)
+
+    def plan(self, tests: Mapping[TestId, Trace]) -> None:
+        """Choose the tests with sites that no adapter has examined by repeating calls."""
+        coverage = self._suite.coverage
+        for test, trace in tests.items():
+            if not (sites := {each for each in trace.sites if not coverage.has_examined(each)}):
+                continue
+            if trace.flaw or not trace.passed:
+                trace.flaw = trace.flaw or "failed"
+                coverage.skip(sites, trace.flaw)
+            elif not (kinds := frozenset().union(*self._stages) - trace.spared):
+                coverage.skip(sites, "exempt")
+            elif not self._safety.may_rerun(trace.name):
+                self._safety.list_test(coverage, trace)
+            else:
+                steps = reruns.examine(self._suite, trace, kinds, sites, "command", self._stages)
+                self._jobs[test] = _Job(trace, steps, next(steps))
+        self._total = len(self._jobs)
+
+    async def finish_stage(self, stage: int) -> None:
+        """Make the checks up to this stage. Each job then has ended, or waits for a later stage."""
+        while due := [test for test, job in self._jobs.items() if job.stage <= stage]:
+            if reason := self._hidden.why_stopped():
+                self._stop(due, reason)
+            elif unsafe := [each for each in due if not self._safety.may_rerun(self._jobs[each].usual.name)]:
+                self._stop(unsafe, "effects")
+            else:
+                await self._take_turn(due)
+
+    def _stop(self, tests: Collection[TestId], reason: str) -> None:
+        """End these jobs. The engine lists each of their checks with the reason."""
+        for test in tests:
+            job = self._jobs[test]
+            if reason == "effects":
+                self._safety.list_test(self._suite.coverage, job.usual)
+            elif reason == "budget":
+                left = [self._stages[job.stage]] if job.target else self._stages
+                self._suite.coverage.untried.update(*(each - job.usual.spared for each in left))
+            while test in self._jobs:
+                self._abandon(test, reason)
+
+    async def _take_turn(self, due: Sequence[TestId]) -> None:
+        jobs = {test: self._jobs[test] for test in due}
+        together = self._independent([test for test, job in jobs.items() if not job.is_alone])
+        major = [test for test, job in jobs.items() if job.target and not job.target.is_minor]
+        targets = {test: jobs[test].target for test in together or [*major, *jobs][:1]}
+        execution, recorder = await self._execute(targets)
+        self._safety.effects.merge(recorder.effects)
+        if self._hidden.command.signal is not None:
+            return
+        flaws = {test: self._flaw_of(test, recorder) for test in targets}
+        self._explain(targets, execution, recorder.traces, flaws)
+        for test, flaw in flaws.items():
+            if flaw == "effects" and not self._safety.may_rerun(jobs[test].usual.name):
+                self._stop([test], flaw)
+            elif flaw:
+                self._abandon(test, flaw)
+            else:
+                self._deliver(test, recorder.traces.get(test), execution, is_alone=len(targets) == 1)
+
+    def _independent(self, tests: list[TestId]) -> list[TestId]:
+        """Leave out the tests that build on a disturbed one, because they might fail through no fault of their own."""
+        chosen, disturbed = [], set()
+        for test in tests:
+            chain = self._ordinary.chains.get(test, test)
+            if chain not in disturbed:
+                chosen.append(test)
+            if self._jobs[test].target:
+                disturbed.add(chain)
+        return chosen
+
+    def _flaw_of(self, test: TestId, recorder: Recorder) -> str:
+        """Return why side effects leave a rerun without a verdict, or "" if they do not."""
+        trace = recorder.traces.get(test)
+        has_outcome = trace is not None and trace.passed is not None
+        # Without an outcome the exit status decides, and a stopped effect of any test may have changed it.
+        others = () if has_outcome else recorder.effects.names
+        return _flaw_by(recorder.effects, [self._jobs[test].usual.name, *others])
+
+    def _explain(
+        self,
+        targets: _Targets,
+        execution: Execution,
+        traces: Mapping[TestId, Trace],
+        flaws: Mapping[TestId, str],
+    ) -> None:
+        """A disturbance may well fail a test, but it does not keep the tests from beginning."""
+        hidden, begun = self._hidden, targets.keys() & traces.keys()
+        has_flaws = any(flaws.values())
+        if execution.timed_out or (execution.status and not begun and not has_flaws):
+            hidden.failures.add(hidden.count, execution)
+        elif not any(targets.values()):
+            failed = {traces[each].name for each in begun if traces[each].passed is False and not flaws[each]}
+            hidden.failures.compare(hidden.count, execution, failed - {""}, is_harmless=has_flaws)
+
+    def _deliver(self, test: TestId, trace: Trace | None, execution: Execution, *, is_alone: bool) -> None:
+        """Give a test its trace, or let it wait for another execution."""
+        job, has_outcome = self._jobs[test], trace is not None and trace.passed is not None
+        is_to_blame = is_alone or job.target is None
+        if execution.timed_out and not has_outcome:
+            # A test that has not begun was only waiting for the one that hangs.
+            job.is_alone |= trace is not None
+            if is_to_blame:
+                self._abandon(test, "timeout")
+        elif (
+            trace is None
+            or trace.name != job.usual.name
+            or (job.target and job.target.call not in trace.calls)
+        ):
+            job.misses += 1
+            if job.misses >= MISSES_MAX:
+                self._abandon(test, "unreached")
+        elif has_outcome or is_to_blame or execution.status == 0:
+            trace.passed = has_passed(trace, execution)
+            self._advance(test, trace)
+        else:
+            job.is_alone = True  # the exit status does not say which test has failed
+
+    def _advance(self, test: TestId, trace: Trace) -> None:
+        job = self._jobs[test]
+        job.is_alone, job.misses = not test.has_sandbox, 0
+        try:
+            job.target = job.steps.send(trace)
+        except StopIteration:
+            del self._jobs[test]
+
+    def _abandon(self, test: TestId, reason: str) -> None:
+        self._advance(test, Trace.of_flaw(reason))
+
+    async def _execute(self, targets: _Targets) -> tuple[Execution, Recorder]:
+        hidden, cluster = self._hidden, self._hidden.command.cluster
+        self._warn_of_unseen_effects()
+        checks = f"{counted(self._suite.tried.total(), 'check')} begun"
+        if any(targets.values()):
+            await hidden.prepare(f"running {counted(len(targets), 'test')}; {checks}")
+        else:
+            await hidden.prepare("repeating the tests undisturbed, to find flaky ones")
+        made_up = (test for test, target in targets.items() if target and target.plan.is_made_up)
+        lists = {
+            "TRINAMO_SKIPPED_TESTS": self._safety.skipped_in_reruns(),
+            "TRINAMO_GUARD_EFFECTS": {self._jobs[test].usual.name for test in made_up},
+        }
+        if all(each.has_sandbox and each.name for each in targets):  # others may need the earlier tests
+            lists["TRINAMO_TESTS"] = {each.name for each in targets}
+        status = Status(self._total - len(self._jobs), self._total, f"execution {hidden.count}, {checks}")
+        recorder = Recorder(cluster, self._sources, targets, self._ordinary.traces)
+        with watching(cluster, recorder, recorder.close):
+            return await hidden.execute(lists, {}, lambda: status, hidden.timeout_s), recorder
+
+    def _warn_of_unseen_effects(self) -> None:
+        if not self._has_warned and not all(job.usual.watches_effects for job in self._jobs.values()):
+            self._has_warned = True
+            click.echo(
+                f"trinamo: chaos cannot see side effects here; the tests will run up to"
+                f" {counted(self._hidden.executions_left, 'more time')}, with all their side effects"
+                " and with made-up items in responses",
+                err=True,
+            )
+
+
+def has_passed(trace: Trace, execution: Execution) -> bool:
+    return execution.status == 0 if trace.passed is None else trace.passed
+
+
+def _flaw_by(log: EffectLog, tests: Collection[str]) -> str:
+    effects = [effect for test in tests for effect in log.of(test)]
+    if not all(each.allowed for each in effects):
+        return "effects"
+    return "made up" if any(each.stopped for each in effects) else ""
