@@ -9,6 +9,7 @@
     calls             lets another adapter repeat single calls
     reruns            reruns whole tests, as `server.layers.chaos.reruns` asks
     failures          why a hidden execution has failed
+    reports           keeps the ordinary execution's reports, by `file_listing` and `report_formats`
     summary           what was examined, and what was not
     repeat_command    the command that finds one finding again
 

@@ -1,4 +1,4 @@
-"""Makes the executions after the ordinary one. Each begins with the initial tables, and has a time limit."""
+"""Makes the executions after the ordinary one. Each begins with the initial tables, has a time limit, and changes no report."""
 
 import json
 import math
@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Final
 import click
 
 from trinamo.cli.run.chaos.failures import Failures
+from trinamo.cli.run.chaos.reports import Reports, diverted
 from trinamo.cli.run.execution import Command, Execution
 from trinamo.cli.run.wishes import Wishes
 from trinamo.gateway.control_routes import BadControlRequest, Tree
@@ -43,12 +44,15 @@ def watching(cluster: "Cluster", layer: Layer, on_report: Callable[[Tree], None]
 class HiddenExecutions:
     """The time budget begins with this object. `snapshot` has the tables from before the `first` execution."""
 
-    def __init__(self, command: Command, wishes: Wishes, first: Execution, snapshot: str) -> None:
+    def __init__(
+        self, command: Command, wishes: Wishes, first: Execution, snapshot: str, reports: Reports
+    ) -> None:
         self.command = command
         self.first = first
         self.count = 0
         self.timeout_s = wishes.chaos_timeout or first.seconds * TIMEOUT_FACTOR + TIMEOUT_EXTRA_S
         self.failures = Failures(first)
+        self.reports = reports
         self._cluster = command.cluster
         self._count_max = wishes.chaos_runs
         self._deadline = self._cluster.clock.monotonic() + (wishes.chaos_budget or math.inf)
@@ -101,10 +105,14 @@ class HiddenExecutions:
             return Execution(status=0, reports=(), output="", seconds=0.0, timed_out=False)
         with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder:
             variables = {**environment, **_written(Path(folder), lists)}
-            with Progress(sys.stderr, read_status).shown():
-                execution = await self.command.execute(
-                    environment=variables, capture=True, timeout_s=timeout_s
-                )
+            variables |= diverted(self.command.environment, Path(folder))
+            try:
+                with Progress(sys.stderr, read_status).shown():
+                    execution = await self.command.execute(
+                        environment=variables, capture=True, timeout_s=timeout_s
+                    )
+            finally:
+                self.reports.restore()
         self._timeouts += execution.timed_out
         return execution
 

@@ -10,6 +10,7 @@ import attrs
 import click
 
 from trinamo.chaos.suite import Suite
+from trinamo.cli.run.chaos.failures import with_outcome
 from trinamo.cli.run.chaos.hidden import HiddenExecutions, watching
 from trinamo.cli.run.chaos.recorder import Recorder, TestId
 from trinamo.cli.run.chaos.safety import Safety
@@ -142,12 +143,13 @@ class TestReruns:
     ) -> None:
         """A disturbance may well fail a test, but it does not keep the tests from beginning."""
         hidden, begun = self._hidden, targets.keys() & traces.keys()
-        has_flaws = any(flaws.values())
+        has_flaws, is_control = any(flaws.values()), not any(targets.values())
+        unflawed = {self._jobs[test].usual.name for test in targets if not flaws[test]}
+        failed = with_outcome(execution, "failed") & unflawed if is_control else set()
         if execution.timed_out or (execution.status and not begun and not has_flaws):
-            hidden.failures.add(hidden.count, execution)
-        elif not any(targets.values()):
-            failed = {traces[each].name for each in begun if traces[each].passed is False and not flaws[each]}
-            hidden.failures.compare(hidden.count, execution, failed - {""}, is_harmless=has_flaws)
+            hidden.failures.add(hidden.count, execution, failed)
+        elif is_control:
+            hidden.failures.compare(hidden.count, execution, failed, is_harmless=has_flaws)
 
     def _deliver(self, test: TestId, trace: Trace | None, execution: Execution, *, is_alone: bool) -> None:
         """Give a test its trace, or let it wait for another execution."""

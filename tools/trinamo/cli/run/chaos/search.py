@@ -5,7 +5,7 @@ The status of the ordinary execution is final: nothing that happens later turns 
 
 import traceback
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from pathlib import Path
 
 import attrs
@@ -21,6 +21,8 @@ from trinamo.cli.run.chaos.handover import Handover, is_of_pytest, names_pytest
 from trinamo.cli.run.chaos.hidden import HiddenExecutions, watching
 from trinamo.cli.run.chaos.recorder import Recorder
 from trinamo.cli.run.chaos.repeat_command import repeat_command
+from trinamo.cli.run.chaos.report_formats import named_reports
+from trinamo.cli.run.chaos.reports import Reports
 from trinamo.cli.run.chaos.reruns import TestReruns, has_passed
 from trinamo.cli.run.chaos.safety import Safety
 from trinamo.cli.run.execution import SIGNALED, CannotExecute, Command
@@ -38,14 +40,16 @@ async def run_with_chaos(command: Command, wishes: Wishes, summary: Summary) -> 
     cluster, suite, sources = command.cluster, Suite(), Sources(Path.cwd(), wishes.test_files)
     _set_up(command, wishes, suite)
     snapshot = await cluster.snapshots.take()
+    reports = Reports(Path.cwd(), named_reports(command.arguments, command.environment))
     recorder = Recorder(cluster, sources, None, {})
     with watching(cluster, recorder, recorder.close):
         first = await command.execute()
-    with _reporting_errors(summary):
+    with _reporting_errors(summary), closing(reports):
         await summary.close(first)
         cluster.layers.set(Place.ADVISER, None)  # only the first execution gets advice
         if command.signal is None:
-            hidden = HiddenExecutions(command, wishes, first, snapshot)
+            reports.save()
+            hidden = HiddenExecutions(command, wishes, first, snapshot, reports)
             await Search(hidden, wishes, summary, suite, sources, recorder).run()
     if first.status or command.signal is None:
         return first.status
@@ -192,6 +196,7 @@ class Search:
         summary.notices += texts.lines_of(coverage, self._tests, hidden.count, self._mocked.tests)
         summary.notices += texts.fallback_lines(coverage, self._unrepeated)
         summary.notices += hidden.failures.lines()
+        summary.notices += hidden.reports.lines() if hidden.count else ()
 
     def _unseen_mocking_tests(self) -> set[str]:
         """Only a hidden execution shows whether a test mocks the SDK. If all candidates were skipped, they say why."""
