@@ -1,11 +1,15 @@
-"""Chaos finds the names that a module declares, in every form of declaration."""
+"""Chaos finds the names that a module declares, and instruments the module without changing what it does."""
+
+import json
 
 import pytest
 
+from javascript.workspace import PROJECT, Project
 from toolchains import needs
 
 pytestmark = [pytest.mark.slow, needs("node")]
 
+PARSING = PROJECT.with_name("parsing")
 DECLARED = {
     "let a, b;": "a b",
     "let a = f(x, y), // it's one, too\n  /* c, */ b = [x, { y, z }]\nf(x, y)\nvar c": "a b c",
@@ -15,30 +19,27 @@ DECLARED = {
     "let a = `(, x ${f(`'${{ x, y }}`)} ;`, b = () => { return /[)]/; }, c;": "a b c",
     "let größe, $b\nimport x, { y } from 'z'": "größe $b",
     "letter = 1, x = 2;\nfunction a() {\n  let x, y;\n}": "a",
-    "let a = (`": "a",
+    "/** a */ const a = `\nconst x = 1`; /* b */ function b() { var y; }": "a b",
+    "if (x) { var a; let y; }": "a",
 }
 
 
-def test_each_name_of_a_declaration_is_found(project, workspace):
-    script = """
-        const { declarationsIn } = require(process.argv[1]);
-        for (const source of process.argv.slice(2)) console.log([...declarationsIn(source).keys()].join(" "));
-    """
-    module = workspace / "node_modules/trinamo/dist/chaos/declarations.js"
-    assert project.run("node", "-e", script, str(module), *DECLARED).splitlines() == list(DECLARED.values())
+@pytest.fixture
+def project(workspace):
+    return Project(workspace, PARSING)
 
 
-def test_instrumenting_a_module_changes_no_string_and_no_destructured_library(project, workspace):
-    source = """import fs from "node:fs"; import util from "node:util";
-const { promises } = fs, { format } = util;
-setImmediate(() => console.log("a;const{b}=c", format === util.format, util.types.isProxy(promises.readFile)));
-"""
-    script = """
-        const [, folder, source] = process.argv, path = `${process.cwd()}/instrumented.mjs`;
-        const { instrument, REGISTER } = require(`${folder}/instrument.js`);
-        globalThis[Symbol.for(REGISTER)] = require(`${folder}/modules.js`).register;
-        fs.writeFileSync(path, instrument(source, path, "module"));
-        import(path);
-    """
-    printed = project.run("node", "-e", script, str(workspace / "node_modules/trinamo/dist/chaos"), source)
-    assert printed.split() == ["a;const{b}=c", "true", "false"]
+def test_each_name_of_a_declaration_is_found(project):
+    assert project.run("node", "tools/declared.cjs", *DECLARED).splitlines() == list(DECLARED.values())
+
+
+def test_instrumenting_wraps_the_exports_and_changes_no_string_position_or_library(project):
+    command = ("node", "tools/describe.cjs", "strings.mjs", "borrowed.mjs", "hoisted.mjs", "class.mjs")
+    before = json.loads(project.run(*command))
+    (warning,) = project.run("node", "tools/instrument.cjs").splitlines()
+    assert json.loads(project.run(*command)) == {
+        name: each | {"isWrapped": True} for name, each in before.items()
+    }
+    assert before["borrowed.mjs"] == {"result": [True, False], "isWrapped": False}
+    assert warning.startswith("chaos cannot parse src/unknown.mjs")
+    assert (project.folder / "src/unknown.mjs").read_text() == (PARSING / "src/unknown.mjs").read_text()

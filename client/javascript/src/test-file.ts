@@ -85,6 +85,11 @@ export class TestFile {
     return this.repeater?.header(name, frames ?? []) ?? callerHeader(name, isInBody?.() ? calls : undefined, frames);
   }
 
+  /** Keeps the first warning. The server shows it once. */
+  warn(warning: string): void {
+    this.warning ||= warning;
+  }
+
   passesThrough(host: string, port: unknown): boolean {
     return this.settings.passThrough?.some((each) => each === host || each === `${host}:${port}`) ?? false;
   }

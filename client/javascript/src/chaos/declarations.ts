@@ -1,110 +1,69 @@
-/**
- * Finds the names that a module declares at its top level, without a parser.
- *
- * It may also find names in a string or an inner scope. That is harmless, because they cannot be evaluated. Each
- * declaration is read from its own keyword, so a misread one hides no later one.
- */
+/** Lists the names that a module declares at its top level, and the modules that it imports. */
 
-const KEYWORD = /(?:^|[;{}]) ?(?:export (?:default )?)?(?:(const|let|var)(?=[\s{[])|(?:class|(?:async )?function) )/gm;
-const SPACE = /(?:\s+|\/\/.*|\/\*[\s\S]*?\*\/)*/y;
-const TOKEN = /[\p{ID_Continue}$]+|./suy;
-const STRING = /"[^"\\\n]*(?:\\.[^"\\\n]*)*"|'[^'\\\n]*(?:\\.[^'\\\n]*)*'/sy;
-const REGEXP = /\/(?:\\.|\[(?:\\.|[^\]\\\n])*\]|[^/[\\\n])+\//y;
-const BEFORE_REGEXP = /^(?:[=(,:[!&|?{;>]|return)$/;
-const TEMPLATE_TEXT = /[^`\\$]*(?:(?:\\.|\$(?!\{))[^`\\$]*)*/sy;
-const NAME = /^[\p{ID_Start}_$]/u;
-const OPENING = /^[([{]$/;
-const CLOSING = /^[)\]}]?$/; // or the end of the source
-const END = /^(?:[,;]|const|let|var|export)$/; // semicolons are optional
+import type { AnyNode, BlockStatement, Pattern, Program, VariableDeclaration } from "acorn";
+import { isFunction, nodesIn } from "./syntax.js";
 
 export interface Declaration {
-  /** The source of the value that the name is taken from, if there is one. */
-  origin: string;
+  name: string;
   isDestructured: boolean;
+  /** Whether its value comes from an import that is not relative, as in `const db = require("db").connect()`. */
+  isFromPackage: boolean;
 }
 
-export function declarationsIn(source: string): Map<string, Declaration> {
-  const declared = new Map<string, Declaration>();
-  for (const match of source.matchAll(KEYWORD)) {
-    const reader = new Reader(source, match.index + match[0].length);
-    const isVariable = match[1] !== undefined;
-    do {
-      const isDestructured = reader.isAtPattern();
-      const names = reader.binding();
-      const origin = isVariable && reader.skip("=") ? reader.expression() : "";
-      for (const name of names) if (!declared.has(name)) declared.set(name, { origin, isDestructured });
-    } while (isVariable && reader.skip(","));
-  }
-  return declared;
+const LOADERS = ["require", "__vite_ssr_import__", "__vite_ssr_dynamic_import__"];
+
+export function declarationsIn(scope: Program | BlockStatement): Declaration[] {
+  const hoisted = nodesIn(scope, (node) => !isFunction(node) && node.type !== "ClassBody").filter(
+    (node) => node.type === "VariableDeclaration" && node.kind === "var",
+  );
+  const declared = [...scope.body.map(withoutExport), ...hoisted].flatMap(declaredBy);
+  return [...new Map(declared.map((each) => [each.name, each])).values()];
 }
 
-class Reader {
-  #token = "";
-  #start = 0;
+export function withoutExport(statement: AnyNode): AnyNode {
+  const isExport = statement.type === "ExportNamedDeclaration" || statement.type === "ExportDefaultDeclaration";
+  return (isExport && (statement.declaration as AnyNode)) || statement;
+}
 
-  constructor(
-    private readonly source: string,
-    private at: number,
-  ) {
-    this.#take();
-  }
+export function importsIn(root: AnyNode, enters?: (node: AnyNode) => boolean): string[] {
+  const specifiers = nodesIn(root, enters).map(specifierOf);
+  return specifiers.flatMap((each) => (each?.type === "Literal" ? [String(each.value)] : []));
+}
 
-  skip(token: string): boolean {
-    return this.#token === token && this.#take() !== "";
-  }
+function specifierOf(node: AnyNode): AnyNode | null | undefined {
+  if ("source" in node) return node.source;
+  const isLoad =
+    node.type === "CallExpression" && node.callee.type === "Identifier" && LOADERS.includes(node.callee.name);
+  return isLoad ? node.arguments[0] : undefined;
+}
 
-  isAtPattern(): boolean {
-    return this.#token === "{" || this.#token === "[";
-  }
+function declaredBy(node: AnyNode): Declaration[] {
+  if (node.type === "VariableDeclaration") return variablesOf(node);
+  const isNamed = node.type === "FunctionDeclaration" || node.type === "ClassDeclaration";
+  return isNamed && node.id ? [{ name: node.id.name, isDestructured: false, isFromPackage: false }] : [];
+}
 
-  /** Reads a name or a destructuring pattern. */
-  binding(): string[] {
-    const isPattern = this.isAtPattern();
-    const first = this.#take();
-    if (!isPattern) return NAME.test(first) ? [first] : [];
-    const names: string[] = [];
-    while (!CLOSING.test(this.#token)) {
-      const inner = this.binding();
-      if (!this.skip(":")) names.push(...inner);
-      if (this.skip("=")) this.expression();
-    }
-    this.#take();
-    return names;
-  }
+function variablesOf({ declarations }: VariableDeclaration): Declaration[] {
+  const isBorrowed = (node: AnyNode) => !isFunction(node) && !["ObjectExpression", "ClassBody"].includes(node.type);
+  return declarations.flatMap(({ id, init }) => {
+    const isFromPackage = !!init && importsIn(init, isBorrowed).some((each) => !each.startsWith("."));
+    return namesIn(id).map((name) => ({ name, isDestructured: id.type !== "Identifier", isFromPackage }));
+  });
+}
 
-  expression(): string {
-    const start = this.#start;
-    for (let depth = 0; this.#token; this.#take()) {
-      if (depth === 0 && (END.test(this.#token) || CLOSING.test(this.#token))) break;
-      if (OPENING.test(this.#token)) depth++;
-      else if (CLOSING.test(this.#token)) depth--;
-    }
-    return this.source.slice(start, this.#start);
-  }
-
-  /** Returns the present token, and moves on to the next one. */
-  #take(): string {
-    const taken = this.#token;
-    if (taken === "`") this.#skipTemplate();
-    this.#match(SPACE);
-    this.#start = this.at;
-    this.#token = (BEFORE_REGEXP.test(taken) && this.#match(REGEXP)) || this.#match(STRING) || this.#match(TOKEN);
-    return taken;
-  }
-
-  #skipTemplate(): void {
-    for (this.#match(TEMPLATE_TEXT); this.source[this.at++] === "$"; this.#match(TEMPLATE_TEXT)) {
-      const inner = new Reader(this.source, this.at + 1);
-      do inner.expression();
-      while (inner.skip(","));
-      this.at = inner.at;
-    }
-  }
-
-  #match(pattern: RegExp): string {
-    pattern.lastIndex = this.at;
-    const text = pattern.exec(this.source)?.[0] ?? "";
-    this.at += text.length;
-    return text;
+function namesIn(pattern: Pattern | null): string[] {
+  switch (pattern?.type) {
+    case "Identifier":
+      return [pattern.name];
+    case "ObjectPattern":
+      return pattern.properties.flatMap((each) => namesIn(each.type === "Property" ? each.value : each));
+    case "ArrayPattern":
+      return pattern.elements.flatMap(namesIn);
+    case "AssignmentPattern":
+      return namesIn(pattern.left);
+    case "RestElement":
+      return namesIn(pattern.argument);
+    default:
+      return [];
   }
 }

@@ -2,42 +2,54 @@
  * Appends a footer to each module of the project as it loads. The footer hands the module's scope to `modules.ts`.
  * No line or column moves, so source maps stay valid.
  *
- * Vitest and Jest compile modules with `node:vm`, after their own transforms. So this needs no plugin and no parser.
+ * Vitest and Jest compile modules with `node:vm`, after their own transforms. So this needs no plugin.
  */
 
 import Module from "node:module";
 import vm from "node:vm";
-import { DEFAULT_EXPORT, isProject, pathOf } from "../callers/frames.js";
+import { type AnyNode, type BlockStatement, type ExportDefaultDeclaration, type Program, tokenizer } from "acorn";
+import MagicString from "magic-string";
+import { DEFAULT_EXPORT, isProject, pathOf, projectPath } from "../callers/frames.js";
+import { type Declaration, declarationsIn, importsIn, withoutExport } from "./declarations.js";
 import { intercept } from "./intercept.js";
+import { parseAs, parseFragment } from "./syntax.js";
+import { tryRead } from "./values.js";
 
 export const REGISTER = "trinamo.register";
 
 /** "wrapped" is source that a runner has put into a function. "module" is a native ES module. */
 export type Format = "commonjs" | "wrapped" | "module";
 
-const UNNAMED_DEFAULT = /^export default (?!(?:async )?function[ *]+[\w$]|class (?!extends\b)[\w$])/m;
-
-/** Returns the source of a library unchanged. It has no state, so a loader's thread can call it. */
-export function instrument(source: string, file: string, format: Format): string {
-  const path = pathOf(file);
-  if (!isProject(path) || path.endsWith(".snap")) return source;
-  const code = format === "module" ? withAssignableExports(source) : source;
-  const facts = JSON.stringify({ path, source: code, format });
-  const footer = `\n;globalThis[globalThis.Symbol.for("${REGISTER}")]?.(${facts}, ($code) => eval($code));`;
-  if (format !== "wrapped") return code + footer;
-  const end = source.lastIndexOf("\n}");
-  return end < 0 ? source : source.slice(0, end) + footer + source.slice(end);
+/** What the footer says about its module. */
+export interface Loaded {
+  path: string;
+  source: string;
+  format: Format;
+  declarations: Declaration[];
+  imports: string[];
 }
 
-/** The exports of a native module change only if the module assigns to its variables. */
-function withAssignableExports(source: string): string {
-  const assignable = source.replace(/(^(?:export )?|[;}])const /gm, "$1let   "); // tsx removes the line breaks
-  if (!UNNAMED_DEFAULT.test(source)) return assignable;
-  return `${assignable.replace(UNNAMED_DEFAULT, `let ${DEFAULT_EXPORT} = `)}\n;export { ${DEFAULT_EXPORT} as default };`;
+export type Warn = (warning: string) => void;
+
+const FOOTER_START = `\n;globalThis[globalThis.Symbol.for("${REGISTER}")]?.(`;
+
+/** Returns the source unchanged if it is a library's or cannot be parsed. It has no state, so any thread can call it. */
+export function instrument(source: string, file: string, format: Format, warn: Warn): string {
+  const path = pathOf(file);
+  const hasFooter = source.includes(FOOTER_START); // two loaders may see one module
+  if (!isProject(path) || path.endsWith(".snap") || hasFooter) return source;
+  try {
+    return withFooter(source, path, format);
+  } catch (error) {
+    warn(
+      `chaos cannot parse ${projectPath(path)}, so it may have to rerun whole tests, which finds fewer bugs: ${error}`,
+    );
+    return source;
+  }
 }
 
 /** Instruments the modules that load from now on, except those of Node's own loader for ES modules. */
-export function instrumentLoaders(): void {
+export function instrumentLoaders(warn: Warn): void {
   const loaders: [owner: object, name: string, format: Format][] = [
     [vm, "runInThisContext", "wrapped"], // Vitest
     [vm, "runInContext", "wrapped"], // Vitest's vm pools
@@ -50,7 +62,103 @@ export function instrumentLoaders(): void {
     intercept(owner, name, (proceed, [source, ...rest]) => {
       const options = rest.at(-1) as { filename?: string; identifier?: string } | undefined;
       const file = typeof rest[0] === "string" ? rest[0] : (options?.filename ?? options?.identifier);
-      return proceed([file && typeof source === "string" ? instrument(source, file, format) : source, ...rest]);
+      if (!file || typeof source !== "string") return proceed([source, ...rest]);
+      const hasTypes = typeof rest[1] === "string" && rest[1].endsWith("typescript") && isProject(file);
+      return proceed([instrument(hasTypes ? withoutTypes(source) : source, file, format, warn), ...rest]);
     });
   }
+}
+
+/** Node.js 22 and later run TypeScript. If the types cannot be removed, Node.js transforms them or reports the error. */
+export function withoutTypes(source: string): string {
+  const { stripTypeScriptTypes } = Module as { stripTypeScriptTypes?(source: string): string };
+  return tryRead(() => stripTypeScriptTypes?.(source)) ?? source;
+}
+
+function withFooter(source: string, path: string, given: Format): string {
+  const program = parse(source, given);
+  const format = program.sourceType === "module" ? "module" : given;
+  const scope = format === "wrapped" ? bodyOfWrapper(program.body.at(-1)) : program;
+  if (!scope) return source; // the project runs a script of its own
+  const edited = new MagicString(source);
+  const declarations = declarationsIn(scope);
+  if (format === "module") declarations.push(...makeExportsAssignable(program, edited));
+  const loaded: Loaded = { path, source: edited.toString(), format, declarations, imports: importsIn(scope) };
+  const footer = `${FOOTER_START}${JSON.stringify(loaded)}, ($code) => eval($code));`;
+  return edited.appendLeft(format === "wrapped" ? scope.end - 1 : source.length, footer).toString();
+}
+
+function parse(source: string, format: Format): Program {
+  if (format === "wrapped") return parseFragment(source);
+  if (format === "module") return parseAs("module", source);
+  return tryRead(() => parseAs("commonjs", source)) ?? parseAs("module", source); // `require` also loads ES modules
+}
+
+/** Jest's wrapper is `({name: function () {…}})`, and Vitest's is `async () => {{…}}`. */
+function bodyOfWrapper(node: AnyNode | undefined): BlockStatement | undefined {
+  switch (node?.type) {
+    case "ExpressionStatement":
+      return bodyOfWrapper(node.expression);
+    case "ObjectExpression":
+      return bodyOfWrapper(node.properties[0]);
+    case "Property":
+      return bodyOfWrapper(node.value);
+    case "FunctionExpression":
+    case "ArrowFunctionExpression":
+      return bodyOfWrapper(node.body);
+    case "BlockStatement":
+      return node.body.length === 1 && node.body[0]?.type === "BlockStatement" ? node.body[0] : node;
+    default:
+      return undefined;
+  }
+}
+
+/** The exports of a native module change only if the module assigns to its variables. Returns the added variables. */
+function makeExportsAssignable(program: Program, edited: MagicString): Declaration[] {
+  for (const node of program.body.map(withoutExport)) {
+    const isConstant = node.type === "VariableDeclaration" && node.kind === "const";
+    if (isConstant) replaceInPlace(edited, node.start, node.start + "const".length, "let");
+  }
+  const statement = program.body.find((each) => each.type === "ExportDefaultDeclaration");
+  if (!statement || edited.original.includes(DEFAULT_EXPORT)) return [];
+  const { declaration } = statement;
+  const isDeclaration = declaration.type === "FunctionDeclaration" || declaration.type === "ClassDeclaration";
+  if (isDeclaration && declaration.id) return [];
+  nameDefaultExport(statement, isDeclaration, edited);
+  edited.append(`\n;export { ${DEFAULT_EXPORT} as default };`);
+  return [{ name: DEFAULT_EXPORT, isDestructured: false, isFromPackage: false }];
+}
+
+/** A function stays a declaration, because a circular import may call it before its module has run. */
+function nameDefaultExport(
+  { start, end }: ExportDefaultDeclaration,
+  isDeclaration: boolean,
+  edited: MagicString,
+): void {
+  const text = edited.original.slice(start, end);
+  const head = isDeclaration ? ["export", "default", "async", "function", "*", "class"] : ["export", "default"];
+  const words: string[] = [];
+  let length = 0;
+  for (const token of tokenizer(text, { ecmaVersion: "latest" })) {
+    words.push(text.slice(token.start, token.end));
+    if (!head.includes(words.at(-1) as string)) break;
+    length = token.end;
+  }
+  const keywords = words.slice(2, -1).join(" ");
+  replaceInPlace(
+    edited,
+    start,
+    start + length,
+    isDeclaration ? `${keywords} ${DEFAULT_EXPORT}` : `let ${DEFAULT_EXPORT} =`,
+  );
+}
+
+/** Pads the new text with spaces, and keeps the line breaks of the old text. */
+function replaceInPlace(edited: MagicString, start: number, end: number, text: string): void {
+  const blank = edited.original.slice(start, end).replace(/./g, " ");
+  edited.update(
+    start,
+    end,
+    blank.replace(/^ */, (line) => text.padEnd(line.length)),
+  );
 }

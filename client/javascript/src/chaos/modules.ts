@@ -1,24 +1,16 @@
 /** Takes each module of the project when it has loaded: it wraps the exports, and notes the top-level variables. */
 
-import { DEFAULT_EXPORT, isProject, projectPath } from "../callers/frames.js";
+import { isProject, projectPath } from "../callers/frames.js";
 import { shared } from "../routing/shared.js";
-import { declarationsIn } from "./declarations.js";
-import type { Format } from "./instrument.js";
+import { importsIn } from "./declarations.js";
+import type { Loaded } from "./instrument.js";
 import { findClients } from "./services.js";
 import { libraries, Variable } from "./snapshot.js";
+import { parseFragment } from "./syntax.js";
 import { isClass, isMock, isObject, projectPrototypes, sourceOf, tryRead } from "./values.js";
 import { wrap, wrapClass, wrapExports } from "./wrappers.js";
 
-interface Loaded {
-  path: string;
-  source: string;
-  format: Format;
-}
-
-const LIBRARY_IMPORT = /^[^;\n{]*\b(?:require|import)\(["'][^.]/;
-const BUILT_INS = new Set(Object.getOwnPropertyNames(globalThis));
-const TEST_RUNNER =
-  /\b(?:from |require\(|__vite_ssr_import__\()["'](?:[^"']*node_modules\/)?(?:vitest|mocha|ava|node:test|@jest\/globals)["'/]/;
+const TEST_RUNNERS = ["vitest", "mocha", "ava", "node:test", "@jest/globals"];
 
 /** The top-level variables of each module, by its path in the project. */
 export const variables = new Map<string, Variable[]>();
@@ -28,24 +20,21 @@ export const sharedSuites = new Set<string>();
 const held = new WeakSet<object>();
 
 /** `evaluate` runs code in the module's scope. */
-export function register({ path, source, format }: Loaded, evaluate: (code: string) => unknown): void {
+export function register(loaded: Loaded, evaluate: (code: string) => unknown): void {
+  const { path, source, format, declarations, imports } = loaded;
   const name = projectPath(path);
   const read = (code: string) => tryRead(() => evaluate(code));
-  const declared = declarationsIn(source);
-  if (format === "module") declared.set(DEFAULT_EXPORT, { origin: "", isDestructured: false });
-  const own = [...declared].flatMap(([each, { origin }]) => {
+  const own = declarations.flatMap(({ name: each, isFromPackage }) => {
     const access = read(`${each}, [() => ${each}, ($value) => { ${each} = $value }]`);
     if (!access) return [];
     const variable = new Variable(each, ...(access as [() => unknown, () => void]));
     const value = variable.get();
-    if (!isObject(value)) return [variable];
-    if (isBuiltIn(each, value)) return [];
-    if (LIBRARY_IMPORT.test(origin) && !held.has(value)) libraries.add(value);
+    if (isFromPackage && isObject(value) && !held.has(value)) libraries.add(value);
     return [variable];
   });
   variables.set(name, own.filter(mayHoldState));
   findClients(path, source);
-  if (TEST_RUNNER.test(source)) sharedSuites.add(name);
+  if (imports.some(isTestRunner)) sharedSuites.add(name);
   const isTestCode = sharedSuites.has(name) || shared.file?.stacks?.isTestCode(path);
   const module = read("module") as { exports: object } | undefined;
   const viteExports = read("__vite_ssr_exports__") as object | undefined;
@@ -60,14 +49,16 @@ export function register({ path, source, format }: Loaded, evaluate: (code: stri
   if (viteExports) wrapExports(viteExports, name);
   else if (format !== "module" && module) module.exports = wrapExports(module.exports, name);
   else {
-    const defined = own.filter((each) => !declared.get(each.name)?.isDestructured); // the others may be a library's
+    const borrowed = new Set(declarations.filter((each) => each.isDestructured).map((each) => each.name));
+    const defined = own.filter((each) => !borrowed.has(each.name)); // the others may be a library's
     for (const each of defined) tryRead(() => each.set(wrap(each.get(), `${name}:${each.name}`)));
   }
 }
 
-/** The name of an inner scope, such as `console`, may also be that of a global. */
-function isBuiltIn(name: string, value: object): boolean {
-  return BUILT_INS.has(name) && !isMock(value) && value === tryRead(() => Reflect.get(globalThis, name));
+/** Vitest replaces the name of a package with the path of its file. */
+function isTestRunner(specifier: string): boolean {
+  const name = specifier.split("node_modules/").at(-1);
+  return TEST_RUNNERS.some((each) => `${name}/`.startsWith(`${each}/`));
 }
 
 function mayHoldState(variable: Variable): boolean {
@@ -78,5 +69,7 @@ function mayHoldState(variable: Variable): boolean {
 /** Takes a module that an earlier setup file has loaded. Its variables are out of reach. */
 export function registerExports(path: string, exported: object, source: string): void {
   if (!isProject(path) || variables.has(projectPath(path))) return;
-  register({ path, source, format: "wrapped" }, (code) => (code === "__vite_ssr_exports__" ? exported : undefined));
+  const imports = tryRead(() => importsIn(parseFragment(source))) ?? [];
+  const loaded: Loaded = { path, source, format: "wrapped", declarations: [], imports };
+  register(loaded, (code) => (code === "__vite_ssr_exports__" ? exported : undefined));
 }

@@ -35,7 +35,7 @@ export class Repeater {
 
   constructor(private readonly file: TestFile) {
     Reflect.set(globalThis, Symbol.for(REGISTER), register);
-    instrumentLoaders();
+    instrumentLoaders((warning) => file.warn(warning));
     skipSleeps();
     syncBuiltinESMExports();
   }

@@ -2,11 +2,10 @@
 
 import { shared } from "../routing/shared.js";
 import type { Callable } from "./intercept.js";
+import { hasFunctionField } from "./syntax.js";
 import { belongsToProject, fieldsOf, isClass, isMock, isObject, isPlain, sourceOf, tryRead } from "./values.js";
 
 const DEPTH = 3; // as in `app.services.orders.place`
-// Such as `save = async () => {}`, also after a compiler has moved it into the constructor.
-const FUNCTION_FIELD = /(?:(?:^\s*|this\.)[\w$]+ =|\(this, "[\w$]+",)\s*(?:async\b|function\b|\([^()]*\)\s*=>)/m;
 
 const wrappers = new WeakMap<object, object>();
 const classes = new WeakMap<object, object>();
@@ -52,7 +51,7 @@ function wrapperOf(value: object, entry: string, depth: number): object {
 
 /** A proxy is not identical to its class, so only a class whose instances have functions of their own gets one. */
 function withWrappedInstances(kind: new () => object, entry: string): object {
-  if (!belongsToProject(kind) || !FUNCTION_FIELD.test(sourceOf(kind))) return kind;
+  if (!belongsToProject(kind) || !hasFunctionField(sourceOf(kind))) return kind;
   const proxy: typeof kind = new Proxy(kind, {
     construct: (_, args, derived) => wrap(Reflect.construct(kind, args, derived === proxy ? kind : derived), entry),
   });

@@ -1,17 +1,21 @@
 /** Gives reports the lines of the source, and lets chaos wrap the ES modules that Node.js loads itself. */
 
-import Module, { type LoadFnOutput, type LoadHook } from "node:module";
+import Module, { type InitializeHook, type LoadFnOutput, type LoadHook } from "node:module";
 import { pathToFileURL } from "node:url";
-import { instrument } from "../chaos/instrument.js";
+import { MessageChannel, type MessagePort } from "node:worker_threads";
+import { shared } from "../routing/shared.js";
 
 /** Since Node.js 22. */
 interface NewerModule {
   registerHooks?(hooks: { load(url: string, context: object, next: NextLoad): LoadFnOutput }): void;
-  stripTypeScriptTypes?(source: string): string;
 }
 type NextLoad = (url: string, context: object) => LoadFnOutput;
 
-const { registerHooks, stripTypeScriptTypes } = Module as NewerModule;
+const { registerHooks } = Module as NewerModule;
+
+/** Only the hidden execution loads the parser. */
+let instrumenting: typeof import("../chaos/instrument.js");
+let warn = (warning: string) => shared.file?.warn(warning);
 
 export function prepareLoaders(): void {
   if (process.env.TRINAMO_CALLERS === "1") process.setSourceMapsEnabled(true);
@@ -20,27 +24,29 @@ export function prepareLoaders(): void {
   const flags = `${process.execArgv.join(" ")} ${process.env.NODE_OPTIONS}`;
   const isOnlyHook = flags.match(/--(import|(experimental-)?loader)\b/g)?.length === 1;
   if (registerHooks && isOnlyHook) {
+    instrumenting = require("../chaos/instrument.js");
     registerHooks({ load: (url, context, next) => instrumented(url, next(url, context)) });
     return;
   }
-  Module.register(pathToFileURL(__filename));
+  const { port1, port2 } = new MessageChannel();
+  port1.on("message", warn).unref();
+  Module.register(pathToFileURL(__filename), { data: port2, transferList: [port2] });
   // Mocha would load ES modules with `require`, which skips this kind of hook.
   Reflect.defineProperty(process.features, "require_module", { value: false });
 }
+
+/** It runs in the loader's thread, like `load`. */
+export const initialize: InitializeHook<MessagePort> = (port) => {
+  instrumenting = require("../chaos/instrument.js");
+  warn = (warning) => port.postMessage(warning);
+};
 
 export const load: LoadHook = async (url, context, next) => instrumented(url, await next(url, context));
 
 function instrumented(url: string, loaded: LoadFnOutput): LoadFnOutput {
   const { format, source } = loaded;
   if (!source || !format?.startsWith("module")) return loaded;
+  const { instrument, withoutTypes } = instrumenting;
   const text = typeof source === "string" ? source : new TextDecoder().decode(source);
-  return { ...loaded, source: instrument(format === "module" ? text : withoutTypes(text), url, "module") };
-}
-
-function withoutTypes(source: string): string {
-  try {
-    return stripTypeScriptTypes?.(source) ?? source;
-  } catch {
-    return source; // Node.js transforms it, or reports the error
-  }
+  return { ...loaded, source: instrument(format === "module" ? text : withoutTypes(text), url, "module", warn) };
 }

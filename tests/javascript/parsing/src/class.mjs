@@ -1,0 +1,2 @@
+export default class extends Object { static run() { return "class" } }
+(() => {})();

@@ -1,0 +1,1 @@
+export const piped = 1 |> String(%);
