@@ -70,21 +70,26 @@ def test_a_terminal_shows_a_bar_during_a_hidden_execution(office):
 
 
 def test_a_handover_without_a_result_is_explained_and_skips_calls_with_effects(office):
-    tests = ["a.py::pays_and_credits", "a.py::hands_over"]
+    tests = ["a.js > prepares", "a.py::pays_and_credits", "a.py::hands_over"]
     office.run([*RACE, "--chaos-budget=3600"], tests, repeats=False)
     assert "chaos execution 1 exited with status 4, and pytest left no result" in office.stderr
     assert "| ImportError: no plugin\n" in office.stderr, office.stderr
-    assert office.runs("a.py::pays_and_credits") == 1
+    assert (office.runs("a.py::pays_and_credits"), office.runs("a.js > prepares")) == (1, 1)
     [options] = office.values("a.py::hands_over", "options")
     assert 0 < float(re.search(r"--dynamodb-chaos-budget=(\S+)", options)[1]) <= 3600
     assert "allow-effects" not in options
 
 
 def test_a_test_that_fails_only_in_the_handover_is_named(office):
-    result = json.dumps({"findings": [], "mocking": [], "coverage": {"skipped": {}}})
+    told = {"problems": ["a worker died"], "failures": {"a.py::other": "KeyError"}}
+    result = json.dumps({"findings": [], "mocking": [], "coverage": {"skipped": {}}, **told})
     flags = [*RACE, "--chaos-allow-effects", "--chaos-runs=2"]
     office.run(flags, ["a.py::fails", "a.py::hands_over"], repeats=False, RESULT=result)
-    assert "1 test failed only there:\ntrinamo:       a.py::hands_over\n" in office.stderr, office.stderr
+    named = (
+        "2 tests failed only there:\ntrinamo:       a.py::hands_over\ntrinamo:       a.py::other: KeyError\n"
+    )
+    assert named in office.stderr, office.stderr
+    assert "error: a worker died" in office.stderr
     assert "--dynamodb-chaos-allow-effects" in office.values("a.py::hands_over", "options")[0]
 
 

@@ -15,6 +15,7 @@ from typing import Any, Final
 import attrs
 
 from trinamo.chaos.coverage import Coverage
+from trinamo.chaos.facts import shortened
 from trinamo.cli.run.chaos.failures import plain_lines
 from trinamo.cli.run.chaos.hidden import TIMEOUT_FACTOR, HiddenExecutions, watching
 from trinamo.cli.run.chaos.safety import Safety
@@ -26,10 +27,6 @@ from trinamo.server.layers.chaos.effects import OnlyEffects
 
 _NO_TESTS: Final = 5  # pytest's exit status if all tests are deselected
 _BUDGET_MIN_S: Final = 0.001  # pytest takes only a budget above 0
-
-
-def is_of_pytest(test: str) -> bool:
-    return ".py::" in test
 
 
 def names_pytest(command: Command) -> bool:
@@ -47,6 +44,10 @@ class Handover:
     _coverage: Coverage
     _mocking_tests: set[str]
     findings: list[Finding] = attrs.field(factory=list, init=False)
+    problems: list[str] = attrs.field(factory=list, init=False)
+    """Why chaos has failed within pytest."""
+    _errors: dict[str, str] = attrs.field(factory=dict, init=False)
+    """The error of each test that has failed only when pytest ran it again."""
 
     async def run(self, tests: Collection[str], passed: Collection[str]) -> None:
         """`tests` send requests. Those that have `passed` the ordinary execution should pass again."""
@@ -73,7 +74,9 @@ class Handover:
             return
         if results:
             is_empty = execution.status == _NO_TESTS and bool(skipped)
-            hidden.failures.compare(hidden.count, execution, _failed(execution, passed), is_harmless=is_empty)
+            errors = (f"{test}: {shortened(error)}" for test, error in self._errors.items())
+            failed = {*(_failed(execution, passed) - self._errors.keys()), *errors}
+            hidden.failures.compare(hidden.count, execution, failed, is_harmless=is_empty)
         else:
             hidden.failures.add(hidden.count, execution, remark=", and pytest left no result")
 
@@ -114,6 +117,8 @@ class Handover:
         coverage = self._coverage
         self.findings += map(Finding.of, result["findings"])
         self._mocking_tests.update(result["mocking"])
+        self.problems += result.get("problems", ())  # the command may use an earlier version of the plugin
+        self._errors |= result.get("failures", {})
         skipped = result["coverage"].pop("skipped")
         coverage.merge(result["coverage"])
         coverage.skipped |= {site: skipped[site] for site in coverage.skipped.keys() & skipped}

@@ -13,6 +13,10 @@ from trinamo.server.layers.chaos.effects import Effect, EffectLog
 from trinamo.server.layers.chaos.traces import Trace, TracedCall
 
 
+def is_of_pytest(test: str) -> bool:
+    return ".py::" in test
+
+
 class Safety:
     """`effects` and `traces` are those of the `first` execution. Hidden executions add to `effects`."""
 
@@ -51,8 +55,12 @@ class Safety:
         return {each for each in self.known_tests - {*wanted, *suites} if self.runs_only_once(each)}
 
     def skipped_in_handover(self) -> set[str]:
-        """pytest runs a test twice to examine its calls, so a test with an effect in a call is left out."""
-        return set(filter(self.has_effect_in_call, self.known_tests))
+        """pytest runs a test twice to examine its calls, so a test with an effect in a call is left out.
+
+        The command may also run the tests of another adapter, which has its own execution.
+        """
+        of_others = {each for each in self.known_tests if " > " in each and not is_of_pytest(each)}
+        return {*filter(self.has_effect_in_call, self.known_tests), *filter(self.runs_only_once, of_others)}
 
     def list_calls(self, coverage: Coverage, tests: Iterable[str]) -> None:
         """Name the calls of these tests that were not repeated."""

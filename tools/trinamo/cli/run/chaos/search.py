@@ -17,14 +17,14 @@ from trinamo.chaos.rules import KINDS
 from trinamo.chaos.suite import Suite
 from trinamo.cli.run.chaos import summary as texts
 from trinamo.cli.run.chaos.calls import CallRepeats, mocking_tests
-from trinamo.cli.run.chaos.handover import Handover, is_of_pytest, names_pytest
+from trinamo.cli.run.chaos.handover import Handover, names_pytest
 from trinamo.cli.run.chaos.hidden import HiddenExecutions, watching
 from trinamo.cli.run.chaos.recorder import Recorder
 from trinamo.cli.run.chaos.repeat_command import repeat_command
 from trinamo.cli.run.chaos.report_formats import named_reports
 from trinamo.cli.run.chaos.reports import Reports
 from trinamo.cli.run.chaos.reruns import TestReruns, has_passed
-from trinamo.cli.run.chaos.safety import Safety
+from trinamo.cli.run.chaos.safety import Safety, is_of_pytest
 from trinamo.cli.run.execution import SIGNALED, CannotExecute, Command
 from trinamo.cli.run.summary import Summary
 from trinamo.cli.run.wishes import Wishes
@@ -187,8 +187,11 @@ class Search:
         summary, hidden, coverage = self._summary, self._hidden, self._suite.coverage
         self._mocked.close()
         self._safety.list_calls(coverage, sorted(self._names | self._unseen_mocking_tests()))
+        summary.problems += self._handover.problems
         summary.has_examined_mocks = bool(self._mocked.tests)
-        summary.may_have_missed_mocks = coverage.was_held_back or bool(hidden.failures.count)
+        summary.may_have_missed_mocks = coverage.was_held_back or bool(
+            hidden.failures.count or summary.problems
+        )
         for finding in self._handover.findings + self._suite.findings():
             if not finding.lines and not self._ordinary.marks_test_code:
                 finding = attrs.evolve(finding, evidence=f"{finding.evidence}. {texts.MAY_BE_THE_TEST}")
