@@ -110,3 +110,10 @@ def test_a_rerun_disturbs_only_one_of_the_tests_that_build_on_each_other(project
     assert re.findall(r"^(\S+): (?:confirmed|advice)", output, re.MULTILINE) == ["src/notes.js:12"], output
     assert set(re.findall(r"running (\d+) test", output)) == {"1"}, output
     assert "did not" not in output
+
+
+def test_a_module_that_cannot_be_parsed_loads_and_the_loader_thread_sends_a_warning(project, recorder):
+    variables = {"RUNNER": "node:test", "TRINAMO_URL": recorder.url, "TRINAMO_REPEAT_CALLS": "1"}
+    project.run("node", HOOK, "test/unparsed.js", **variables)
+    (caller,) = recorder.callers
+    assert caller["warning"][0].startswith("chaos cannot parse src/unparsed.js")

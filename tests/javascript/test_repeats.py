@@ -35,8 +35,8 @@ def check_entries_and_surroundings(project, runner):
     output = chaos(project, "lost_answer", *RUNNERS[runner], "entries", "surroundings")
     assert re.search(r"1 failed\W+9 passed", output), output
     assert confirmed(output) == faulty("entries.ts", "surroundings.ts"), output
-    assert "reran whole tests for 1 request site: the call connects to another host" in output
-    assert (project.folder / "received").read_text().split() == ["POST", "GET", "GET"]
+    assert re.search(r"callHome \(test/surroundings.test.ts:\d+\) connects to home.test:\d+", output), output
+    assert (project.folder / "received").read_text().split() == ["POST"]
 
 
 @pytest.mark.parametrize("runner", RUNNERS)

@@ -43,6 +43,8 @@ def install(folder, *pins):
         *TRANSFORMERS,
         "@aws-sdk/client-sqs@3",
         "aws-sdk-client-mock@4",
+        "classic-level@3",
+        "nock@14",
         "mocha@11",
         "ava@6",
         "tsx@4",

@@ -16,7 +16,7 @@ interface Block {
   type: "describeBlock";
   name: string;
   children: (Block | Entry)[];
-  hooks: { type: HookType }[];
+  hooks: { type: HookType; fn: () => unknown }[];
 }
 
 interface Entry {
@@ -48,15 +48,16 @@ let isInBody = false;
 
 root.hooks.unshift(
   hook(root, "beforeAll", async () => {
+    if (file.skipsHooks()) dropHooks();
     plan(root, file.suite);
     root.hooks.unshift(hook(root, "beforeEach", () => file.begin(runningTest(), () => isInBody)));
     root.hooks.push(hook(root, "afterEach", endTest));
-    await file.isolation.enter(file.suite);
+    await file.enter(file.suite);
   }),
 );
 
 // Jest runs `afterAll` hooks in the order of their definition, and lists them before any hook runs. Ours must stay last.
-root.hooks.push(hook(root, "afterAll", () => file.sandbox.delete()));
+root.hooks.push(hook(root, "afterAll", () => file.close()));
 root.hooks.push = (...added) => {
   root.hooks.splice(-1, 0, ...added);
   return root.hooks.length;
@@ -72,6 +73,11 @@ function hook(parent: Block, type: HookType, fn: () => unknown) {
   return { type, fn, parent, timeout: TIMEOUT_MS, asyncError: new Error(), seenDone: false };
 }
 
+/** Jest has listed the hooks of the file already, and would run them although all tests are skipped. */
+function dropHooks(): void {
+  for (const each of root.hooks.slice(1, -1)) each.fn = () => {};
+}
+
 function runningTest(): Test {
   return tests.get(circus.currentlyRunningTest) as Test;
 }
@@ -83,7 +89,7 @@ function endTest(): Promise<void> {
 
 function plan(block: Block, suite: Suite): void {
   if (block !== root && block.hooks.some(({ type }) => type.endsWith("All"))) {
-    block.hooks.unshift(hook(block, "beforeAll", () => file.isolation.enter(suite)));
+    block.hooks.unshift(hook(block, "beforeAll", () => file.enter(suite)));
   }
   // The hooks of a test's own block are the last before its function, and the first after it.
   const markBody = (value: boolean) => () => {
@@ -98,7 +104,7 @@ function plan(block: Block, suite: Suite): void {
     }
     const test = suite.test(child.name);
     tests.set(child, test);
-    if (child.mode !== "todo" && !file.isSelected(test)) child.mode = "skip";
+    if (child.mode !== "todo" && !file.selection.includes(test)) child.mode = "skip";
     if (file.repeater) extendJestTimeout(file.repeater, child, circus.testTimeout);
     child.concurrent = false; // the tests of a file take turns with its sandbox
   }

@@ -26,10 +26,7 @@ export class Suite {
   /** Call this in the order of the source, which gives tests with the same title their numbers. */
   test(title: string): Test {
     const file = this.path[0] as Suite;
-    const name = [...`${this.name} > ${title}`]
-      .slice(0, NAME_MAX)
-      .join("")
-      .replace(/\p{Cc}|\p{Cs}/gu, " ");
+    const name = printable(`${this.name} > ${title}`);
     const count = (file.#counts.get(name) ?? 0) + 1;
     file.#counts.set(name, count);
     return { name: count === 1 ? name : `${name} (${count})`, suite: this, file: this.file };
@@ -43,11 +40,37 @@ export interface Test {
   file: string;
 }
 
-/** Returns a function that says whether a test is to run. Call that in the order in which the tests run. */
-export function readSelection(needsEarlierTests: boolean): (test: Test) => boolean {
-  const path = process.env.TRINAMO_TESTS;
-  if (!path) return () => true;
-  const names = new Set<string>(JSON.parse(readFileSync(path, "utf8")));
-  if (!needsEarlierTests) return (test) => names.has(test.name);
-  return (test) => names.delete(test.name) || [...names].some((later) => later.startsWith(`${test.file} > `));
+/** The tests that are to run. In the ordinary run, these are all. */
+export class Selection {
+  readonly #wanted = readNames("TRINAMO_TESTS");
+  readonly #skipped = readNames("TRINAMO_SKIPPED_TESTS") ?? new Set();
+
+  constructor(private readonly needsEarlierTests: boolean) {}
+
+  /** Call this in the order in which the tests run. */
+  includes(test: Test): boolean {
+    const wanted = this.#wanted;
+    if (this.#skipped.has(test.name) || this.skips(test.suite)) return false;
+    if (!wanted) return true;
+    if (!this.needsEarlierTests) return wanted.has(test.name);
+    return wanted.delete(test.name) || [...wanted].some((later) => later.startsWith(`${test.file} > `));
+  }
+
+  /** Whether a suite must not run, because its hooks or those of an outer suite have side effects. */
+  skips(suite: Suite): boolean {
+    return suite.path.some((each) => this.#skipped.has(printable(each.name)));
+  }
+}
+
+/** Reads the list of tests in the file that a variable names. */
+export function readNames(variable: string): Set<string> | undefined {
+  const path = process.env[variable];
+  return path ? new Set(JSON.parse(readFileSync(path, "utf8"))) : undefined;
+}
+
+function printable(name: string): string {
+  return [...name]
+    .slice(0, NAME_MAX)
+    .join("")
+    .replace(/\p{Cc}|\p{Cs}/gu, " ");
 }

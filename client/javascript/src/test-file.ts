@@ -4,9 +4,10 @@ import { Calls } from "./callers/calls.js";
 import { projectPath, Stacks } from "./callers/frames.js";
 import { CALLER_HEADER, callerHeader, completed } from "./callers/header.js";
 import type { Repeater } from "./chaos/repeater.js";
+import type { Watcher } from "./effects/watcher.js";
 import { ResetHint } from "./hint.js";
 import { Isolation } from "./isolation.js";
-import { readSelection, Suite, type Test } from "./plan.js";
+import { Selection, Suite, type Test } from "./plan.js";
 import { patchNetwork } from "./routing/network.js";
 import { patchSdk } from "./routing/sdk.js";
 import { shared } from "./routing/shared.js";
@@ -16,19 +17,28 @@ import { readSettings, type Settings } from "./settings.js";
 
 const NO_SANDBOX = `${KEY_PREFIX}NOTOPENYET`; // the server rejects it, like the key of a sandbox that has ended
 
+export interface Running {
+  test: Test;
+  calls: Calls;
+  /** Whether the test's own function is running, and not one of its hooks. */
+  isInBody: () => boolean;
+}
+
 export class TestFile {
   readonly settings: Settings;
   readonly server: URL;
   readonly sandbox: Sandbox;
   readonly isolation: Isolation;
   readonly suite: Suite;
-  readonly isSelected: (test: Test) => boolean;
+  readonly selection: Selection;
   readonly hint: ResetHint | undefined;
   /** The test that is running, from its first `beforeEach` to its last `afterEach`. */
-  running: { test: Test; calls: Calls; isInBody: () => boolean } | undefined;
+  running: Running | undefined;
   readonly stacks: Stacks | undefined;
   /** Only the hidden execution of `trinamo run --chaos` has one. */
   readonly repeater: Repeater | undefined;
+  /** Only `trinamo run --chaos` has one. */
+  readonly watcher: Watcher | undefined;
   /** A line for the user of `trinamo run --chaos`. */
   warning = "";
   readonly #region: string;
@@ -54,27 +64,60 @@ export class TestFile {
     this.sandbox = new Sandbox(this.server, { name: this.suite.name, region: this.#region });
     this.sandbox.resetsAlways = !!this.stacks; // chaos needs the outcome of every test
     this.isolation = new Isolation(this.sandbox, this.settings.isolation === "file");
-    this.isSelected = readSelection(this.isolation.sharesData);
+    this.selection = new Selection(this.isolation.sharesData);
     this.hint = this.settings.isolation ? undefined : new ResetHint();
     shared.token = process.env.TRINAMO_CONTROL_TOKEN;
     shared.file = this;
     patchNetwork();
     patchSdk(path);
-    if (process.env.TRINAMO_REPEAT_CALLS === "1") this.repeater = new (require("./chaos/repeater.js").Repeater)(this);
+    const repeats = process.env.TRINAMO_REPEAT_CALLS === "1";
+    const watches = repeats || process.env.TRINAMO_WATCH_EFFECTS === "1";
+    if (watches) this.watcher = new (require("./effects/watcher.js").Watcher)(this);
+    if (repeats) this.repeater = new (require("./chaos/repeater.js").Repeater)(this);
   }
 
-  /** `isInBody` says whether the test's own function is running, and not one of its hooks. */
+  /**
+   * Call this when the file has loaded. Returns whether the file's own hooks must not run. If loading has had side
+   * effects, the hooks run, because they may clean up after these.
+   */
+  skipsHooks(): boolean {
+    if (!this.selection.skips(this.suite) || this.watcher?.hasUnreportedEffects) return false;
+    for (const each of shared.servers ?? []) each.unref(); // no hook will close it
+    return true;
+  }
+
+  /** Call this before the `beforeAll` hooks of a suite that has hooks for all its tests. */
+  async enter(suite: Suite): Promise<void> {
+    await this.watcher?.enter(suite);
+    await this.isolation.enter(suite);
+  }
+
   async begin(test: Test, isInBody: () => boolean): Promise<void> {
     await this.isolation.prepare(test.suite); // requests until then belong to the setup
+    await this.watcher?.enter(test.suite);
     this.running = { test, calls: new Calls(), isInBody };
   }
 
   async end(test: Test, outcome: Outcome): Promise<void> {
+    const { running } = this;
     this.running = undefined;
     await this.repeater?.finish();
+    if (running) await this.watcher?.endTest(running);
     const hint = outcome === "failed" && this.hint?.explain(test);
     if (hint) process.stderr.write(hint);
     return this.isolation.end(test, outcome);
+  }
+
+  /** Call this after the last hook. */
+  async close(): Promise<void> {
+    await this.watcher?.close();
+    await this.sandbox.delete();
+  }
+
+  /** Returns the names by which the server knows a suite. Mocha's root suite stands for all files. */
+  namesOf(suite: Suite): string[] {
+    const files = suite === this.suite ? [...(this.stacks?.otherTestFiles ?? [])] : [];
+    return files.length ? files.map(projectPath) : [suite.name];
   }
 
   /** Returns the value of the caller header for a request that is being sent now. */
@@ -82,7 +125,9 @@ export class TestFile {
     const { test, calls, isInBody } = this.running ?? {};
     const { name } = test ?? this.suite;
     const frames = this.stacks?.read();
-    return this.repeater?.header(name, frames ?? []) ?? callerHeader(name, isInBody?.() ? calls : undefined, frames);
+    const header =
+      this.repeater?.header(name, frames ?? []) ?? callerHeader(name, isInBody?.() ? calls : undefined, frames);
+    return header + (this.watcher?.fields(frames ?? []) ?? "");
   }
 
   /** Keeps the first warning. The server shows it once. */

@@ -23,16 +23,18 @@ let hasReachedBeforeEach = false;
 vitest.beforeAll(async function () {
   // biome-ignore lint/complexity/noArguments: see above
   root = (arguments[1] ?? arguments[0]) as Task;
+  const { beforeAll, afterAll } = getHooks(root);
+  // Vitest would run the hooks of the file although all its tests are skipped.
+  if (file.skipsHooks()) for (const hooks of [beforeAll, afterAll]) hooks.fill(() => {});
   plan(root, file.suite);
   surroundTests(root);
-  const { afterAll } = getHooks(root);
   afterAll.splice(0, afterAll.length, ...afterAll.map(deletingOnFailure));
-  await file.isolation.enter(file.suite);
-  return () => file.sandbox.delete(); // this runs after all `afterAll` hooks, in any order of hooks
+  await file.enter(file.suite);
+  return () => file.close(); // this runs after all `afterAll` hooks, in any order of hooks
 }, TIMEOUT_MS);
 
 vitest.afterAll(async () => {
-  if (root?.result?.state === "fail") await file.sandbox.delete(); // a failed `beforeAll` cancels the cleanup above
+  if (root?.result?.state === "fail") await file.close(); // a failed `beforeAll` cancels the cleanup above
 }, TIMEOUT_MS);
 
 // With a hook, Vitest sets up automatic fixtures before the test's function, so that they count as test code.
@@ -78,7 +80,7 @@ function deletingOnFailure(hook: Hook): Hook {
     try {
       return await hook(...args);
     } catch (error) {
-      await file.sandbox.delete().catch(() => {}); // the hook's error matters more
+      await file.close().catch(() => {}); // the hook's error matters more
       throw error;
     }
   };
@@ -89,13 +91,14 @@ function plan(parent: Task, suite: Suite): void {
     task.concurrent = false; // the tests of a file take turns with its sandbox
     if (task.tasks) {
       const inner = suite.suite(task.name);
+      if (task.mode === "run" && file.selection.skips(inner)) task.mode = "skip";
       const { beforeAll, afterAll } = getHooks(task);
-      if (beforeAll.length || afterAll.length) beforeAll.unshift(() => file.isolation.enter(inner));
+      if (beforeAll.length || afterAll.length) beforeAll.unshift(() => file.enter(inner));
       plan(task, inner);
     } else {
       const test = suite.test(task.name);
       tests.set(task, test);
-      if (task.mode === "run" && !file.isSelected(test)) task.mode = "skip";
+      if (task.mode === "run" && !file.selection.includes(test)) task.mode = "skip";
     }
   }
 }

@@ -19,6 +19,8 @@ interface Call {
   functions: Set<string>;
 }
 
+const CALLS_MAX = 10_000; // `find` knows no later call of a test
+
 const context = new AsyncLocalStorage<Call>();
 
 const lineOf = (frame?: Frame) => (frame ? `${frame.path}:${frame.line}` : "unknown");
@@ -29,6 +31,7 @@ const functionOf = (frame?: Frame) => `${frame?.path}:${frame?.name}`;
 export class Calls {
   readonly #counts = new Map<string, number>();
   readonly #awaited = new Map<string, Call>();
+  readonly #all: Call[] = [];
   #entering: { call: Call; place: string; stacks: Set<string> } | undefined;
 
   /** Returns the id of the call to which a request of the code under test belongs. */
@@ -38,6 +41,12 @@ export class Calls {
     const call = test[0]?.isWaiting === false ? this.#entered(code, test) : this.#continued(code, test);
     for (const frame of code) call.functions.add(functionOf(frame));
     return call.id;
+  }
+
+  /** Returns the id of the first call from a line of the test in which a function has run. An empty line matches all. */
+  find(origin: string, entry: Frame): string | undefined {
+    const matches = (call: Call) => !origin || [origin, "unknown"].includes(call.origin);
+    return this.#all.find((call) => matches(call) && call.functions.has(functionOf(entry)))?.id;
   }
 
   #entered(code: Frame[], test: Frame[]): Call {
@@ -71,6 +80,8 @@ export class Calls {
     const origin = lineOf(test[0]);
     const count = (this.#counts.get(origin) ?? 0) + 1;
     this.#counts.set(origin, count);
-    return { id: `${origin}#${count}`, owner: this, origin, functions: new Set() };
+    const call = { id: `${origin}#${count}`, owner: this, origin, functions: new Set<string>() };
+    if (this.#all.length < CALLS_MAX) this.#all.push(call);
+    return call;
   }
 }

@@ -1,6 +1,6 @@
 /** Reads the project's lines from the stack, as they are in the source and not in the compiled code. */
 
-import { dirname, isAbsolute, relative, sep } from "node:path";
+import { dirname, isAbsolute, relative, resolve, sep } from "node:path";
 import { fileURLToPath } from "node:url";
 import { runInThisContext } from "node:vm";
 import { isTestPath } from "./test-code.js";
@@ -30,6 +30,15 @@ export function projectPath(file: string): string {
   return relative(root(), file).replaceAll(sep, "/");
 }
 
+export function sourcePath(path: string): string {
+  return resolve(root(), path);
+}
+
+/** Returns "path:line", or "" without a frame. */
+export function lineOf(frame: Frame | undefined): string {
+  return frame ? `${frame.path}:${frame.line}` : "";
+}
+
 function root(): string {
   firstRoot ??= process.env.TRINAMO_ROOT || process.cwd(); // a test may change the directory later
   return firstRoot;
@@ -37,9 +46,22 @@ function root(): string {
 let firstRoot: string | undefined;
 
 // Jest runs tests in a context of their own, but installs its source maps in the main one.
-const MainError: ErrorConstructor = runInThisContext("Error");
+export const MainError: ErrorConstructor = runInThisContext("Error");
 
 type Format = typeof Error.prepareStackTrace;
+
+/** Returns the stack as V8 has it, with the positions in the compiled code. */
+export function readSites(): NodeJS.CallSite[] {
+  const { prepareStackTrace, stackTraceLimit } = MainError;
+  try {
+    MainError.prepareStackTrace = (_, found) => found;
+    MainError.stackTraceLimit = DEPTH;
+    return new MainError().stack as unknown as NodeJS.CallSite[];
+  } finally {
+    MainError.prepareStackTrace = prepareStackTrace;
+    MainError.stackTraceLimit = stackTraceLimit;
+  }
+}
 
 /** Reads the stacks of one test file. */
 export class Stacks {
@@ -56,16 +78,11 @@ export class Stacks {
 
   /** Returns the project's frames, the innermost first. They include those that await the running function. */
   read(): Frame[] {
-    const { prepareStackTrace: format, stackTraceLimit } = Error;
-    let sites: NodeJS.CallSite[];
-    try {
-      Error.prepareStackTrace = (_, found) => found;
-      Error.stackTraceLimit = DEPTH;
-      sites = new Error().stack as unknown as NodeJS.CallSite[];
-    } finally {
-      Error.prepareStackTrace = format;
-      Error.stackTraceLimit = stackTraceLimit;
-    }
+    return this.framesOf(readSites());
+  }
+
+  framesOf(sites: NodeJS.CallSite[]): Frame[] {
+    const { prepareStackTrace: format } = Error;
     const frames: Frame[] = [];
     let iterates = false;
     let branch: number | null = null;
@@ -131,5 +148,14 @@ export function pathOf(file: string): string {
 }
 
 export function isProject(file: string): boolean {
-  return isAbsolute(file) && !/[\\/](node_modules|\.yarn)[\\/]/.test(file) && !file.startsWith(OWN);
+  return isAbsolute(file) && !/[\\/](node_modules|\.yarn)[\\/]/.test(file) && !isOwn(file);
+}
+
+export function isOwn(file: string): boolean {
+  return file.startsWith(OWN);
+}
+
+/** Returns the name of the installed package that has a file, or "". */
+export function packageOf(file: string): string {
+  return /.*\/node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(file.replaceAll("\\", "/"))?.[1] ?? "";
 }

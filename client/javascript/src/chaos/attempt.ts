@@ -2,7 +2,10 @@
 
 import { AsyncLocalStorage, AsyncResource } from "node:async_hooks";
 import timers from "node:timers";
-import type { Frame } from "../callers/frames.js";
+import { type Frame, lineOf } from "../callers/frames.js";
+import type { Noticed } from "../effects/report.js";
+import { shared } from "../routing/shared.js";
+import type { Environment } from "./environment.js";
 import { type Callable, originalOf } from "./intercept.js";
 import type { Recording } from "./mocks.js";
 import type { Exchange } from "./services.js";
@@ -30,6 +33,7 @@ export interface Call extends Invocation {
   /** The lines of the test that have made it. */
   origin: Frame[];
   before: Snapshot;
+  environment: Environment;
   /** The requests of the test's own attempt to other AWS services. */
   exchanges: Exchange[];
   mocked: Recording;
@@ -40,18 +44,23 @@ export interface Role {
   run: number;
   caller: string;
   requests_max: number;
+  is_made_up?: boolean;
 }
+
+type Effect = Pick<Noticed, "effect" | "at" | "allowed" | "entry">;
 
 const REJECTIONS_MAX = 10;
 const SKIPS_MAX = 1_000; // a timer may set itself again without an end
 
+shared.attempts ??= new AsyncLocalStorage();
+
 /** It holds "setup" in a function that a hook has called, and "request" while the SDK sends a request of an attempt. */
-export const context = new AsyncLocalStorage<Attempt | "setup" | "request">();
+export const context = shared.attempts;
 
 export function currentAttempt(): Attempt | undefined {
   const attempt = context.getStore();
   // A repeat keeps what it has left running, so that this never reaches the tables.
-  return attempt instanceof Attempt && (attempt.role || !attempt.hasEnded) ? attempt : undefined;
+  return typeof attempt === "object" && (attempt.role || !attempt.hasEnded) ? attempt : undefined;
 }
 
 export class Attempt {
@@ -59,6 +68,10 @@ export class Attempt {
   readonly replayed = new Set<Exchange>();
   /** Why this attempt proves nothing. */
   obstacle = "";
+  /** Its first side effect that is not allowed. */
+  effect: Effect | undefined;
+  hasAllowedEffects = false;
+  mayHoldLock = false;
   requests = 0;
   /** The time that it would have slept. */
   waitedMs = 0;
@@ -78,10 +91,30 @@ export class Attempt {
     return this.#inFlight === 0;
   }
 
+  /** The members of an offer or a result that say why this attempt proves nothing. */
+  get abandonment(): object {
+    if (!this.effect) return { abandoned: this.obstacle };
+    const { effect, at } = this.effect;
+    return { abandoned: "effects", effect: at ? `${effect} at ${at}` : effect, origin: lineOf(this.call.origin[0]) };
+  }
+
+  /** Takes a side effect that is about to happen. Returns whether it must be stopped. */
+  addEffect(effect: Effect): boolean {
+    const { allowed } = effect;
+    if (allowed && !this.role?.is_made_up) {
+      this.hasAllowedEffects = true;
+      return false;
+    }
+    this.obstacle = allowed ? "made up" : "effects";
+    if (!allowed) this.effect ??= effect;
+    return !!this.role;
+  }
+
   /** Whether it may send no further request. */
   isOver(): boolean {
-    if (this.requests > (this.role?.requests_max ?? Number.POSITIVE_INFINITY)) this.obstacle ||= "blocked";
-    return this.hasEnded || this.obstacle === "blocked";
+    const hasSentTooMany = this.requests > (this.role?.requests_max ?? Number.POSITIVE_INFINITY);
+    if (hasSentTooMany) this.obstacle ||= "blocked";
+    return this.hasEnded || hasSentTooMany || this.obstacle === "blocked";
   }
 
   /** An error lets the code release its locks. A loop that retries every error ends up waiting forever. */

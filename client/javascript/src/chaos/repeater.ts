@@ -8,9 +8,12 @@ import { syncBuiltinESMExports } from "node:module";
 import { types } from "node:util";
 import type { Frame } from "../callers/frames.js";
 import { attemptHeader } from "../callers/header.js";
+import { nameOf } from "../effects/report.js";
 import type { TestFile } from "../test-file.js";
 import { Attempt, type Call, context, currentAttempt, type Invocation, realTimers, within } from "./attempt.js";
-import { Examination } from "./examination.js";
+import { Environment } from "./environment.js";
+import { Examination, ownEnding } from "./examination.js";
+import { stopExits } from "./exits.js";
 import { instrumentLoaders, REGISTER } from "./instrument.js";
 import { Recording, watchMocks } from "./mocks.js";
 import { register, registerExports, sharedSuites, variables } from "./modules.js";
@@ -23,21 +26,30 @@ import { wrap } from "./wrappers.js";
 const PARTNERS_MAX = 200; // as on the server
 const TURN_MS = 2_000; // an overlapping call may be what the running one waits for
 const TICK_MS = 50;
+const PAUSE_MAX_MS = 600_000; // after so much time in repeats, a timeout runs on
 
 export class Repeater {
   readonly registerExports = registerExports;
+  /** The calls of the running test. Another test has other mocks, so its calls never run here. */
   readonly #calls = new Map<string, Call>();
   readonly #returnsPromise = new WeakMap<object, boolean>();
   /** The calls that are running or waiting for their turn. */
   readonly #pending = new Set<Promise<unknown>>();
   #examining: Promise<void> | undefined;
+  #examination: Examination | undefined;
   #count = 0;
 
   constructor(private readonly file: TestFile) {
     Reflect.set(globalThis, Symbol.for(REGISTER), register);
     instrumentLoaders((warning) => file.warn(warning));
     skipSleeps();
+    stopExits();
     syncBuiltinESMExports();
+  }
+
+  /** The repeats that are running now. */
+  get repeats(): Attempt[] {
+    return this.#examination?.running ?? [];
   }
 
   /** Makes a call of a wrapped function. */
@@ -79,14 +91,17 @@ export class Repeater {
   async finish(): Promise<void> {
     this.#pending.clear();
     await this.#examining;
+    this.#calls.clear();
   }
 
   /** Like `setTimeout`, but the time stands still during repeats. It serves the timeouts of tests. */
   readonly setTimeout = (callback: () => void, ms = 0): NodeJS.Timeout => {
     let leftMs = ms;
+    let pauseLeftMs = PAUSE_MAX_MS;
     const timer = realTimers.setInterval(
       () => {
-        if (!this.#examining) leftMs -= TICK_MS;
+        if (this.#examining && pauseLeftMs > 0) pauseLeftMs -= TICK_MS;
+        else leftMs -= TICK_MS;
         if (leftMs > 0) return;
         realTimers.clearInterval(timer);
         callback();
@@ -112,7 +127,7 @@ export class Repeater {
     const nearest = [entry.split(":")[0], origin[0]?.path].flatMap((path) => variables.get(path ?? "") ?? []);
     const before = new Snapshot([...args, self], nearest, [...variables.values()].reverse().flat());
     const id = `${origin[0]?.path}:${origin[0]?.line}#call${++this.#count}`;
-    const records = { exchanges: [], mocked: new Recording() };
+    const records = { exchanges: [], mocked: new Recording(), environment: new Environment() };
     const attempt = new Attempt({ ...invocation, args: args.map(withFreshBody), id, origin, before, ...records });
     const given = plain(args, true);
     const undo = [...watchServices(before.clients), ...watchMocks(this.file, before)];
@@ -137,21 +152,26 @@ export class Repeater {
     if (mocked?.exchanges.length === 0) return returned;
     await within(TURN_MS, attempt.drain());
     attempt.end();
-    if (this.#examining || this.file.running !== running) return returned;
     const { call } = attempt;
+    const ending = await ownEnding(call, returned);
+    if (this.#examining || this.file.running !== running) return returned;
     call.before.narrow();
     const calls = mocked ? new Map<string, Call>() : this.#calls; // a mocked call is no partner
-    calls.set(call.id, call);
+    if (!attempt.effect) calls.set(call.id, call);
     if (this.#calls.size > PARTNERS_MAX) this.#calls.delete(this.#calls.keys().next().value as string);
     const offer = {
       sandbox: this.file.sandbox.keys?.id,
       call: call.id,
-      entry: call.entry,
+      // The ordinary run has named a call with side effects by its stack, and the summary must list it once.
+      entry: (!mocked && nameOf(attempt.effect?.entry)) || call.entry,
       arguments: given,
-      abandoned: attempt.obstacle,
+      ...attempt.abandonment,
+      ending,
+      has_effects: attempt.hasAllowedEffects,
       mocked: mocked?.exchanges,
     };
-    this.#examining = new Examination(this.file.server, calls).run(offer, mocked);
+    this.#examination = new Examination(this.file, calls);
+    this.#examining = this.#examination.run(offer, mocked);
     try {
       await this.#examining;
     } finally {

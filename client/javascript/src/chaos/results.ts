@@ -27,6 +27,10 @@ async function withBody(value: unknown): Promise<unknown> {
   return { status: value.status, body: await value.clone().text() };
 }
 
+export function withoutBody(value: unknown): unknown {
+  return typeof Response !== "undefined" && value instanceof Response ? { status: value.status } : value;
+}
+
 /** The body of a `Request` can be read only once. */
 export function withFreshBody(value: unknown): unknown {
   if (typeof Request === "undefined" || !(value instanceof Request) || !value.body) return value;

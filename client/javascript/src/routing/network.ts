@@ -8,6 +8,13 @@ import { CALLER_HEADER } from "../callers/header.js";
 import { patch, shared } from "./shared.js";
 import { watchUnseenClients } from "./unseen.js";
 
+/** `path` is that of a Unix socket. */
+export interface Address {
+  host?: string | undefined;
+  port?: unknown;
+  path?: string | undefined;
+}
+
 const AWS_HOST = /\.(amazonaws\.com(\.cn)?|amazonaws\.eu|api\.aws|on\.aws|api\.amazonwebservices\.com\.cn)\.?$/i;
 const TARGET = /^DynamoDB(Streams)?_\d+\./;
 
@@ -41,19 +48,30 @@ function redirected(request: typeof http.request): typeof http.request {
 function guarded(connect: net.Socket["connect"]): net.Socket["connect"] {
   return function (this: net.Socket, ...args: unknown[]) {
     if (shared.file) shared.file.sandbox.isUsed = true;
-    const [first, second] = args.flat(); // `net.connect` passes its arguments as one list
-    const { host, port } = (typeof first === "object" ? (first ?? {}) : { port: first, host: second }) as {
-      host?: unknown;
-      port?: number;
-    };
-    if (typeof host !== "string" || !AWS_HOST.test(host) || shared.file?.passesThrough(host, port) !== false) {
-      return Reflect.apply(connect, this, args);
-    }
+    const { host, port } = addressIn(args);
+    if (!isBlocked({ host, port })) return Reflect.apply(connect, this, args);
     const error = new Error(
       `trinamo: a test may not connect to ${host}. Mock that service, or add the host to "trinamo.passThrough" in package.json.`,
     );
-    // The socket fails as after a failed lookup of the name, for which every client is prepared.
-    const lookup: net.LookupFunction = (_host, _options, done) => void Promise.resolve().then(() => done(error, ""));
-    return Reflect.apply(connect, this, [{ host, port, lookup }]);
+    return Reflect.apply(connect, this, [{ host, port, lookup: failingWith(error) }]);
   };
+}
+
+/** Reads the arguments of a socket's `connect`. */
+export function addressIn(args: unknown[]): Address {
+  const [first, second] = args.flat(); // `net.connect` passes its arguments as one list
+  if (typeof first === "string" && Number.isNaN(Number(first))) return { path: first };
+  const given = typeof first === "object" ? (first ?? {}) : { port: first, host: second };
+  const { host, port, path } = given as Record<string, unknown>;
+  const textOf = (value: unknown) => (typeof value === "string" && value) || undefined;
+  return { host: textOf(host), port, path: textOf(path) };
+}
+
+export function isBlocked({ host, port }: Address): boolean {
+  return !!host && AWS_HOST.test(host) && shared.file?.passesThrough(host, port) === false;
+}
+
+/** The socket fails as after a failed lookup of the name, for which every client is prepared. */
+export function failingWith(error: Error): net.LookupFunction {
+  return (_host, _options, done) => void Promise.resolve().then(() => done(error, ""));
 }

@@ -3,8 +3,12 @@
  * `resetModules`, with new globals. Only Node's own modules stay the same, so the state is kept in one of them.
  */
 
+import type { AsyncLocalStorage } from "node:async_hooks";
 import type { Channel } from "node:diagnostics_channel";
 import http from "node:http";
+import type { Server } from "node:net";
+import type { Attempt } from "../chaos/attempt.js";
+import type { Causes } from "../effects/causes.js";
 import type { TestFile } from "../test-file.js";
 
 interface Shared {
@@ -16,6 +20,12 @@ interface Shared {
   token?: string | undefined;
   /** Node.js drops a channel that nothing refers to. */
   channels?: Channel[];
+  /** It exists once the hooks for side effects are installed. */
+  causes?: Causes;
+  /** The servers that listen in this process, under chaos. */
+  servers?: Set<Server>;
+  /** A timer of a repeat may fire during a later file. */
+  attempts?: AsyncLocalStorage<Attempt | "setup" | "request">;
   /** `http.request`, before this package or a mocking library replaced it. */
   request: typeof http.request;
 }

@@ -44,9 +44,9 @@ export async function adaptAva(folder: string): Promise<void> {
     for (const task of [...runner.tasks.serial, ...runner.tasks.concurrent]) {
       const test = file.suite.test(task.title);
       tests.set(task, test);
-      if (!file.isSelected(test)) task.metadata.skipped = true;
+      if (!file.selection.includes(test)) task.metadata.skipped = true;
     }
-    runner.waitForReady.push(file.isolation.enter(file.suite));
+    runner.waitForReady.push(file.enter(file.suite));
     return proceed(args);
   });
   intercept(prototype, "runTest", async (proceed, args, runner) => {
@@ -66,6 +66,6 @@ export async function adaptAva(folder: string): Promise<void> {
     return result;
   });
   intercept(prototype, "emit", (proceed, args) =>
-    args[0] === "finish" ? file.sandbox.delete().then(() => proceed(args)) : proceed(args),
+    args[0] === "finish" ? file.close().then(() => proceed(args)) : proceed(args),
   );
 }

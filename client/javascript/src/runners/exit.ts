@@ -1,13 +1,14 @@
 /** Deletes the sandbox when the process ends, so that global teardown code can still use it. */
 
 import { spawnSync } from "node:child_process";
+import { readFileSync } from "node:fs";
 import { shared } from "../routing/shared.js";
 import { control, TIMEOUT_MS } from "../server/control.js";
 
 export function deleteSandboxAtExit(): void {
   process.once("beforeExit", () => {
     process.off("exit", deleteNow);
-    shared.file?.sandbox.delete().catch((error) => process.stderr.write(`${error.message}\n`));
+    shared.file?.close().catch((error) => process.stderr.write(`${error.message}\n`));
   });
   process.once("exit", deleteNow);
 }
@@ -17,11 +18,25 @@ function deleteNow(): void {
   const { file, token } = shared;
   if (!file?.sandbox.keys) return;
   const env = { ...process.env, NODE_OPTIONS: undefined, TRINAMO_CONTROL_TOKEN: token };
-  spawnSync(process.execPath, [__filename, file.server.href, file.sandbox.keys.id], { env, timeout: TIMEOUT_MS });
+  const input = JSON.stringify(file.watcher?.takeMessages() ?? []);
+  spawnSync(process.execPath, [__filename, file.server.href, file.sandbox.keys.id], {
+    env,
+    input,
+    timeout: TIMEOUT_MS,
+  });
+}
+
+/** The input has the side effects of the last hooks. */
+async function finish(server: URL, id: string): Promise<void> {
+  try {
+    for (const each of JSON.parse(readFileSync(0, "utf8"))) await control(server, "POST", "chaos/effects", each);
+  } finally {
+    await control(server, "DELETE", `sandboxes/${id}`);
+  }
 }
 
 if (require.main === module) {
-  const [, , server = "", id] = process.argv;
+  const [, , server = "", id = ""] = process.argv;
   shared.token = process.env.TRINAMO_CONTROL_TOKEN;
-  void control(new URL(server), "DELETE", `sandboxes/${id}`);
+  void finish(new URL(server), id);
 }

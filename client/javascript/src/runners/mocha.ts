@@ -58,7 +58,7 @@ export async function adaptMocha(folder: string): Promise<void> {
   for (const name of ["loadFiles", "loadFilesAsync"]) {
     intercept(Mocha.prototype, name, (proceed, args, mocha) => {
       if (hasRun) {
-        file.sandbox.delete().catch(() => {}); // it may have expired between two runs of `--watch`
+        file.close().catch(() => {}); // it may have expired between two runs of `--watch`
         file = new TestFile(path, process.pid);
         hasRun = false;
       }
@@ -99,19 +99,19 @@ function prepare(root: Block, runner: Runner): void {
     const hasPassed = runner.test.state === "passed" && runner.failures === earlierFailures;
     return file.end(running(), hasPassed ? "passed" : "failed");
   };
-  root.getHooks("beforeAll").unshift(hook(root, () => file.isolation.enter(file.suite)));
+  root.getHooks("beforeAll").unshift(hook(root, () => file.enter(file.suite)));
   root.getHooks("beforeEach").unshift(hook(root, begin));
   root.getHooks("afterEach").push(hook(root, end));
 }
 
 function plan(block: Block): void {
   for (const child of block.tests) tests.set(child, suiteAround(child).test(child.title));
-  block.tests = block.tests.filter((child) => file.isSelected(tests.get(child) as Test));
+  block.tests = block.tests.filter((child) => file.selection.includes(tests.get(child) as Test));
   for (const child of block.suites) {
     const inner = suiteAround(child).suite(child.title);
     const enter = async () => {
       await file.isolation.switchTo(inner.file);
-      await file.isolation.enter(inner);
+      await file.enter(inner);
     };
     const before = child.getHooks("beforeAll");
     if (before.length || child.getHooks("afterAll").length) before.unshift(hook(child, enter));

@@ -39,8 +39,9 @@ let runningHooks = 0;
 
 export async function adaptNodeTest(path: string): Promise<void> {
   file = new TestFile(path, process.env.NODE_TEST_CONTEXT ? process.ppid : process.pid);
+  if (process.env.NODE_TEST_CONTEXT && file.selection.skips(file.suite)) process.exit(0); // before the file loads
   deleteSandboxAtExit();
-  await file.isolation.enter(file.suite);
+  await file.enter(file.suite);
   // The class is not exported, but its instances are async resources. The first is the root.
   const watch = createHook({
     init(_id, type, _trigger, root) {
@@ -66,7 +67,7 @@ function adapt(prototype: object): void {
   intercept(prototype, "run", (proceed, args, self) => {
     const task = self as Task;
     const test = task.parent && suites.get(task.parent)?.test(task.name);
-    if (test && !file.isSelected(test)) Object.assign(task, { skipped: true, fn() {}, expectedAssertions: 0 });
+    if (test && !file.selection.includes(test)) Object.assign(task, { skipped: true, fn() {}, expectedAssertions: 0 });
     return test && !task.skipped ? runTest(task, test, () => proceed(args)) : proceed(args);
   });
   intercept(prototype, "postRun", (proceed, args, task) => {
@@ -77,6 +78,8 @@ function adapt(prototype: object): void {
     return proceed(args);
   });
   intercept(prototype, "runHook", async (proceed, args, task) => {
+    const suite = suites.get(task as Task);
+    if (suite && file.selection.skips(suite)) return;
     await ending;
     await enter(task as Task);
     runningHooks++;
@@ -88,7 +91,7 @@ async function enter(task: Task): Promise<void> {
   const suite = suites.get(task);
   if (!suite || entered.has(task)) return;
   entered.add(task);
-  if (task.hooks.before.length || task.hooks.after.length) await file.isolation.enter(suite);
+  if (task.hooks.before.length || task.hooks.after.length) await file.enter(suite);
 }
 
 async function runTest(task: Task, test: Test, run: () => unknown): Promise<unknown> {

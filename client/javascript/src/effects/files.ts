@@ -1,0 +1,167 @@
+/** Notices changes to files: by the functions of `node:fs` in all three styles, by file handles and by streams. */
+
+import fs from "node:fs";
+import type { FileHandle } from "node:fs/promises";
+import { type Callable, intercept } from "../chaos/intercept.js";
+import * as paths from "./paths.js";
+import { notice, permit, type Use } from "./uses.js";
+
+/** For each function, what it does to the files that its first arguments name. */
+const CHANGES: Record<string, (string | null)[]> = {
+  ...forAll("writeFile appendFile write writev truncate ftruncate", ["writes to"]),
+  ...forAll("chmod fchmod lchmod chown fchown lchown utimes futimes lutimes", ["changes"]),
+  ...forAll("rm rmdir unlink", ["deletes"]),
+  ...forAll("copyFile cp", [null, "writes to"]),
+  ...forAll("link symlink", [null, "creates"]),
+  rename: ["moves", "replaces"],
+};
+const FOLLOWING_LINKS = ["writes to", "changes"];
+const HANDLE_METHODS = ["write", "writev", "writeFile", "appendFile", "truncate", "chmod", "chown", "utimes"];
+const DEVICE = /^(\/dev\/(null|stdout|stderr|tty|fd\/[12])|\\\\\.\\nul)$/;
+const LOG = /\.log(\.[\d-]+)?$/;
+const { O_WRONLY, O_RDWR, O_CREAT, O_TRUNC, O_APPEND, O_EXCL } = fs.constants;
+
+/** What a write to each open descriptor is. It is undefined for output and logs. */
+const descriptors = new Map<unknown, Use | undefined>([
+  [1, undefined],
+  [2, undefined],
+]);
+
+export function watchFiles(): void {
+  for (const [name, verbs] of Object.entries(CHANGES)) {
+    watch(name, (args) =>
+      verbs.map((verb, at) => (verb ? changeOf(verb, args[at], appends(name, args[2])) : undefined)),
+    );
+  }
+  watch("open", ([path, flags]) => [openingOf(path, flags)], onOpened);
+  watch("mkdir", ([path]) => [folderCreationOf(path)]);
+  for (const name of ["mkdtemp", "mkdtempDisposable"]) watch(name, ([prefix]) => [mkdtempOf(prefix)], onMkdtemp);
+  for (const name of ["write", "end"]) intercept(fs.WriteStream.prototype, name, beforeStreamWrite);
+  // The class of handles is not exported, and one may be open already.
+  fs.promises.open(__filename).then(
+    (handle) => handle.close(),
+    () => {},
+  );
+}
+
+/** `onDone` gets the result of a call that has succeeded. */
+function watch(
+  name: string,
+  usesOf: (args: unknown[]) => (Use | undefined)[],
+  onDone?: (result: unknown, args: unknown[]) => void,
+): void {
+  const errorFor = (args: unknown[]) =>
+    usesOf(args)
+      .map((use) => use && notice(use))
+      .find(Boolean);
+  const finish = (result: unknown, args: unknown[]) => {
+    onDone?.(result, args);
+    return result;
+  };
+  intercept(fs, `${name}Sync`, (proceed, args) => {
+    const error = errorFor(args);
+    if (error) throw error;
+    return finish(proceed(args), args);
+  });
+  intercept(fs, name, (proceed, args) => {
+    const callback = args.findLast((each) => typeof each === "function") as Callable | undefined;
+    if (!callback) return proceed(args); // Node.js rejects the call
+    const error = errorFor(args);
+    if (error) return void Promise.resolve(error).then(callback);
+    const done = (failure: unknown, result: unknown) =>
+      failure ? callback(failure) : callback(failure, finish(result, args));
+    return proceed(onDone ? args.map((each) => (each === callback ? done : each)) : args);
+  });
+  intercept(fs.promises, name, (proceed, args) => {
+    const error = errorFor(args);
+    if (error) return Promise.reject(error);
+    return onDone ? (proceed(args) as Promise<unknown>).then((result) => finish(result, args)) : proceed(args);
+  });
+}
+
+/** `file` is a path, a descriptor or a handle. */
+function changeOf(verb: string, file: unknown, isAppend = false): Use | undefined {
+  const descriptor = (file as FileHandle | undefined)?.fd ?? file;
+  if (descriptors.has(descriptor)) return descriptors.get(descriptor);
+  if (typeof descriptor === "number") return descriptor < 0 ? undefined : { text: `${verb} an open file` };
+  const path = paths.absolutePath(file);
+  if (!path || (verb === "writes to" && DEVICE.test(path)) || (isAppend && LOG.test(path))) return undefined;
+  const real = FOLLOWING_LINKS.includes(verb) ? paths.followed(path) : paths.withFollowedFolder(path);
+  const [isTemporary, mayLock] = [paths.isTemporary(real), path.endsWith(".lock")];
+  return isTemporary && !mayLock ? undefined : { text: `${verb} ${paths.shown(real)}`, isTemporary, mayLock };
+}
+
+function appends(name: string, options: unknown): boolean {
+  const flag = (options as { flag?: unknown } | undefined)?.flag;
+  return flag ? hasFlag(flag, /a/, O_APPEND) : name === "appendFile";
+}
+
+function hasFlag(flags: unknown, letters: RegExp, bits: number): boolean {
+  return typeof flags === "number" ? (flags & bits) !== 0 : typeof flags === "string" && letters.test(flags);
+}
+
+function openingOf(path: unknown, flags: unknown): Use | undefined {
+  if (!hasFlag(flags, /[wa+]/, O_WRONLY | O_RDWR | O_CREAT | O_TRUNC)) return undefined;
+  if (hasFlag(flags, /x/, O_EXCL)) claimIfTemporary(path);
+  return changeOf("writes to", path, hasFlag(flags, /a/, O_APPEND));
+}
+
+function folderCreationOf(given: unknown): Use | undefined {
+  const path = paths.absolutePath(given);
+  if (!path || paths.exists(path)) return undefined;
+  claimIfTemporary(path);
+  return changeOf("creates", path);
+}
+
+/** Node.js has no `mkstemp`, so libraries such as tmp make up a name. */
+function claimIfTemporary(given: unknown): void {
+  const path = paths.absolutePath(given);
+  if (path && paths.isInSystemFolder(path) && !paths.exists(path)) paths.addTemporary(path);
+}
+
+function mkdtempOf(prefix: unknown): Use | undefined {
+  const path = paths.absolutePath(typeof prefix === "string" ? `${prefix}XXXXXX` : prefix);
+  return !path || paths.isBelowSystemFolder(path) ? undefined : changeOf("creates", path);
+}
+
+function onMkdtemp(result: unknown): void {
+  const path = paths.absolutePath((result as { path?: string } | undefined)?.path ?? result);
+  if (path && paths.isBelowSystemFolder(path)) paths.addTemporary(path);
+}
+
+function onOpened(result: unknown, [path, flags]: unknown[]): void {
+  const handle = typeof result === "object" ? (result as FileHandle | null) : null;
+  if (handle) watchHandles(Object.getPrototypeOf(handle));
+  const descriptor = handle?.fd ?? result;
+  const isWritable = hasFlag(flags, /[wa+]/, O_WRONLY | O_RDWR);
+  if (isWritable) descriptors.set(descriptor, changeOf("writes to", path, hasFlag(flags, /a/, O_APPEND)));
+  else descriptors.delete(descriptor);
+}
+
+const watchedPrototypes = new WeakSet<object>();
+
+function watchHandles(prototype: object): void {
+  if (watchedPrototypes.has(prototype)) return;
+  watchedPrototypes.add(prototype);
+  for (const name of HANDLE_METHODS) {
+    intercept(prototype, name, (proceed, args, handle) => {
+      const use = changeOf("writes to", handle);
+      const error = use && notice(use);
+      return error ? Promise.reject(error) : proceed(args);
+    });
+  }
+}
+
+/** A stream would keep the data in its buffer, and write it later. */
+function beforeStreamWrite(proceed: (args: unknown[]) => unknown, args: unknown[], self: unknown): unknown {
+  const { fd, path, flags } = self as { fd?: number | null; path?: unknown; flags?: unknown };
+  const hasData = args[0] !== undefined && typeof args[0] !== "function";
+  const file = path === undefined || descriptors.has(fd) ? fd : undefined;
+  const use = hasData && (file === undefined ? openingOf(path, flags) : changeOf("writes to", file));
+  if (use) permit(use);
+  return proceed(args);
+}
+
+function forAll<T>(names: string, value: T): Record<string, T> {
+  return Object.fromEntries(names.split(" ").map((name) => [name, value]));
+}

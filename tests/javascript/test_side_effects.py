@@ -1,0 +1,149 @@
+"""Chaos leaves the world outside the tests as an ordinary run does. The application in `effects/` reaches it in many ways."""
+
+import json
+import re
+from collections import Counter
+from contextlib import contextmanager
+
+import pytest
+
+from javascript.test_repeats import confirmed
+from javascript.workspace import PROJECT, Project
+from toolchains import needs
+
+pytestmark = [pytest.mark.slow, needs("node")]
+
+APPLICATION = PROJECT.with_name("effects")
+HOOK, GLOBALS = "--import=trinamo/register", "./test/globals.js"
+RUNNERS = {
+    "vitest": ("vitest", "run"),
+    "jest": ("jest", "--runInBand"),
+    "mocha": ("mocha", HOOK, f"--require={GLOBALS}", "--timeout=60000", "--exit"),
+    "ava": ("ava", f"--node-arguments={HOOK}"),
+    "node:test": ("node", HOOK, f"--import={GLOBALS}", "--test"),
+}
+FILES = ("calls", "connected", "unexamined")
+EFFECTS = {
+    **dict.fromkeys(
+        ("sync", "callback", "promise", "newStream", "openStream", "descriptor", "handle"),
+        "writes to journal.txt",
+    ),
+    **dict.fromkeys(("child", "syncChild"), "starts node"),
+    **dict.fromkeys(("request", "fetch"), "connects to 127.0.0.1"),
+    **dict.fromkeys(("pooled", "openSocket", "http2"), "sends to 127.0.0.1"),
+    "removal": "deletes uploads/old",
+    "signal": "sends a signal to a process",
+    "thread": "starts a worker thread",
+    "unix": "connects to neighbor.sock",
+    "udp": "sends a UDP datagram",
+    "store": "uses the database store",
+}
+
+
+@contextmanager
+def neighbor(project):
+    """Yield the variables with which the application finds the servers beside it."""
+    with project.start("node", "tools/neighbor.js") as process:
+        try:
+            yield json.loads(process.stdout.readline())
+        finally:
+            process.kill()
+
+
+def run(workspace, runner, files, *flags, status=0):
+    """Return the output, and a count of each mark that the run has left outside the tests."""
+    project = Project(workspace, APPLICATION)
+    command = (*RUNNERS[runner], *(f"test/{name}.test.js" for name in files))
+    with neighbor(project) as variables:
+        output = project.run(
+            "trinamo", "run", *flags, "--", *command, status=status, RUNNER=runner, **variables
+        )
+    keys = project.run("node", "tools/keys.js").splitlines()
+    marks = [
+        *(project.folder / "journal.txt").read_text().split(),
+        *(key.split()[0] for key in keys if key),
+        *(f"uploads/{each.name}" for each in project.folder.glob("uploads/*")),
+    ]
+    return output, Counter(marks)
+
+
+def line_of(path, text):
+    lines = (APPLICATION / path).read_text().splitlines()
+    (number,) = (number for number, line in enumerate(lines, 1) if text in line)
+    return f"{path}:{number}"
+
+
+def bug_in(function):
+    path, _, start = line_of("src/harmless.js", f"function {function}(").partition(":")
+    lines = enumerate((APPLICATION / path).read_text().splitlines(), 1)
+    return next(f"{path}:{number}" for number, line in lines if number > int(start) and "// twice" in line)
+
+
+def skipped_calls(output):
+    """Return the function, the line of the test and the effect of each call that the summary names."""
+    return re.findall(
+        r"^trinamo: +src/\w+\.js:(\w+) \((\S+)\) (.*?)(?::\d+)? at src/\S+$", output, re.MULTILINE
+    )
+
+
+@pytest.fixture(scope="module")
+def ordinary_marks(workspace):
+    return run(workspace, "mocha", FILES)[1]
+
+
+@pytest.mark.parametrize(
+    "runner",
+    [
+        "vitest",
+        "jest",
+        "mocha",
+        *(pytest.param(each, marks=pytest.mark.soak) for each in ("ava", "node:test")),
+    ],
+)
+def test_chaos_changes_nothing_outside_the_tests_and_still_finds_bugs(workspace, ordinary_marks, runner):
+    has_spies = runner in ("vitest", "jest")
+    files = [*FILES, *["spies"] * has_spies]
+    flags = ("--chaos", "--chaos-only", "lost_answer,throttle,rejected_request")
+    output, marks = run(workspace, runner, files, *flags, status=1)
+
+    allowed = {each: marks.pop(each) for each in list(marks) if each.startswith(("announced", "reported"))}
+    assert allowed.keys() == {"announced-u1", "announced-u2", "reported-u1,u2"}, output
+    assert allowed["announced-u1"] > 2, output
+    once_more = Counter(["first-sync", "queue/", "connect"])  # these tests also have a call without effects
+    expected = ordinary_marks + once_more + Counter(["spied"] * has_spies)
+    assert marks == {each: count for each, count in expected.items() if each not in allowed}, output
+    assert {"uploads/keep.txt", "signal", "usual-store", "usual-udp", "hook-after"} <= marks.keys()
+
+    usual = [("use", line_of("test/connected.test.js", f'"{way}"'), text) for way, text in EFFECTS.items()]
+    others = [
+        ("useFirst", "test/calls.test.js", "useFirst(", "writes to journal.txt"),
+        ("useFirst", "test/unexamined.test.js", "useFirst(", "writes to journal.txt"),
+        ("tryEverythingOnError", "test/connected.test.js", "OnError(", "writes to journal.txt"),
+        ("leaveWorkOnError", "test/calls.test.js", "leaveWorkOnError(", "writes to journal.txt"),
+        ("createOutbox", "test/calls.test.js", "createOutbox(", "writes to journal.txt"),
+        ("exitOnError", "test/calls.test.js", "exitOnError(", "ends the process"),
+    ]
+    named = usual + [(function, line_of(path, text), effect) for function, path, text, effect in others]
+    assert sorted(skipped_calls(output)) == sorted(named), output
+
+    harmless = ["besideEffects", "withOwnFiles", "withMockedFiles", "withVariable", "withQueue"]
+    assert confirmed(output) == set(map(bug_in, harmless + ["withMockedHttp"] * has_spies)), output
+    assert "in 1 extra execution" in output
+    assert "chaos execution 1 exited" not in output
+
+
+def test_a_rerun_of_a_whole_test_is_stopped_before_an_effect(workspace):
+    flags = ("--chaos", "--chaos-only", "lost_answer")
+    output, marks = run(workspace, "node:test", ["reruns", "unexamined"], *flags, status=1)
+    assert marks == Counter(["hook-before", "first-promise", "hook-after", "uploads/keep.txt"]), output
+    assert re.search(r"alerts after an error connects to 127.0.0.1:\d+ at src/ways.js", output), output
+    assert confirmed(output) == {bug_in("serve")}, output
+
+
+def test_the_flag_allows_repeats_but_no_made_up_input(workspace):
+    flags = ("--chaos", "--chaos-allow-effects", "--chaos-only", "lost_answer,rejected_request")
+    output, marks = run(workspace, "ava", ["flag"], *flags, status=1)
+    assert marks.keys() == {"archived-u1,u2", "uploads/keep.txt"}, output
+    assert marks["archived-u1,u2"] > 2
+    assert confirmed(output) == {line_of("src/effects.js", '"archives"')}, output
+    assert "in 1 extra execution" in output
