@@ -14,12 +14,13 @@ REASONS: Final = {
     "different": "the call sends other requests when it is repeated; reset its caches or files in a fixture",
     "ending": "the call ends differently when it is repeated; it may need its own thread, as SQLite does",
     "effects": "the call or its test has a side effect that chaos cannot undo",
+    "beside effects": "another call of its test has a side effect; add a test that makes the call alone",
     "made up": "the check needs made-up input, which a call with side effects never gets",
     "budget": "the time budget ended; raise it",
     "flaky": "the test passes only sometimes; make it independent of time and of earlier runs",
     "failed": "the test fails without chaos; make it pass",
     "skipped": "the test was skipped; add a test that runs to its end",
-    "hangs": "the test hangs after a failed request; pass the errors of a thread on to whoever waits for it",
+    "hangs": "the test hangs under chaos; give its waits a limit, and pass on the errors of its threads",
     "size": "the tests send too many requests; add a smaller test, and give each test a sandbox",
     "timeout": "the test timed out; raise --chaos-timeout",
     "executions": "no executions were left; raise --chaos-runs",
@@ -88,6 +89,9 @@ class Coverage:
     def was_held_back(self) -> bool:
         """Whether safety or the budget has left work undone. Such a run does not fail for examining nothing."""
         return bool(self.effects or self.untried)
+
+    def is_skipped_for_safety(self, site: Site) -> bool:
+        return self.skipped.get(name_of(site)) in ("effects", "beside effects")
 
     def has_examined(self, site: Site) -> bool:
         return name_of(site) in self.examined

@@ -18,12 +18,17 @@ Trial = Generator[Plan, Run, T]
 
 
 class Partner(NamedTuple):
-    """Another call that the adapter can make. `position` is where it began in the history, if it is a call of the same test."""
+    """Another call that can be a caller of a race.
+
+    The adapter makes only calls of the same test. `position` is where such a call began in the history. Any other call
+    `is_replayed`: the server sends its recorded requests, so it can only be caller B.
+    """
 
     id: int
     entry: str
     requests: Sequence[Request]
     position: int | None = None
+    is_replayed: bool = False
 
 
 class EarlierWrite(NamedTuple):

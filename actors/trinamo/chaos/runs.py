@@ -24,6 +24,8 @@ Answer = Tree | ApiError
 
 DELIVERY: Final = "stream records"
 """The operation of the request that stands for all deliveries to a trigger's function. It begins that function's call."""
+UNFIT: Final = "unfit"
+"""Abandons a run whose replayed caller B does not fit the items of this test. That pair of callers is then left out."""
 
 
 class Abandoned(BaseException):
@@ -166,6 +168,8 @@ class Run:
     """What the disturbance of this run keeps from one request to the next."""
     simulates_b: bool = False
     """Whether caller B is only replayed or made-up requests, which take no lock outside DynamoDB."""
+    doubts_b: bool = False
+    """Whether a replayed caller B has read other values than in its own test, so that it might not write here."""
 
     @property
     def result(self) -> Result:

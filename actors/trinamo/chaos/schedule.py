@@ -95,7 +95,7 @@ def make(call: Call, check: Check) -> Trial[None]:
 def _graded_by_locks(verdict: Verdict) -> Verdict:
     """A real second caller might have waited for a lock that a simulated one never takes."""
     has_real_b = verdict.compared is not None and not verdict.compared[1].simulates_b
-    if has_real_b or not verdict.request.sender.may_hold_lock:
+    if has_real_b or not (verdict.confirmed and verdict.request.sender.may_hold_lock):
         return verdict
     return attrs.evolve(verdict, text=f"{verdict.text}. {MAY_HOLD_LOCK}", confirmed=False)
 

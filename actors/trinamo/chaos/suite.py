@@ -5,11 +5,13 @@ An adapter shows all ordinary calls to `Suite.observe` before it has any call ex
 
 from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Hashable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from typing import Final
 
 import attrs
 
 from trinamo.access.accesses import Access, Action
+from trinamo.access.operations import changes_tables
 from trinamo.access.pages import start_of
 from trinamo.chaos.coverage import Coverage, name_of
 from trinamo.chaos.deployment.audit import Audit
@@ -19,6 +21,9 @@ from trinamo.findings.model import Finding
 
 SAME_PATH_MAX: Final = 2
 WRITES_MAX: Final = 20  # that are kept of one site
+WRITERS_MAX: Final = 500
+WRITERS_PER_PATH: Final = 3  # tests use different keys, and a race needs a shared one
+WRITER_REQUESTS_MAX: Final = 50
 
 
 class Suite:
@@ -39,6 +44,7 @@ class Suite:
         self.is_out_of_time: Callable[[], bool] = bool
         """Says whether the time budget has ended. No further run begins then."""
         self._paths: Counter[Hashable] = Counter()
+        self._writers: dict[Hashable, list[Sequence[Request]]] = {}
         self._writes: dict[Site, list[Access]] = {}
         self._findings: dict[tuple[str, Site], Finding] = {}
 
@@ -72,6 +78,21 @@ class Suite:
             kept += list(new)[: min(WRITES_MAX - len(kept), WRITES_MAX // 4)]
         if not arranges:
             self.coverage.expect(each.site for each in requests if each.is_read or _writes(each))
+            self._keep_writer(requests)
+
+    def _keep_writer(self, requests: Sequence[Request]) -> None:
+        can_be_undone = not any(changes_tables(each.operation) for each in requests)
+        if can_be_undone and any(each.wrote for each in requests) and len(requests) <= WRITER_REQUESTS_MAX:
+            path = path_of(requests)
+            has_room = path in self._writers or len(self._writers) < WRITERS_MAX
+            if has_room and len(self._writers.setdefault(path, [])) < WRITERS_PER_PATH:
+                self._writers[path].append(requests)
+
+    def writers(self, except_paths: Collection[Hashable]) -> Iterator[Sequence[Request]]:
+        """Yield the requests of some ordinary calls that have written, from all tests."""
+        for path, calls in self._writers.items():
+            if path not in except_paths:
+                yield from calls
 
     def is_new_path(self, requests: Sequence[Request], context: Hashable = None) -> bool:
         """Count a call, and return whether it is worth examining. Most calls take a path that another test has taken too.
@@ -97,6 +118,34 @@ class Suite:
         key = finding.kind, site
         if key not in self._findings or (finding.confirmed and not self.is_proven(*key)):
             self._findings[key] = finding
+
+    @contextmanager
+    def provisionally(self) -> Iterator[Callable[[], None]]:
+        """Yield a function that takes back, at any later time, what this block has examined and found."""
+        coverage = self.coverage
+        findings, examined, tried = dict(self._findings), set(coverage.examined), self.tried.copy()
+        calls, unfinished = coverage.calls, set(coverage.unfinished)
+
+        def retract() -> None:
+            for key, finding in new_findings.items():
+                if self._findings.get(key) is finding:
+                    del self._findings[key]
+            self._findings = findings | self._findings
+            self.tried -= new_tries
+            coverage.examined -= new_sites
+            coverage.calls -= new_calls
+            for name in new_unfinished:
+                coverage.unfinished.pop(name, None)
+
+        try:
+            yield retract
+        finally:
+            new_findings = {
+                key: each for key, each in self._findings.items() if findings.get(key) is not each
+            }
+            findings = {key: findings[key] for key in new_findings if key in findings}
+            new_tries, new_sites = self.tried - tried, coverage.examined - examined
+            new_calls, new_unfinished = coverage.calls - calls, coverage.unfinished.keys() - unfinished
 
     def findings(self, sites: Collection[Site] | None = None) -> list[Finding]:
         """Return all findings, or those at the sites that one test reaches."""

@@ -2,7 +2,9 @@
 
 from collections.abc import Iterable, Iterator
 
-from trinamo.access.accesses import Access, Action
+import orjson
+
+from trinamo.access.accesses import Access, Action, table_of
 from trinamo.access.pages import equated
 from trinamo.access.statements import attributes_of
 from trinamo.chaos.runs import Request
@@ -107,3 +109,16 @@ def updated_attributes(part: Access, *sections: str) -> set[str]:
 
 def only_delete(writes: Iterable[Request]) -> bool:
     return all(part.action is Action.DELETE for each in writes for part in each.accesses if part.writes)
+
+
+def writes_any_item_of(others: Iterable[Request], own: Iterable[Request]) -> bool:
+    """Whether the requests of another test write an item that `own` requests name or return. Their accounts may differ."""
+    requests = [each for each in own if each.schema is not None]
+    keys = {table_of(each.accesses[0]).name: each.schema.key for each in requests if each.schema}
+    items = {(id_.table.name, id_.id) for each in requests for id_ in each.items}
+    for part in (part for each in others if each.wrote for part in each.accesses if part.writes):
+        if part.table is not None and (name := part.table.name) in keys:
+            attributes = attributes_of(part)
+            if (name, orjson.dumps({each: attributes.get(each) for each in keys[name]})) in items:
+                return True
+    return False

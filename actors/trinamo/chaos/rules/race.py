@@ -7,13 +7,14 @@ conflict on.
 
 from collections.abc import Hashable, Iterator, Sequence
 from functools import partial
-from itertools import islice, pairwise
+from itertools import chain, islice, pairwise
 from typing import Any, Final
 
 import attrs
 
 from trinamo.access.accesses import Action
 from trinamo.chaos.behaviours import (
+    MAY_HOLD_LOCK,
     RACE,
     Explanation,
 )
@@ -25,6 +26,8 @@ from trinamo.chaos.plans import (
     Second,
 )
 from trinamo.chaos.runs import (
+    UNFIT,
+    Abandoned,
     Address,
     Request,
     Run,
@@ -40,6 +43,7 @@ from trinamo.chaos.writes import (
     locked_attributes,
     only_delete,
     updated_attributes,
+    writes_any_item_of,
 )
 
 PAUSES_MAX: Final = 4
@@ -70,7 +74,8 @@ def checks(call: Call) -> Iterator[Check]:
         yield Check(RACE, _last_write(requests), partial(_examine, call, _Pair()), situation)
     elif not written(requests) and (position := _before_rejection(call)) is not None:
         yield Check(RACE, requests[-1], partial(_examine, call, _Pair(position=position)), situation)
-    is_new = (each for each in _with_partners(call) if not call.suite.tried[each.key])
+    pairs = chain(_with_partners(call), _with_replays(call))
+    is_new = (each for each in pairs if not call.suite.tried[each.key])
     yield from islice(
         (each for each in is_new if not call.suite.is_proven(RACE, each.request.site)), PAIRS_MAX
     )
@@ -108,7 +113,7 @@ def _with_partners(call: Call) -> Iterator[Check]:
     own_items, own_writes = {id_ for each in own for id_ in each.items}, items_written(own)
     ranges = {part.table for each in own for part in each.accesses if part.action is Action.SELECT}
     may_reject = call.usual.result.failed or call.usual.result.is_empty
-    for partner in call.subject.partners:
+    for partner in (each for each in call.subject.partners if not each.is_replayed):
         theirs, is_near = items_written(partner.requests), partner.position is not None
         overlaps = theirs & own_items or any(each.items & own_writes for each in partner.requests)
         if not theirs or not (overlaps or (is_near and any(id_.table in ranges for id_ in theirs))):
@@ -126,6 +131,37 @@ def _with_partners(call: Call) -> Iterator[Check]:
                 if may_write and (own_writes or may_reject or is_same):
                     situation = path_of(first), path_of(second), is_near, position is None
                     yield Check(RACE, _last_write(first), partial(_examine, call, pair), situation)
+
+
+def _with_replays(call: Call) -> Iterator[Check]:
+    """Yield the races with the calls of other tests. The opposite order is tried when that other call is examined."""
+    own = call.usual.requests
+    for partner in call.subject.partners if _pauses(own) else ():
+        if partner.is_replayed and writes_any_item_of(partner.requests, own):
+            pair = _Pair(second=partner.id, is_same_function=False)
+            situation = path_of(own), path_of(partner.requests), "replayed"
+            yield Check(RACE, _last_write(own), partial(_examine_with_replay, call, pair), situation)
+
+
+def _examine_with_replay(call: Call, pair: _Pair) -> Experiment:
+    try:
+        verdict = yield from _examine(call, pair)
+    except Abandoned as reason:
+        if str(reason) != UNFIT:
+            raise
+        return None
+    if verdict is None or verdict.compared is None:
+        return None
+    raced = verdict.compared[1]
+    if raced.doubts_b:
+        doubt = "B's requests are from another test, in which B read other values"
+        return attrs.evolve(verdict, text=f"{verdict.text}. {doubt}", confirmed=False)
+    # A real second call of A shows whether A holds a lock at that pause.
+    pause = raced.requests[raced.requests.index(raced.of("B")[-1]) + 1].address
+    twin = yield from call.run_if_it_ends(_Pair().plan(pause))
+    if twin is None or not twin.of("B"):
+        return attrs.evolve(verdict, text=f"{verdict.text}. {MAY_HOLD_LOCK}", confirmed=False)
+    return verdict
 
 
 def _examine(call: Call, pair: _Pair) -> Experiment:

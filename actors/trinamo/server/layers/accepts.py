@@ -1,4 +1,4 @@
-"""Reads the comments `chaos: accept …` and `advice: accept …`, in any language.
+"""Reads the comments `chaos: accept …`, `advice: accept …` and `chaos: allow effects`, in any language.
 
 A comment counts for the statement that it is in or above. Formatters move a comment to the last line of its statement,
 so it counts for all of those lines.
@@ -17,6 +17,7 @@ from trinamo.findings.names import event_names
 STATEMENT_LINES_MAX: Final = 60
 
 _ACCEPT: Final = re.compile(r"(?://|#|/\*)\s*(?:chaos|advice): accept(?:s|ed)?\b[ \t:=(\[]*(.*)")
+_ALLOW: Final = re.compile(r"(?://|#|/\*)\s*chaos: allow (?:side )?effects\b")
 _WORD_OR_SIGN: Final = re.compile(r"""[\w-]+|[^\s,/|+&`'"]""")
 _STRING: Final = r""""(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'"""
 _SLASH_COMMENT: Final = re.compile(rf"({_STRING}|`[^`]*`)|//[^\n]*|/\*.*?\*/", re.DOTALL)
@@ -27,8 +28,19 @@ def accepted_by_line(path: str, text: str) -> dict[int, frozenset[str]]:
     """Return the names that a file accepts, by line number. Aliases are resolved."""
     if not _ACCEPT.search(text):
         return {}
-    found = _python_comments(text) if path.endswith(".py") else _other_comments(path, text)
+    found = _comments(path, text)
     return {number: names for number, comments in found if (names := frozenset(_names(comments)))}
+
+
+def lines_that_allow_effects(path: str, text: str) -> frozenset[int]:
+    """Return the numbers of the lines that a comment `chaos: allow effects` counts for."""
+    if not _ALLOW.search(text):
+        return frozenset()
+    return frozenset(number for number, comments in _comments(path, text) if _ALLOW.search(comments))
+
+
+def _comments(path: str, text: str) -> Iterator[tuple[int, str]]:
+    return _python_comments(text) if path.endswith(".py") else _other_comments(path, text)
 
 
 def _names(comments: str) -> Iterator[str]:

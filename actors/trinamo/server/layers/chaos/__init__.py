@@ -9,8 +9,9 @@ The chaos of pytest and that of `trinamo run` also share:
 
     journal      an undo log of the items that requests write
     stage        applies a plan of `trinamo.chaos` to the requests of one call
-    sessions     examines a call that an adapter can repeat
+    sessions     examines a call that an adapter can repeat, with calls of other tests as `partners`
     subjects     does so for an adapter in another process, by `routes` and `orders`
+    effects      takes the side effects that such an adapter reports
     reruns       examines the calls of a test that can only run again as a whole, by `traces` and `replay`
 
 Of its sibling packages it may import none.

@@ -11,14 +11,15 @@ import orjson
 import trio
 
 from trinamo.chaos import schedule
-from trinamo.chaos.experiments import Call, Subject
+from trinamo.chaos.experiments import Call, Partner, Subject
 from trinamo.chaos.plans import Edits, Plan, outage
 from trinamo.chaos.results import Result
-from trinamo.chaos.runs import Abandoned, Run, Sender
+from trinamo.chaos.runs import Abandoned, Run, Sender, path_of
 from trinamo.chaos.suite import Suite
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.chaos.journal import Journal
+from trinamo.server.layers.chaos.partners import ReplayedPartner
 from trinamo.server.layers.chaos.stage import Stage, history_of
 
 EXTRA_REQUESTS_MAX: Final = 60  # beyond three times the usual number; a loop may poll for a lock
@@ -51,13 +52,15 @@ class Session:
         journal: Journal,
         make_call: Callable[[Order], Awaitable[Result]],
     ) -> None:
-        self.call = Call(suite, attrs.evolve(subject, history=history_of(journal.entries)))
+        history, partners = history_of(journal.entries), _with_replayed(suite, subject)
+        self.call = Call(suite, attrs.evolve(subject, history=history, partners=partners))
         self._journal = journal
         self._make_call = make_call
         self._began_at = journal.now()
         self._epoch = journal.epoch
         self._usual_requests = None if subject.original is None else len(subject.original)
         self._stage: Stage | None = None
+        self._latest: tuple[Handle, ApiRequest] | None = None
         self._answering: set[trio.Event] = set()
 
     async def examine(self) -> bool:
@@ -77,6 +80,7 @@ class Session:
         """Respond to a request of a repeated call. One that comes after the end of its run has no effect."""
         if self._stage is None or self._stage.run.abandoned:
             return outage()
+        self._latest = handle, request
         self._answering.add(done := trio.Event())
         try:
             return await self._stage.answer(handle, request, sender)
@@ -126,6 +130,11 @@ class Session:
     async def _call(self, number: int, plan: Plan, caller: str, partner: int | None, edits: Edits) -> None:
         if self._stage is None or (run := self._stage.run).abandoned:
             return
+        if partner is not None and (other := self.call.subject.partners[partner]).is_replayed:
+            assert self._latest is not None  # the control runs have sent requests
+            is_after_a = "A" in run.results
+            await ReplayedPartner(*self._latest, other.requests).play(self._stage, is_after_a=is_after_a)
+            return
         usual = self._usual_requests
         requests_max = FIRST_REQUESTS_MAX if usual is None else 3 * usual + EXTRA_REQUESTS_MAX
         arguments = [(path, orjson.loads(value)) for path, value in edits]
@@ -135,3 +144,10 @@ class Session:
             )
         except Abandoned as reason:
             run.abandoned = str(reason)
+
+
+def _with_replayed(suite: Suite, subject: Subject) -> list[Partner]:
+    """Return the adapter's partners, followed by the calls of the suite that take other paths."""
+    known = {path_of(subject.original or ()), *(path_of(each.requests) for each in subject.partners)}
+    numbered = enumerate(suite.writers(known), len(subject.partners))
+    return [*subject.partners, *(Partner(id_, "", each, is_replayed=True) for id_, each in numbered)]

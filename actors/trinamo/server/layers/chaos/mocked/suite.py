@@ -106,6 +106,11 @@ class MockedSuite(Suite):
             self.add(request.site, finding_of(Call(self, subject), INVALID, KINDS[INVALID], verdict))
 
 
+def needs_repeats(exchanges: Sequence[Exchange]) -> bool:
+    """Whether a call has a response that repeats could vary. Other calls are only validated."""
+    return any(made_up_schema(_request_of(each)) for each in exchanges)
+
+
 def _is_unnamed(part: Access) -> bool:
     return UNNAMED in (part.name, part.index) or part.name.startswith(PLACEHOLDER)
 
