@@ -49,6 +49,8 @@ class Work:
     def __call__(self, /, *arguments: Any, **named: Any) -> Any:
         __tracebackhide__ = True
         self.thread = threading.current_thread()
+        if sys.getprofile() is None:  # a pool's thread may be older than the sensor of database drivers
+            sys.setprofile(threading.getprofile())
         token = current_caller.set(self._caller)
         try:
             return self._function(*arguments, **named)

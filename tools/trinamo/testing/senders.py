@@ -5,6 +5,7 @@ call that has the parameters of its request, so nothing is added to requests for
 """
 
 import functools
+import itertools
 import os
 from collections.abc import AsyncIterator, Callable, Iterator, Mapping
 from contextlib import asynccontextmanager, contextmanager
@@ -20,10 +21,18 @@ from trinamo.testing.routing.support import patch_when_imported, version_of
 from trinamo.testing.stacks import Sources, Stack
 
 SERVICES: Final = ("dynamodb", "dynamodbstreams")
+READS: Final = ("Get", "BatchGet", "AdminGet", "List", "AdminList", "Describe", "Head", "Search", "Select")
+"""Begin the names of the operations of other AWS services that change nothing."""
 _MAKER: Final = "_trinamo_made_under_test"
 
 latest_call: ContextVar["Call | None"] = ContextVar("latest_call", default=None)
 """That of this thread or task."""
+
+other_aws_operation: ContextVar[str | None] = ContextVar("other_aws_operation", default=None)
+"""The operation that botocore is sending to another service than DynamoDB."""
+
+next_moment: Final = itertools.count(1).__next__
+"""Orders the requests and the side effects of a process."""
 
 _calls: "Calls | None" = None
 
@@ -41,6 +50,8 @@ class Call:
     """Whether chaos has given the caller a reason for its next sleep."""
     caller: Any = None
     """The `Caller` of a repeat."""
+    may_hold_lock: bool = False
+    moment: int = attrs.Factory(next_moment)
 
 
 class Calls:
@@ -54,6 +65,8 @@ class Calls:
         """Whether a test is running again, for chaos."""
         self.headers_for: Callable[[Call, str], Mapping[str, str]] = lambda _call, _endpoint: {}
         """Returns the headers to add to a request of botocore, for a server in another process."""
+        self.before_send: Callable[[Call], None] = lambda _call: None
+        """Is called in the sender's thread, and may complete the call."""
         self._open: dict[Call, None] = {}
         _patch_clients()
         _calls = self
@@ -89,6 +102,7 @@ class Calls:
         stack, caller = self.sources.stack(), current_caller.get()
         stack = stack if caller is None else caller.before_request(stack)
         call = Call(operation, parameters, stack, retries_off, caller=caller)
+        self.before_send(call)
         latest_call.set(call)
         self._open[call] = None
         try:
@@ -114,8 +128,15 @@ def _stack_under_test() -> Stack | None:
 
 @contextmanager
 def _noted_in_botocore(client: Any, model: Any, request: Mapping[str, Any]) -> Iterator[None]:
-    if _calls is None or model.service_model.service_name not in SERVICES:
+    if _calls is None:
         yield
+        return
+    if model.service_model.service_name not in SERVICES:
+        token = other_aws_operation.set(model.name)
+        try:
+            yield
+        finally:
+            other_aws_operation.reset(token)
         return
     once = (client.meta.config.retries or {}).get("total_max_attempts") == 1
     retries_off = once and vars(client).get(_MAKER, False) and "AWS_MAX_ATTEMPTS" not in os.environ

@@ -1,0 +1,9 @@
+"""Notices what a test does that chaos cannot undo, and stops that in a repeat (docs/design/finding-bugs.md#side-effects).
+
+    contacts                                what a sensor reports, before it happens
+    files, sockets, processes, drivers      the sensors
+    origins                                 whose code makes a contact: the project's, or that of a log or a tool
+    watch                                   records the side effects of a test, and decides which ones to stop
+
+The sensors stay for the life of the process. Of its sibling packages it may import `routing`.
+"""

@@ -1,0 +1,103 @@
+"""What a sensor reports: a contact with something outside Python's objects. The listener stops it by raising an error."""
+
+import functools
+import sys
+import threading
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from enum import Enum, auto
+from typing import Any, NamedTuple
+
+from trinamo.testing.routing.import_hooks import when_imported
+from trinamo.testing.side_effects.origins import is_housekeeping
+
+
+class Reach(Enum):
+    """How far a contact goes."""
+
+    OUTSIDE = auto()
+    EMULATOR = auto()
+    """A write to an emulator of another AWS service. A repeat replays it, but a rerun of the test would send it."""
+    OWN_SERVER = auto()
+    """A server in this process. It is the test's business if test code calls it."""
+    TEST = auto()
+    """A lock or a database that belongs to the test. It is no side effect."""
+
+
+class Contact(NamedTuple):
+    """`text` follows the name of a call, as in "pay connects to localhost:80"."""
+
+    text: str
+    reach: Reach = Reach.OUTSIDE
+    may_lock: bool = False
+
+
+listeners: list[Callable[[Contact], None]] = []
+
+_sensing = threading.local()
+_sensors: dict[str, Callable[..., Contact | None]] = {}
+
+
+def sense(read: Callable[..., Contact | None], *arguments: Any) -> None:
+    """Report the contact that `read` finds. What the sensors and listeners themselves do is not sensed."""
+    __tracebackhide__ = True
+    if getattr(_sensing, "is_busy", False):
+        return
+    with unsensed():
+        try:
+            contact = read(*arguments)
+        except Exception as error:  # noqa: BLE001  # a test may have mocked what a sensor uses, and that must not fail it
+            contact = Contact(f"does something that chaos could not identify ({type(error).__name__})")
+        if contact is not None and not is_housekeeping():
+            for listener in listeners:
+                listener(contact)
+
+
+@contextmanager
+def unsensed() -> Iterator[None]:
+    """Hide what this thread does in the block."""
+    was_busy, _sensing.is_busy = getattr(_sensing, "is_busy", False), True
+    try:
+        yield
+    finally:
+        _sensing.is_busy = was_busy
+
+
+def on_audit_event(name: str, read: Callable[..., Contact | None]) -> None:
+    """Call `read` with the arguments of each audit event of that name."""
+    if not _sensors:
+        sys.addaudithook(_audit)
+    _sensors[name] = read
+
+
+def _audit(name: str, arguments: tuple[Any, ...]) -> None:
+    __tracebackhide__ = True
+    if name in _sensors:
+        sense(_sensors[name], *arguments)
+
+
+def before_call(owner: Any, name: str, read: Callable[..., Contact | None]) -> None:
+    """Call `read` with the positional arguments of each call of a function or method, if the owner has it."""
+    if (original := getattr(owner, name, None)) is None:
+        return
+
+    @functools.wraps(original)
+    def sensed(*arguments: Any, **named: Any) -> Any:
+        __tracebackhide__ = True
+        sense(read, *arguments)
+        return original(*arguments, **named)
+
+    setattr(owner, name, sensed)
+
+
+def before_library_call(path: str, read: Callable[..., Contact | None]) -> None:
+    """Do the same for `module:Class.first,second` when its module is imported."""
+    module_name, _, members = path.partition(":")
+    class_name, _, names = members.rpartition(".")
+
+    def patch(module: Any) -> None:
+        owner = getattr(module, class_name, None) if class_name else module
+        for name in names.split(",") if owner is not None else ():
+            before_call(owner, name, read)
+
+    when_imported(module_name, patch)

@@ -1,0 +1,174 @@
+"""Senses the database drivers that do not use Python's sockets.
+
+A driver with a layer of Python is patched. The classes of a driver in C cannot be patched, so a profile function sees their
+calls. That slows Python down, so it is only set while such a driver may be used.
+"""
+
+import functools
+import sys
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager
+from os import fsdecode
+from os.path import realpath
+from types import FrameType
+from typing import Any, Final
+from urllib.parse import parse_qs, unquote, urlsplit
+
+from trinamo.testing.side_effects.contacts import Contact, Reach, before_library_call, on_audit_event, sense
+from trinamo.testing.side_effects.files import Files, shown
+from trinamo.testing.side_effects.origins import is_housekeeping
+
+CONNECTIONS_MAX: Final = 10_000
+
+_PATCHED: Final = (
+    "psycopg:Connection.wait,_connect_gen",
+    "psycopg:AsyncConnection.wait",
+    "asyncpg.connection:Connection._check_open",
+    "oracledb:Cursor.execute,executemany,callproc",
+    "cassandra.connection:Connection.send_msg",
+    "grpc._channel:_UnaryUnaryMultiCallable.__call__,with_call,future",
+    "grpc._channel:_UnaryStreamMultiCallable.__call__",
+    "grpc._channel:_StreamUnaryMultiCallable.__call__,with_call,future",
+    "grpc._channel:_StreamStreamMultiCallable.__call__",
+    "grpc.aio._channel:UnaryUnaryMultiCallable.__call__",
+    "kafka.producer.kafka:KafkaProducer.send",
+    "zmq.sugar.socket:Socket.send",
+    "curl_cffi.curl:Curl.perform",
+)
+_IN_C: Final = frozenset(
+    {"psycopg2", "MySQLdb", "mariadb", "_mysql_connector", "pyodbc", "duckdb", "_duckdb", "apsw", "lmdb", "_dbm", "_gdbm", "confluent_kafka", "cimpl", "_pylibmc", "pycurl"}
+)  # fmt: skip
+_COMMANDS: Final = (
+    *("execute", "commit", "connect", "_connect", "query", "cmd_query", "sql", "copy_", "callproc", "blobopen", "backup"),
+    *("begin", "open", "produce", "perform", "set", "add", "incr", "decr", "delete", "put"),
+)  # fmt: skip
+"""Begin the names of their functions that reach the database."""
+_SQLITE_COMMANDS: Final = ("execute", "commit", "blobopen", "backup")
+_OWN_DATABASE: Final = Contact("uses a database of the test", Reach.TEST, may_lock=True)
+
+
+class Drivers:
+    def __init__(self, files: Files) -> None:
+        self._files = files
+        self._connecting = threading.local()
+        self._connections: dict[int, Contact] = {}
+        """By the `id` of an SQLite connection, which has neither its path nor weak references."""
+        self._is_needed = not _IN_C.isdisjoint(sys.modules)
+        self._senses: Reach | None = None
+        self.profile = self._profile
+
+    def install(self) -> None:
+        on_audit_event("import", self._on_import)
+        on_audit_event("sqlite3.connect", self._on_connect)
+        on_audit_event("sqlite3.connect/handle", self._on_connected)
+        for path in _PATCHED:
+            contact = Contact(f"uses {path.partition(':')[0].partition('.')[0]}", may_lock=True)
+            before_library_call(path, lambda *_, contact=contact: contact)
+        before_library_call(
+            "aiosqlite.core:Connection._execute", lambda own, *_: self._connections.get(id(own._connection))
+        )
+        # A session only collects these changes. A later commit would store those of all repeats.
+        before_library_call("sqlalchemy.orm.session:Session.add,delete,merge", self._on_session)
+
+    @contextmanager
+    def profiling(self, *, senses_locks: bool) -> Iterator[None]:
+        """See the drivers in C, in this thread and in new ones. With `senses_locks`, also the test's own SQLite databases."""
+        previous, self._senses = self._senses, Reach.TEST if senses_locks else Reach.OUTSIDE
+        was_profiling = sys.getprofile() is self.profile
+        self._begin_if_needed()
+        try:
+            yield
+        finally:
+            self._senses = previous
+            if not was_profiling and sys.getprofile() is self.profile:
+                sys.setprofile(None)
+
+    def _begin_if_needed(self) -> None:
+        may_lock = self._senses is Reach.TEST and bool(self._connections)
+        if self._senses is not None and (self._is_needed or may_lock):
+            if threading.getprofile() is None:
+                threading.setprofile(self._begin_thread)
+            if sys.getprofile() is None:  # the user's own profiler stays
+                sys.setprofile(self.profile)
+
+    def _begin_thread(self, frame: FrameType, event: str, argument: Any) -> None:
+        is_cluster = threading.current_thread().name in ("trinamo", "trinamo-progress")
+        sys.setprofile(None if is_cluster else self.profile)
+
+    def _on_import(self, module: str, *_: Any) -> None:
+        if module.partition(".")[0] in _IN_C:
+            self._is_needed = True
+            self._begin_if_needed()
+
+    def _on_connect(self, database: Any) -> Contact | None:
+        path = _path_of(fsdecode(database))
+        is_own = path is None or self._files.is_temporary(path)
+        contact = (
+            _OWN_DATABASE if is_own else Contact(f"uses the database {shown(path or '')}", may_lock=True)
+        )
+        self._connecting.contact = None if is_housekeeping() else contact
+        return contact
+
+    def _on_connected(self, connection: Any) -> None:
+        self._connections.pop(id(connection), None)
+        if (contact := vars(self._connecting).pop("contact", None)) is not None:
+            self._connections[id(connection)] = contact
+            self._is_needed |= contact.reach is Reach.OUTSIDE
+            if len(self._connections) > CONNECTIONS_MAX:
+                own = (key for key, each in self._connections.items() if each is _OWN_DATABASE)
+                del self._connections[next(own, next(iter(self._connections)))]
+            self._begin_if_needed()
+
+    def _on_session(self, session: Any, *_: Any) -> Contact | None:
+        url = getattr(getattr(session.bind, "engine", None), "url", None)
+        if url is not None and url.get_backend_name() == "sqlite":
+            path = _path_of(url.database or "")
+            if path is None or self._files.is_temporary(path):
+                return _OWN_DATABASE
+        return Contact("changes a session of SQLAlchemy", may_lock=True)
+
+    def _profile(self, frame: FrameType, event: str, function: Any) -> None:
+        __tracebackhide__ = True
+        if event == "c_call" and function.__name__.startswith(_COMMANDS) and (contact := self._of(function)):
+            try:
+                sense(lambda: contact)
+            except BaseException:
+                self._resume_after_error(frame)
+                raise
+
+    def _of(self, function: Any) -> Contact | None:
+        owner = function.__self__
+        kind: Any = type(owner)
+        driver = _driver_of(kind, function.__module__)
+        if driver != "sqlite3":
+            return Contact(f"uses {driver.lstrip('_')}", may_lock=True) if driver else None
+        is_command = function.__name__.startswith(_SQLITE_COMMANDS)
+        return self._connections.get(id(getattr(owner, "connection", owner))) if is_command else None
+
+    def _resume_after_error(self, frame: FrameType) -> None:
+        """Python removes a profile function that raises. Without it, a `finally` block could reach the database."""
+        previous, of_frame = sys.gettrace(), frame.f_trace
+
+        def resume(*_: Any) -> None:
+            sys.setprofile(self.profile)
+            sys.settrace(previous)
+            frame.f_trace = of_frame
+
+        frame.f_trace = resume
+        sys.settrace(resume)
+
+
+@functools.lru_cache(1_000)
+def _driver_of(kind: type, module: str | None) -> str:
+    """Return the driver that a method of a class or a function of a module belongs to, or ""."""
+    packages = (str(each).partition(".")[0] for each in (module, *(base.__module__ for base in kind.__mro__)))
+    return next((each for each in packages if each in _IN_C or each == "sqlite3"), "")
+
+
+def _path_of(database: str) -> str | None:
+    """Return the real path of an SQLite database. None if it is in memory."""
+    if database.startswith("file:"):
+        uri = urlsplit(database)
+        database = "" if parse_qs(uri.query).get("mode") == ["memory"] else unquote(uri.path)
+    return None if database in ("", ":memory:") else realpath(database)

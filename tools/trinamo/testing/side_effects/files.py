@@ -1,0 +1,208 @@
+"""Senses changes to files outside the test's temporary folders, also through a file that was opened earlier.
+
+The functions of `os` are bound at import, because a test may mock them.
+"""
+
+import gc
+import io
+import os
+import re
+import shutil
+import tempfile
+import weakref
+from collections.abc import Collection, Iterator
+from contextlib import suppress
+from functools import partial
+from os import fsdecode, fstat, getcwd, listdir, lstat, readlink, stat
+from os.path import basename, dirname, join, realpath
+from stat import S_ISFIFO
+from typing import Any, Final
+
+from trinamo.testing.causes import current_caller
+from trinamo.testing.side_effects.contacts import Contact, Reach, on_audit_event, sense, unsensed
+from trinamo.testing.side_effects.origins import is_called_by, is_housekeeping, outer_frames
+
+PATHS_MAX: Final = 10_000  # of temporary files, and of files that may still be open
+DESCRIPTORS_MAX: Final = 512
+
+_WRITING: Final = os.O_WRONLY | os.O_RDWR | os.O_CREAT | os.O_TRUNC | os.O_APPEND
+_STREAMS: Final = re.compile(r"/dev/(null|tty|std(out|err)|fd/[12])$|/proc/self/fd/[12]$|(?i:nul|con)$")
+_LOG: Final = re.compile(r"\.log(\.\d+)?$")
+_FILE_TYPES: Final = (io.TextIOWrapper, io.BufferedWriter, io.BufferedRandom, io.FileIO)
+
+Identity = tuple[int, int]
+
+
+class Files:
+    def __init__(self) -> None:
+        self._system_folder = realpath(tempfile.gettempdir())
+        self._folders: set[str] = set()
+        self._temporary: dict[str, None] = {}
+        self._opened: dict[str | Identity, Contact] = {}
+        """The files and pipes that were opened for writing since `follow_open_files`."""
+
+    def install(self) -> None:
+        on_audit_event("open", self._on_open)
+        on_audit_event("os.mkdir", self._on_mkdir)
+        for name in "os.remove", "os.rmdir", "shutil.rmtree":
+            on_audit_event(name, partial(self._on_change, "deletes"))
+        for name in "os.chmod", "os.chown", "os.utime":
+            on_audit_event(name, lambda path, *more: self._on_change("changes", path, more[-1]))
+        on_audit_event("os.truncate", lambda path, _: self._on_change("writes to", path))
+        on_audit_event("os.rename", self._on_rename)
+        on_audit_event("os.link", lambda _, path, __, folder: self._contact("creates", _entry(path, folder)))
+        on_audit_event("os.symlink", lambda _, path, folder: self._contact("creates", _entry(path, folder)))
+        for name in "tempfile.mkstemp", "tempfile.mkdtemp":
+            on_audit_event(name, self._on_temporary)
+        for name in "fcntl.flock", "fcntl.lockf", "msvcrt.locking":
+            on_audit_event(name, lambda *_: Contact("locks a file", Reach.TEST, may_lock=True))
+
+    def is_temporary(self, path: str) -> bool:
+        """Whether a real path is in pytest's temporary folder, or in what this process has made with `tempfile`."""
+        while path not in self._folders and path not in self._temporary:
+            if path == (path := dirname(path)):
+                return False
+        return True
+
+    def follow_open_files(self) -> None:
+        """Sense the writes to files that are still open. Python has no audit event for them."""
+        contacts, self._opened = self.unfollowed(), {}
+        for each in gc.get_objects() if contacts else ():  # this is slow, but rare
+            if type(each) in _FILE_TYPES:
+                with suppress(OSError, ValueError):
+                    if each.writable() and (contact := contacts.get(_identity(fstat(each.fileno())))):
+                        _follow(each, contact)
+
+    def unfollowed(self) -> dict[Identity, Contact]:
+        """Return the files that are open for writing, and whose writes are not sensed yet."""
+        contacts: dict[Identity, Contact] = {}
+        for file, contact in list(self._opened.items()):
+            with suppress(OSError):
+                contacts[_identity(stat(file)) if isinstance(file, str) else file] = contact
+        found = {each: contacts[each] for each in _open_among(contacts)} if contacts else {}
+        self._opened = {each: contacts[each] for each in found}
+        return found
+
+    def _on_open(self, path: Any, mode: Any, flags: int) -> Contact | None:
+        if not flags & _WRITING:
+            return None
+        if isinstance(path, int):
+            with suppress(OSError):
+                if path > 2 and S_ISFIFO((status := fstat(path)).st_mode):
+                    self._remember(_identity(status), Contact("writes to a pipe"))
+            return None
+        if _STREAMS.match(fsdecode(path)):
+            return None
+        real = realpath(fsdecode(path))
+        if _LOG.search(real) or (real == self._system_folder and is_called_by("tempfile")):
+            return None
+        if contact := self._contact("writes to", real):
+            self._remember(real, contact)
+        elif flags & os.O_EXCL and not is_called_by("tempfile"):
+            return Contact("creates a lock file", Reach.TEST, may_lock=True)
+        return contact
+
+    def _remember(self, file: str | Identity, contact: Contact) -> None:
+        if len(self._opened) < PATHS_MAX and not is_housekeeping():
+            self._opened[file] = contact
+
+    def _on_mkdir(self, path: Any, mode: int, folder: int) -> Contact | None:
+        entry = _entry(path, folder)
+        if _exists(entry) or self.is_temporary(entry):
+            return None
+        if any(frame.f_code.co_name == "getbasetemp" for frame, _ in outer_frames()):  # of pytest
+            self._folders.add(entry)
+        return self._contact("creates", entry)
+
+    def _on_change(self, verb: str, path: Any, folder: int | None = None) -> Contact | None:
+        if isinstance(path, int) or (folder not in (None, -1) and is_called_by("shutil")):
+            return None  # the event of `open` or `rmtree` has come before
+        entry = _entry(path, folder)
+        return self._contact(verb, entry) if _exists(entry) else None
+
+    def _on_rename(self, source: Any, target: Any, source_folder: int, target_folder: int) -> Contact | None:
+        moved = self._on_change("moves", source, source_folder)
+        return moved or self._contact("writes to", _entry(target, target_folder))
+
+    def _on_temporary(self, path: Any) -> None:
+        entry = _entry(path, None)
+        if dirname(entry) == self._system_folder:
+            self._temporary[entry] = None
+            if len(self._temporary) > PATHS_MAX:
+                self._temporary = dict.fromkeys([*filter(_exists, self._temporary), entry][-PATHS_MAX // 2 :])
+            if (caller := current_caller.get()) is not None and not _is_in_import():
+                caller.services.temporary.append(entry)
+
+    def _contact(self, verb: str, path: str) -> Contact | None:
+        return None if self.is_temporary(path) else Contact(f"{verb} {shown(path)}")
+
+
+def shown(path: str) -> str:
+    return path.removeprefix(realpath(getcwd()) + os.sep)
+
+
+def remove_temporary(path: str) -> None:
+    """Remove what a repeat has made with `tempfile`, and has left behind."""
+    with unsensed(), suppress(OSError):
+        (shutil.rmtree if os.path.isdir(path) else os.remove)(path)
+
+
+def _entry(path: Any, folder: int | None) -> str:
+    """Return the real path of a directory entry, which may itself be a link. `folder` is a descriptor."""
+    name = fsdecode(path).rstrip(os.sep) or os.sep
+    if folder is not None and folder >= 0:
+        try:
+            name = join(readlink(f"/proc/self/fd/{folder}"), name)
+        except OSError:  # only Linux tells, so it counts as outside
+            return name
+    return realpath(name) if basename(name) in (".", "..") else join(realpath(dirname(name)), basename(name))
+
+
+def _exists(path: str) -> bool:
+    try:
+        lstat(path)
+    except OSError:
+        return not os.path.isabs(path)
+    return True
+
+
+def _is_in_import() -> bool:
+    """A module outlives the repeat that has imported it, and may keep its temporary folder."""
+    return any(frame.f_code.co_name == "_find_and_load" for frame, _ in outer_frames())
+
+
+def _identity(status: os.stat_result) -> Identity:
+    return status.st_dev, status.st_ino
+
+
+def _open_among(files: Collection[Identity]) -> Iterator[Identity]:
+    try:
+        descriptors = map(int, listdir("/dev/fd"))
+    except OSError:  # on Windows
+        descriptors = map(int, range(DESCRIPTORS_MAX))
+    for each in descriptors:
+        with suppress(OSError):
+            if (identity := _identity(fstat(each))) in files:
+                yield identity
+
+
+def _follow(file: Any, contact: Contact) -> None:
+    """Sense the writes of a file object. `print` and `csv` write from C, so the binary layers sense for the text layer."""
+    if type(file) is io.TextIOWrapper:
+        file.reconfigure(write_through=True)
+        return
+    if isinstance(file, io.FileIO) and any(_is_buffer_of(each, file) for each in gc.get_referrers(file)):
+        return  # a flush only passes on what the buffer has sensed
+    reference = weakref.ref(file)  # the file must still close when the project drops it
+
+    def sensed(name: str, *arguments: Any) -> Any:
+        __tracebackhide__ = True
+        sense(lambda: contact)
+        return getattr(type(present := reference()), name)(present, *arguments)
+
+    for name in "write", "truncate":
+        vars(file)[name] = partial(sensed, name)
+
+
+def _is_buffer_of(candidate: object, file: object) -> bool:
+    return type(candidate) in _FILE_TYPES and getattr(candidate, "raw", None) is file

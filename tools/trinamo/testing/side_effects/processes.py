@@ -1,0 +1,48 @@
+"""Senses the start of a process, a signal, work for a process that is already running, and the end of this process."""
+
+import os
+from os import fsdecode, getpid
+from os.path import basename
+from typing import Any, Final
+
+from trinamo.testing.side_effects.contacts import Contact, before_call, before_library_call, on_audit_event
+from trinamo.testing.side_effects.origins import is_called_by
+
+_STARTS: Final = ("subprocess.Popen", "os.exec", "os.posix_spawn", "os.startfile", "webbrowser.open")
+_HANDOFFS: Final = (
+    "concurrent.futures.process:ProcessPoolExecutor.submit",
+    "multiprocessing.queues:Queue.put",
+    "multiprocessing.queues:JoinableQueue.put",
+    "multiprocessing.queues:SimpleQueue.put",
+    "multiprocessing.managers:BaseProxy._callmethod",
+)
+_POOL: Final = "multiprocessing.pool:Pool.apply_async,_map_async,imap,imap_unordered"
+_HANDOFF: Final = Contact("hands work to another process", may_lock=True)
+
+
+def install() -> None:
+    for name in _STARTS:
+        on_audit_event(
+            name, lambda program, *_: Contact(f"starts {basename(fsdecode(program or 'a process'))}")
+        )
+    on_audit_event("os.system", lambda _: Contact("starts a shell"))
+    for name in "os.fork", "os.forkpty", "os.spawn":
+        on_audit_event(name, lambda *_: Contact("starts a process"))
+    before_library_call("multiprocessing.process:BaseProcess.start", lambda *_: Contact("starts a process"))
+    for name in "os.kill", "os.killpg":
+        on_audit_event(name, lambda _, signal: Contact(f"sends signal {int(signal)}") if signal else None)
+    for path in _HANDOFFS:
+        before_library_call(path, _on_handoff)
+    before_library_call(_POOL, lambda pool, *_: None if _has_threads(pool) else _HANDOFF)
+    own = getpid()
+    for name in "_exit", "abort":  # a forked child must be able to end
+        before_call(os, name, lambda *_: Contact("ends the process") if getpid() == own else None)
+
+
+def _on_handoff(*_: Any) -> Contact | None:
+    """A pool also uses such a queue to wake its own threads."""
+    return None if is_called_by("multiprocessing.pool") else _HANDOFF
+
+
+def _has_threads(pool: Any) -> bool:
+    return any(each.__name__ == "ThreadPool" for each in type(pool).__mro__)

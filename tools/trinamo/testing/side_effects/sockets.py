@@ -1,0 +1,100 @@
+"""Senses the traffic of Python's sockets, also of those that are already open."""
+
+import ipaddress
+import socket
+import ssl
+from contextlib import suppress
+from typing import Any, Final
+from urllib.parse import urlsplit
+from weakref import WeakSet
+
+from trinamo.testing.senders import READS, other_aws_operation
+from trinamo.testing.side_effects.contacts import Contact, Reach, before_call, on_audit_event
+from trinamo.testing.side_effects.origins import outer_frames
+
+_TRAFFIC: Final = ("send", "sendall", "sendmsg", "sendfile", "recv", "recv_into")
+_WAKE_UPS: Final = frozenset(
+    {"socketpair", "_fallback_socketpair", "_write_to_self", "_read_from_self", "wakeup_thread_and_signal_safe", "drain"}
+)  # fmt: skip
+"""The functions in which event loops use their own pair of sockets. On Windows, that pair has loopback addresses."""
+
+
+class Sockets:
+    def __init__(self) -> None:
+        self.cluster = urlsplit("")
+        """The URL of Trinamo, whose traffic does not count."""
+        self._listening: WeakSet[socket.socket] = WeakSet()
+        self._of_emulators: WeakSet[socket.socket] = WeakSet()
+        """The connections of botocore to other AWS services on this machine. The code reads their responses later."""
+
+    def install(self) -> None:
+        on_audit_event("socket.getaddrinfo", self._on_lookup)
+        on_audit_event("socket.connect", lambda sock, address: self._contact("connects to", sock, address))
+        on_audit_event("socket.sendto", lambda sock, address: self._contact("sends to", sock, address))
+        on_audit_event(
+            "socket.sendmsg", lambda sock, address: address and self._contact("sends to", sock, address)
+        )
+        before_call(socket.socket, "listen", lambda sock, *_: self._listening.add(sock))
+        for name in _TRAFFIC:
+            before_call(socket.socket, name, self._on_traffic)
+        for name in "send", "write", "read":
+            before_call(ssl.SSLSocket, name, self._on_traffic)
+
+    def _on_lookup(self, host: Any, port: Any, *_: Any) -> Contact | None:
+        """A lookup comes before a connection, and has the name that the user knows."""
+        name = host.decode() if isinstance(host, bytes) else host
+        if _is_local(name) or name == self.cluster.hostname or not port:
+            return None
+        return Contact(f"connects to {name}:{port}", may_lock=True)
+
+    def _on_traffic(self, sock: socket.socket, *_: Any) -> Contact | None:
+        try:
+            peer = sock.getpeername()
+        except OSError:  # it is not connected, so the call fails too
+            return None
+        if not peer or self._is_served_here(sock.getsockname()):
+            return None  # one of a pair of sockets, or a server's side of a connection
+        return self._contact("uses a connection to", sock, peer)
+
+    def _contact(self, verb: str, sock: socket.socket, address: Any) -> Contact | None:
+        if not isinstance(address, tuple):  # a Unix socket
+            name = address.decode(errors="replace") if isinstance(address, bytes) else str(address)
+            return Contact(f"{verb} {name}", self._reach_of(address), may_lock=True)
+        host, port = address[:2]
+        cluster, text = self.cluster, f"{verb} {host}:{port}"
+        if port == cluster.port and (_is_local(host) or not _is_local(cluster.hostname)):
+            return None
+        if not _is_local(host):
+            return Contact(text, may_lock=True)
+        if next(outer_frames())[0].f_code.co_name in _WAKE_UPS:
+            return None
+        reach = self._reach_of(address)
+        if (operation := other_aws_operation.get()) is not None:
+            with suppress(TypeError):  # a socket of C cannot be kept
+                self._of_emulators.add(sock)
+            is_lasting = reach is Reach.OUTSIDE and not operation.startswith(READS)
+            return Contact(f"sends {operation} to {host}:{port}", Reach.EMULATOR) if is_lasting else None
+        return None if sock in self._of_emulators else Contact(text, reach, may_lock=True)
+
+    def _reach_of(self, address: Any) -> Reach:
+        return Reach.OWN_SERVER if self._is_served_here(address) else Reach.OUTSIDE
+
+    def _is_served_here(self, address: Any) -> bool:
+        for each in list(self._listening):
+            with suppress(OSError):  # it is closed
+                own = each.getsockname()
+                if own == address or (
+                    isinstance(own, tuple) and isinstance(address, tuple) and own[1] == address[1]
+                ):
+                    return True
+        return False
+
+
+def _is_local(host: str | None) -> bool:
+    if not host or host == "localhost":
+        return True
+    try:
+        address = ipaddress.ip_address(host)
+    except ValueError:
+        return False
+    return address.is_loopback or address.is_unspecified

@@ -1,0 +1,266 @@
+"""Records the side effects of one run of a test, and stops those that chaos would cause."""
+
+import functools
+import linecache
+import sys
+import threading
+from collections.abc import Generator, Iterator, Sequence
+from contextlib import contextmanager
+from enum import Enum, auto
+from types import CodeType
+from typing import Any, Final
+from urllib.parse import urlsplit
+
+import attrs
+import pytest
+
+from trinamo.chaos.runs import Abandoned
+from trinamo.server.layers.accepts import lines_that_allow_effects
+from trinamo.testing.causes import current_caller
+from trinamo.testing.senders import Call, Calls, next_moment
+from trinamo.testing.side_effects import processes
+from trinamo.testing.side_effects.contacts import Contact, Reach, listeners, unsensed
+from trinamo.testing.side_effects.drivers import Drivers
+from trinamo.testing.side_effects.files import Files
+from trinamo.testing.side_effects.origins import is_worker_of_library
+from trinamo.testing.side_effects.sockets import Sockets
+from trinamo.testing.stacks import Line, Sources
+
+EFFECTS_MAX: Final = 1_000  # places in one run of a test
+
+
+@attrs.define(eq=False)
+class SideEffect:
+    """The effects at one place. It keeps no frame, because that would keep the project's files from closing."""
+
+    text: str
+    lines: tuple[Line, ...]
+    """The project's lines that lead to it, the innermost first."""
+    is_allowed: bool
+    is_replayed: bool
+    """Whether a repeat gets a recorded response instead, so that it counts only for reruns of the whole test."""
+    in_fixture: bool
+    in_background: bool
+    """Whether code under test has it in a thread that no call leads to, so that any call may have caused it."""
+    first: int = attrs.Factory(next_moment)
+    last: int = 0
+    """The moments of its first and last occurrence."""
+    was_stopped: bool = False
+
+    def __str__(self) -> str:
+        return self.text + "".join(f" at {line}" for line in self.lines[:1])
+
+    @property
+    def entry(self) -> Line | None:
+        """The outermost line of the code under test."""
+        return next((each for each in reversed(self.lines) if not each.in_test), None)
+
+    @property
+    def origin(self) -> Line | None:
+        return next((each for each in reversed(self.lines) if each.in_test), None)
+
+    @property
+    def in_call(self) -> bool:
+        return self.entry is not None and not self.in_fixture
+
+    def subject(self, test: str) -> str:
+        """Name the call that has the effect, or else its test."""
+        if self.entry is None:
+            return test
+        return f"{self.entry.code.co_qualname} ({self.origin or test})"
+
+    def belongs_to(self, function: CodeType, lines: Sequence[Line]) -> bool:
+        """Whether a call has the effect. It has entered the code under test at `function`, and has sent a request from `lines`."""
+        is_inside = any(each.code is function for each in self.lines)
+        has_origin = all(each in self.lines for each in lines if each.in_test)
+        return self.in_call and (self.in_background or (is_inside and has_origin))
+
+    def is_of(self, call: Call) -> bool:
+        """Whether the call of a request has the effect."""
+        entry = call.stack.entry
+        return entry is not None and self.belongs_to(entry.f_code, call.stack.lines)
+
+
+class Guard(Enum):
+    """Whose side effects are stopped, besides those of repeats."""
+
+    NOBODY = auto()
+    CODE = auto()
+    """The code under test, and the workers of libraries. A repeat may have left work for them."""
+    EVERYBODY = auto()
+    """Also the test and its fixtures."""
+
+
+@attrs.define(eq=False)
+class Watch:
+    """One run of a test."""
+
+    allows_all: bool = False
+    guard: Guard = Guard.NOBODY
+    is_rerun: bool = False
+    """Whether the test is one of many reruns, so that the guard also stops writes to emulators of AWS services."""
+    is_made_up: bool = False
+    """Whether the test gets made-up input, so that the guard stops allowed effects too."""
+    senses_locks: bool = False
+    """Whether `may_hold_lock` is needed. The test's own databases are then sensed too, which takes time."""
+    may_hold_lock: bool = False
+    """Whether the code under test has used something that has locks."""
+    ignores_shared_fixtures: bool = True
+    """Whether the fixtures with a wider scope are left out. A rerun of the test in this process does not run them again."""
+    in_shared_fixture: bool = False
+    _effects: dict[object, SideEffect] = attrs.Factory(dict)
+
+    @property
+    def effects(self) -> list[SideEffect]:
+        return list(self._effects.values())
+
+    @property
+    def forbidden(self) -> list[SideEffect]:
+        return [each for each in self.effects if not each.is_allowed]
+
+    def add(self, effect: SideEffect) -> SideEffect:
+        place = (effect.lines, effect.is_replayed) if len(self._effects) < EFFECTS_MAX else None
+        known = self._effects.setdefault((place, effect.is_allowed), effect)
+        known.last = next_moment()
+        return known
+
+    def stops(self, effect: SideEffect) -> bool:
+        """Whether the guard stops an effect outside a repeat. One without lines is that of a library's worker."""
+        if (effect.is_allowed and not self.is_made_up) or (effect.is_replayed and not self.is_rerun):
+            return False
+        is_of_code = effect.in_call or not (effect.lines or effect.in_fixture)
+        return self.guard is Guard.EVERYBODY or (self.guard is Guard.CODE and is_of_code)
+
+
+class SideEffects:
+    """Connects the sensors of this process to the `Watch` of the running test. It is a plugin of pytest."""
+
+    def __init__(self, calls: Calls) -> None:
+        self.watch: Watch | None = None
+        self._sources = calls.sources
+        self._files, self._sockets, self._drivers = _sensors()
+        calls.before_send = self._before_send
+        listeners.append(self._on_contact)
+
+    def close(self) -> None:
+        listeners.remove(self._on_contact)
+
+    def exempt_cluster(self, url: str) -> None:
+        self._sockets.cluster = urlsplit(url)
+
+    @contextmanager
+    def watching(self, watch: Watch) -> Iterator[Watch]:
+        previous, self.watch = self.watch, watch
+        try:
+            self.follow_open_files()
+            with self._drivers.profiling(senses_locks=watch.senses_locks):
+                yield watch
+        finally:
+            self.watch = previous
+
+    def follow_open_files(self) -> None:
+        """Call this before code under test runs, because a fixture or the test may have left a file open."""
+        with unsensed():
+            self._files.follow_open_files()
+
+    @pytest.hookimpl(wrapper=True)
+    def pytest_fixture_setup(self, fixturedef: Any) -> Generator[None, object, object]:
+        __tracebackhide__ = True
+        watch = self.watch or Watch()
+        was_shared = watch.in_shared_fixture
+        watch.in_shared_fixture = fixturedef.scope != "function" and watch.ignores_shared_fixtures
+        try:
+            return (yield)
+        finally:
+            watch.in_shared_fixture = was_shared
+
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_runtest_call(self) -> None:
+        self.follow_open_files()
+
+    def _before_send(self, call: Call) -> None:
+        if self.watch is not None:
+            if call.caller is None and call.stack.under_test:
+                # The test has opened this file itself, so the call may already have written to it.
+                with unsensed():
+                    for contact in self._files.unfollowed().values():
+                        self._on_contact(contact)
+            call.may_hold_lock = self.watch.may_hold_lock
+
+    def _on_contact(self, contact: Contact) -> None:
+        __tracebackhide__ = True
+        watch, caller = self.watch, current_caller.get()
+        if watch is None and caller is None:
+            return
+        watch = watch or Watch()  # an abandoned repeat may outlive its test
+        effect = _effect_of(contact, self._sources, watch, caller)
+        watch.may_hold_lock |= contact.may_lock and (effect.in_call or caller is not None)
+        is_of_test = contact.reach is Reach.OWN_SERVER and effect.entry is None and caller is None
+        if contact.reach is Reach.TEST or is_of_test:
+            return
+        if caller is not None:
+            _in_repeat(effect, watch, caller)
+        elif not effect.lines and not effect.in_fixture:
+            if watch.stops(effect) and is_worker_of_library():
+                raise _stopped(effect)
+        elif not watch.in_shared_fixture:
+            known = watch.add(effect)
+            if watch.stops(effect):
+                known.was_stopped = True
+                raise _stopped(effect)
+
+
+def _in_repeat(effect: SideEffect, watch: Watch, caller: Any) -> None:
+    """Raises `Abandoned` unless the user has allowed the effect. Once the examination is over, its test's patches may be gone."""
+    __tracebackhide__ = True
+    if caller.services.is_closed:
+        raise Abandoned("effects")
+    if not effect.is_allowed:
+        watch.add(effect).was_stopped = True
+        caller.abandoned = "effects"
+    elif caller.is_made_up:
+        caller.abandoned = "made up"
+    else:
+        return
+    raise Abandoned(caller.abandoned)
+
+
+def _stopped(effect: SideEffect) -> BaseException:
+    """`except Exception` must not let the test go on. Another thread gets an ordinary error, so that it survives."""
+    text = f"chaos stopped a side effect: the code {effect}"
+    is_test = threading.current_thread() is threading.main_thread()
+    return pytest.fail.Exception(text) if is_test else PermissionError(text)
+
+
+def _effect_of(contact: Contact, sources: Sources, watch: Watch, caller: Any) -> SideEffect:
+    stack = sources.stack(sys._getframe())
+    lines = stack.lines + (() if caller is None else caller.outer_lines)
+    is_called = stack.in_test_client or any(each.in_test for each in lines)
+    return SideEffect(
+        contact.text,
+        lines,
+        is_allowed=watch.allows_all or any(map(_allows, lines)),
+        is_replayed=contact.reach is Reach.EMULATOR,
+        in_fixture=stack.arranges,
+        in_background=bool(lines) and not is_called and not stack.arranges,
+    )
+
+
+def _allows(line: Line) -> bool:
+    """The comment counts for a statement, or for a whole function if it is above its definition."""
+    return not _allowing_lines(line.code.co_filename).isdisjoint({line.number, line.code.co_firstlineno})
+
+
+@functools.cache
+def _allowing_lines(filename: str) -> frozenset[int]:
+    return lines_that_allow_effects(filename, "".join(linecache.getlines(filename)))
+
+
+@functools.cache
+def _sensors() -> tuple[Files, Sockets, Drivers]:
+    files = Files()
+    sensors = files, Sockets(), Drivers(files)
+    for each in sensors:
+        each.install()
+    processes.install()
+    return sensors
