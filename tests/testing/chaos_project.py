@@ -322,13 +322,13 @@ def pytest_addhooks(pluginmanager):
 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_protocol(item):
-    if item.name == "test_each_run_has_its_own_timeout":
+    if item.name == "test_only_the_ordinary_run_has_a_timeout":
         item.config.hook.pytest_timeout_set_timer(item=item, settings=SimpleNamespace(func_only=False))
     return (yield)
 
 
 def pytest_timeout_set_timer(item):
-    item.runs_on_timer = 0
+    item.timers = getattr(item, "timers", 0) + 1
     return True
 
 
@@ -537,10 +537,9 @@ def test_a_library_that_is_installed_in_a_folder_of_the_project(rows, monkeypatc
     assert len(mapper.items(rows)) == 4
 
 
-def test_each_run_has_its_own_timeout(rows, request):
-    request.node.runs_on_timer += 1
+def test_only_the_ordinary_run_has_a_timeout(rows, request):
     app.in_a_thread()
-    assert request.node.runs_on_timer == 1
+    assert request.node.timers == 1
 
 
 @pytest.mark.dynamodb_chaos(accept=["short_pages"])

@@ -1,11 +1,15 @@
 """Runs pytest with chaos in a user's project, and reads its findings from the SARIF and JUnit files."""
 
+import fcntl
+import hashlib
 import json
+import subprocess
+import sys
 from pathlib import Path
 from typing import NamedTuple
 from xml.etree import ElementTree
 
-from testing.fresh_project import pytest_run
+from testing.fresh_project import pytest_run, write
 
 
 class Found(NamedTuple):
@@ -29,9 +33,32 @@ class ChaosRun(NamedTuple):
         return [each for each in self.findings if test in each.tests]
 
 
-def run(folder, *arguments):
+def copy_project(folder, files):
+    """Write a project from the files in effects_project/, by their new names."""
+    write(
+        folder,
+        {
+            name: (Path(__file__).parent / "effects_project" / source).read_text()
+            for name, source in files.items()
+        },
+    )
+
+
+def installed(cache, name, pins):
+    """Return a folder with libraries, for PYTHONPATH. It is kept for later runs."""
+    folder = cache.mkdir(f"{name}-{hashlib.sha256(str(pins).encode()).hexdigest()[:8]}")
+    with (folder / "lock").open("w") as lock:  # several workers may need it
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not (folder / "complete").exists():
+            pip = sys.executable, "-m", "pip", "install", "--quiet", "--no-deps", "--no-compile", "--upgrade"
+            subprocess.run([*pip, "--target", folder, *pins], check=True)
+            (folder / "complete").touch()
+    return folder
+
+
+def run(folder, *arguments, **variables):
     files = "--junitxml=junit.xml", "--dynamodb-sarif=found.sarif"
-    output = pytest_run(folder, "-o", "trio_mode=false", *files, *arguments)
+    output = pytest_run(folder, "-o", "trio_mode=false", *files, *arguments, **variables)
     cases = list(ElementTree.parse(folder / "junit.xml").iter("testcase"))
     failed = {case.get("name") for case in cases if any(each.tag in ("failure", "error") for each in case)}
     results = json.loads((folder / "found.sarif").read_text())["runs"][0]["results"]

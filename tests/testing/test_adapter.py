@@ -1,14 +1,12 @@
 """Chaos repeats calls that use threads and other AWS services, with the oldest and the newest supported libraries."""
 
-import hashlib
 import json
-import subprocess
 import sys
 
 import pytest
 
 from testing.adapter_project import FILES
-from testing.chaos_runs import run
+from testing.chaos_runs import installed, run
 from testing.fresh_project import pytest_run, python_run, write
 from trinamo.testing.chaos.kinds import KINDS
 from trinamo.testing.routing.support import OLDEST
@@ -26,16 +24,6 @@ PINS = [
 NEEDED = ["boto3==1.28.17", "s3transfer==0.6.2", "urllib3==1.26.20", "py==1.11.0"]
 
 
-def oldest_libraries(cache):
-    """Return a folder that hides the installed versions. It is kept for later runs."""
-    folder = cache.mkdir("oldest-" + hashlib.sha256(str(PINS + NEEDED).encode()).hexdigest()[:8])
-    if not (folder / "complete").exists():
-        pip = sys.executable, "-m", "pip", "install", "--quiet", "--no-deps", "--no-compile", "--upgrade"
-        subprocess.run([*pip, "--target", folder, *PINS, *NEEDED], check=True)
-        (folder / "complete").touch()
-    return folder
-
-
 def test_the_oldest_supported_versions_are_the_tested_ones():
     assert {f"{name}=={a}.{b}" for name, (a, b) in OLDEST.items()} == {pin.rpartition(".")[0] for pin in PINS}
 
@@ -45,7 +33,7 @@ def test_every_call_is_examined_and_leaves_no_trace(tmp_path, monkeypatch, cache
     if versions == "oldest":
         if sys.version_info >= (3, 12):
             pytest.skip("pytest 7.0 does not support this Python")
-        monkeypatch.setenv("PYTHONPATH", str(oldest_libraries(cache)))
+        monkeypatch.setenv("PYTHONPATH", str(installed(cache, "oldest", PINS + NEEDED)))
     write(tmp_path, FILES)
     without_plugins = "-pno:trio", "-pno:anyio", "-pno:xdist"
     depot = run(tmp_path, "--trinamo", "--dynamodb-chaos-only=race", "-W", "ignore", "-v", *without_plugins)

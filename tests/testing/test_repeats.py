@@ -1,7 +1,5 @@
-"""The parts of a repeated call that need no cluster: snapshots of objects, outcomes, and the guard of the network."""
+"""The parts of a repeated call that need no cluster: snapshots of objects, arguments and outcomes."""
 
-import subprocess
-import sys
 from collections import deque
 from dataclasses import dataclass
 from decimal import Decimal
@@ -55,37 +53,6 @@ def test_an_error_is_a_crash_unless_the_project_raises_it():
         raise KeyError("Item")
     sources = Sources(Path(), [])
     assert [result_of_error(each.value, sources).is_crash for each in (missing, deliberate)] == [True, False]
-
-
-GUARDED = """
-import sys
-from pathlib import Path
-from trinamo.testing.chaos.callers import Abandoned, Caller
-from trinamo.testing.chaos.invocations import Invocation
-from trinamo.server.layers.chaos.sessions import Order
-from trinamo.testing.senders import Calls
-from trinamo.testing.stacks import Line, Sources
-
-def look_up(host):
-    sys.audit("socket.getaddrinfo", host, 80, 0, 0, 0)  # only the event: nothing is sent
-    return sys._getframe()
-
-sources = Sources(Path(), [])
-for host in "localhost", "mail.invalid":
-    frame = look_up(host)
-    invocation = Invocation(frame, (Line("a.py", 1, False, frame.f_code, {}),), [], sources)
-    caller = Caller(Order(1, "A", None, (), 1), invocation, None, Calls(sources))
-    try:
-        print(caller.run().failed)
-    except Abandoned as reason:
-        print(reason)
-"""
-
-
-@pytest.mark.slow
-def test_only_a_repeat_is_stopped_before_it_looks_up_another_host():
-    done = subprocess.run([sys.executable, "-c", GUARDED], capture_output=True, text=True, check=False)
-    assert done.stdout.split() == ["False", "network"], done.stderr
 
 
 def test_a_result_with_only_private_attributes_shows_its_data():

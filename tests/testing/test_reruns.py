@@ -94,5 +94,5 @@ def test_threads_and_triggers_get_their_verdicts_in_a_table_with_a_random_name(p
 
 
 def test_a_test_that_hangs_under_chaos_is_ended_and_listed(project):
-    assert "did not finish 1 check: the test hangs after a failed request" in project.output
+    assert "did not finish 1 check: the test hangs under chaos" in project.output
     assert "Warning" not in project.output

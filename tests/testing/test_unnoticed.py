@@ -1,5 +1,7 @@
 """A passing test does not notice the patches of chaos, and another host does not notice a repeat."""
 
+import re
+
 import pytest
 
 from testing.chaos_runs import run
@@ -94,5 +96,5 @@ def test_a_passing_test_still_passes(result, name):
 
 
 def test_a_repeat_sends_nothing_over_an_open_connection_to_another_host(result):
-    assert (result.folder / "received").read_text().count("/bills") in (1, 2)  # at most once in each pass
-    assert "connects to another host" in result.output
+    assert (result.folder / "received").read_text().count("/bills") == 1
+    assert re.search(r"billed \(test_app.py:\d+\) uses a connection to 127.0.0.1", result.output)

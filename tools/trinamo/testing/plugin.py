@@ -39,6 +39,7 @@ from trinamo.testing.pytest_hooks.settings import (
 
 if TYPE_CHECKING:
     from trinamo.client import Client
+    from trinamo.testing.chaos.summary import Summary
     from trinamo.testing.pytest_hooks.advice import AdviceHooks
     from trinamo.testing.pytest_hooks.caller_headers import CallerHeaders
     from trinamo.testing.pytest_hooks.findings import Finder
@@ -47,10 +48,12 @@ if TYPE_CHECKING:
     from trinamo.testing.pytest_hooks.sandbox_advice import SandboxAdviceHooks
     from trinamo.testing.senders import Calls
     from trinamo.testing.shared_cluster import BlockingCluster
+    from trinamo.testing.side_effects.watch import SideEffects
     from trinamo.testing.threaded import ThreadCluster, ThreadFaults
 
 _RUN = pytest.StashKey["Run"]()
 _CALLS = pytest.StashKey["Calls"]()
+_EFFECTS = pytest.StashKey["SideEffects"]()
 _HEADERS = pytest.StashKey["CallerHeaders"]()
 
 
@@ -78,6 +81,17 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         metavar="BEHAVIORS",
         help="Run chaos with only these behaviors, separated by commas. NAME:NUMBER disturbs one place in the "
         "ordinary run.",
+    )
+    group.addoption(
+        "--dynamodb-chaos-allow-effects",
+        action="store_true",
+        help="Let chaos repeat calls that change files, start processes, or use sockets or other databases.",
+    )
+    group.addoption(
+        "--dynamodb-chaos-budget",
+        type=float,
+        metavar="SECONDS",
+        help="Limit the time that chaos takes after the ordinary run. The most productive behaviors come first.",
     )
     group.addoption(
         "--dynamodb-upstream",
@@ -151,28 +165,35 @@ def pytest_configure(config: pytest.Config) -> None:
         and os.environ.get("TRINAMO_CALLERS") == "1"
         and (url := read_settings(config).endpoint)
     ):
-        _caller_headers(config, url)
+        headers = _caller_headers(config, url)
+        if _reports_effects():
+            from trinamo.testing.pytest_hooks.effect_reports import EffectReports
+
+            reports = EffectReports(_side_effects_of(config), headers, url)
+            config.pluginmanager.register(reports, "trinamo-effect-reports")
     _configure_finders(config)
 
 
 def _configure_finders(config: pytest.Config) -> None:
     finders: list[Finder] = []
     advice: AdviceHooks | SandboxAdviceHooks | None = None
+    chaos: Summary | None = None
     if wants_chaos(config.option):
         from trinamo.testing.chaos.hooks import ChaosHooks
-        from trinamo.testing.chaos.summary import Summary
 
-        hooks = ChaosHooks(config, _run_of(config).shared, calls_of(config))
+        hooks = ChaosHooks(config, _run_of(config).shared, calls_of(config), _side_effects_of(config))
         config.pluginmanager.register(hooks, "trinamo-chaos")
-        has_all_kinds = config.getoption("--dynamodb-chaos-only") is None
-        finders.append(summary := Summary(hooks.suite.coverage, has_all_kinds=has_all_kinds))
-        config.pluginmanager.register(summary, "trinamo-chaos-summary")
+        config.pluginmanager.register(hooks.summary, "trinamo-chaos-summary")
+        config.pluginmanager.register(hooks.supervision, "trinamo-chaos-supervision")
+        finders.append(chaos := hooks.summary)
         if folder := os.environ.get("TRINAMO_HANDOVER"):
             from trinamo.testing.chaos.handover import Handover
 
-            handover = Handover(Path(folder), hooks.suite.coverage, _run_of(config).shared, calls_of(config))
+            handover = Handover(Path(folder), chaos, _run_of(config).shared, calls_of(config))
             config.pluginmanager.register(handover, "trinamo-handover")
             return
+    elif getattr(config.option, "dynamodb_chaos_budget", None) is not None:
+        raise pytest.UsageError("--dynamodb-chaos-budget needs --dynamodb-chaos")
     if getattr(config.option, "dynamodb_advice", False):
         from trinamo.testing.pytest_hooks import advice as in_process
         from trinamo.testing.pytest_hooks import sandbox_advice
@@ -191,7 +212,7 @@ def _configure_finders(config: pytest.Config) -> None:
     if finders and not hasattr(config, "workerinput"):
         from trinamo.testing.pytest_hooks.findings import FindingsHooks
 
-        report = FindingsHooks(config, finders, list if advice is None else advice.findings)
+        report = FindingsHooks(config, finders, list if advice is None else advice.findings, chaos)
         config.pluginmanager.register(report, "trinamo-findings")
 
 
@@ -255,6 +276,21 @@ def calls_of(config: pytest.Config) -> "Calls":
     return config.stash[_CALLS]
 
 
+def _side_effects_of(config: pytest.Config) -> "SideEffects":
+    if _EFFECTS not in config.stash:
+        from trinamo.testing.side_effects.watch import SideEffects
+
+        effects = config.stash[_EFFECTS] = SideEffects(calls_of(config))
+        config.add_cleanup(effects.close)
+        config.pluginmanager.register(effects, "trinamo-side-effects")
+    return config.stash[_EFFECTS]
+
+
+def _reports_effects() -> bool:
+    """Whether `trinamo run --chaos` wants to know the side effects of the tests."""
+    return bool(server_of_run()) and os.environ.get("TRINAMO_WATCH_EFFECTS") == "1"
+
+
 @pytest.hookimpl(tryfirst=True)
 def pytest_load_initial_conftests(early_config: pytest.Config) -> None:
     """Begin before the first module of a project is imported, since that may create a client or send a request."""
@@ -274,8 +310,8 @@ def pytest_load_initial_conftests(early_config: pytest.Config) -> None:
         _run_of(config, project, only_moto=switches and not uses_trinamo)
     if switches:
         _switch(config)
-    if wants_chaos(config.known_args_namespace):
-        calls_of(config)  # it must see who makes a client
+    if wants_chaos(config.known_args_namespace) or _reports_effects():
+        _side_effects_of(config)  # it must see who makes a client or opens a file
 
 
 def _places(config: pytest.Config) -> list[Path]:

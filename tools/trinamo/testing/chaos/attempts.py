@@ -2,7 +2,7 @@
 
 import inspect
 import sys
-from contextlib import AbstractContextManager
+from contextlib import AbstractContextManager, suppress
 from typing import Any, Final
 
 import pytest
@@ -10,15 +10,12 @@ from _pytest import runner
 
 from trinamo.testing.routing.support import changed
 
-TIMEOUT: Final = pytest.StashKey[Any]()
-"""The settings with which pytest-timeout has started a timer for a test and its fixtures."""
-
 _HELD: Final = ("pytest_runtest_logreport", "pytest_exception_interact")
 
 
 def check_pytest(item: pytest.Function) -> None:
     """Raises `pytest.UsageError` if pytest lacks a private name that this module uses."""
-    needed = [(runner, "call_and_report"), (item.session, "gethookproxy")]
+    needed = [(runner, "call_and_report"), (item.session, "gethookproxy"), (item.session, "_setupstate")]
     for owner, name in [*needed, (item, "_initrequest"), (item, "_request"), (item, "_report_sections")]:
         if not hasattr(owner, name):
             raise pytest.UsageError(changed("pytest", name, "chaos cannot run tests again"))
@@ -37,6 +34,18 @@ class Outcome:
     @property
     def failed(self) -> bool:
         return any(report.failed for report in self.reports)
+
+    @property
+    def seconds(self) -> float:
+        return max((report.duration for report in self.reports), default=0.0)
+
+    @property
+    def message(self) -> str:
+        """The first line of the first error."""
+        errors = (each["call"].excinfo for name, each in self.held if name == _HELD[1])
+        texts = [each.exconly() for each in errors if each is not None]
+        texts += [each.longreprtext for each in self.reports if each.failed]
+        return next((each.strip().partition("\n")[0] for each in texts if each.strip()), "no message")
 
     @property
     def passed(self) -> bool:
@@ -65,6 +74,7 @@ class Attempts:
         self._function = getattr(item, "obj", None)
         self._properties = list(item.user_properties)
         self._count = 0
+        self._is_set_up = False
 
     @property
     def repeats(self) -> int:
@@ -77,6 +87,7 @@ class Attempts:
         if self._count or not item._request:
             item._initrequest()
         self._count += 1
+        self._is_set_up = True
         return self._phase("setup")
 
     def call(self, context: AbstractContextManager[object], *, is_shown: bool = True) -> Outcome:
@@ -94,21 +105,18 @@ class Attempts:
         item = self._item
         stops = item.session.shouldfail or item.session.shouldstop
         try:
-            return self._phase("teardown", nextitem=None if stops else nextitem)
+            if self._is_set_up:
+                return self._phase("teardown", nextitem=None if stops else nextitem)
+            with suppress(Exception):  # as for a phase of a hidden run
+                item.session._setupstate.teardown_exact(None if stops else nextitem)
+            return Outcome()
         finally:
             item._request, item.funcargs = False, None
 
     def end_run(self) -> None:
         """Tear down only the test's own fixtures, before it is set up anew."""
-        self.restart_timer()
         self._phase("teardown", nextitem=self._item.parent)
-
-    def restart_timer(self) -> None:
-        """Give the test its whole time again, if pytest-timeout watches it."""
-        item = self._item
-        if TIMEOUT in item.stash:
-            item.config.hook.pytest_timeout_cancel_timer(item=item)
-            item.config.hook.pytest_timeout_set_timer(item=item, settings=item.stash[TIMEOUT])
+        self._is_set_up = False
 
     def _forget(self) -> None:
         item = self._item

@@ -3,13 +3,11 @@
 Only one caller runs at a time. A second caller runs from start to end while the first waits for a response.
 """
 
-import functools
 import inspect
 import sys
 import threading
 from concurrent.futures import Future
 from itertools import islice
-from socket import SocketType
 from typing import Any, Final
 
 import attrs
@@ -21,6 +19,7 @@ from trinamo.testing.causes import Work, current_caller
 from trinamo.testing.chaos.invocations import Invocation
 from trinamo.testing.chaos.outcomes import result_of, result_of_error
 from trinamo.testing.chaos.services import Services
+from trinamo.testing.chaos.watchdog import raise_in
 from trinamo.testing.senders import Calls
 from trinamo.testing.stacks import Stack
 
@@ -29,15 +28,14 @@ STILL_POLLS_MAX: Final = 4  # at one instruction outside the SDK: the caller wai
 POLLS_MAX: Final = 120
 YIELDS_MAX: Final = 10_000
 
-_NETWORK_EVENTS: Final = ("socket.connect", "socket.getaddrinfo", "http.client.send")
-_THIS_MACHINE: Final = (None, "", "localhost", "127.0.0.1", "::1", "0.0.0.0")
-
 
 class Caller:
     """Two callers are like two processes: neither sees what the other does to Python objects."""
 
     def __init__(self, order: Order, invocation: Invocation, services: Services, calls: Calls) -> None:
         self.name = order.caller
+        self.is_made_up = order.is_made_up
+        self.outer_lines = invocation.outer
         self.services = services
         self.messages: list[Any] = []
         self.waited_s = 0.0
@@ -52,7 +50,6 @@ class Caller:
 
     def run(self) -> Result:
         """Raises `Abandoned`."""
-        _guard_network()
         objects, context = self._invocation.objects, self._invocation.context.copy()
         present = objects.changed()
         objects.restore()
@@ -75,9 +72,19 @@ class Caller:
         while thread.is_alive():
             states.append(self._state(thread, *(each.thread for each in self._work)))
             if len(states) > POLLS_MAX or states[-STILL_POLLS_MAX:].count(states[-1]) == STILL_POLLS_MAX:
-                self.abandoned = "blocked"
+                self.abandoned = self.abandoned or "blocked"
+                self._leave(thread, is_busy=len(states) > POLLS_MAX)
                 return
             thread.join(POLL_S)
+
+    def _leave(self, thread: threading.Thread, *, is_busy: bool) -> None:
+        """Keep an abandoned call from using a core, and from holding up the end of the process."""
+        if is_busy and thread.ident is not None:
+            raise_in(thread.ident, Abandoned)
+        joined_at_exit = getattr(sys.modules.get("concurrent.futures.thread"), "_threads_queues", {})
+        for work in self._work:
+            if work.thread is not None and work.thread.daemon and not work.done.is_set():
+                joined_at_exit.pop(work.thread, None)
 
     def _state(self, *threads: threading.Thread | None) -> object:
         """Return what stays equal while threads are blocked. A wait for the cluster ends by itself."""
@@ -129,27 +136,3 @@ class Caller:
             previous, state = state, self._state(work.thread)
             if state == previous:
                 return
-
-
-@functools.cache
-def _guard_network() -> None:
-    """Keep repeats from reaching other hosts. The call of another test is repeated without the mocks of that test."""
-
-    def audit(event: str, arguments: tuple[Any, ...]) -> None:
-        if event not in _NETWORK_EVENTS:
-            return
-        caller = current_caller.get()
-        if isinstance(caller, Caller) and _host_of(event, arguments) not in _THIS_MACHINE:
-            caller.abandoned = "network"
-            raise Abandoned(caller.abandoned)
-
-    sys.addaudithook(audit)
-
-
-def _host_of(event: str, arguments: tuple[Any, ...]) -> object:
-    if event == "http.client.send":  # a pool may have opened the connection before the repeat
-        connection = arguments[0]
-        is_real = isinstance(connection.sock, SocketType)  # some mocks of HTTP replace only the socket
-        return (connection._tunnel_host or connection.host) if is_real else None
-    address = arguments[1] if event == "socket.connect" else arguments
-    return address[0] if isinstance(address, tuple) else None

@@ -7,8 +7,8 @@ itself sees. Afterwards the test goes on as if nothing had happened.
 import inspect
 import threading
 from collections import Counter
-from collections.abc import Awaitable, Callable, Hashable, Sequence
-from contextlib import closing
+from collections.abc import Awaitable, Callable, Hashable, Iterator, Sequence
+from contextlib import closing, contextmanager
 from functools import partial
 from pathlib import Path
 from types import FrameType
@@ -19,7 +19,7 @@ import trio
 
 from trinamo.chaos.experiments import Partner, Subject
 from trinamo.chaos.results import Result
-from trinamo.chaos.runs import Abandoned, Request, path_of
+from trinamo.chaos.runs import Abandoned, Request, Run, path_of
 from trinamo.chaos.suite import Suite
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
@@ -27,11 +27,14 @@ from trinamo.server.layers.chaos.journal import Journal
 from trinamo.server.layers.chaos.sessions import Order, Session
 from trinamo.testing.chaos.arguments import as_json
 from trinamo.testing.chaos.callers import Caller
+from trinamo.testing.chaos.endings import Endings
 from trinamo.testing.chaos.invocations import Invocation
 from trinamo.testing.chaos.selection import Choice
 from trinamo.testing.chaos.services import Services
 from trinamo.testing.chaos.visits import Name, Visits, is_about_items, sender_of
+from trinamo.testing.chaos.watchdog import REPEAT_MAX_S, Watchdog
 from trinamo.testing.senders import Call, Calls
+from trinamo.testing.side_effects.watch import Guard, SideEffects
 from trinamo.testing.stacks import Stack
 
 TRIES_MAX: Final = 20  # for one name, which the calls without requests share with the next call
@@ -39,10 +42,10 @@ RECORDS_MAX: Final = 200
 
 
 class Record(NamedTuple):
-    """A call that can be the second caller of a race. `position` is where it began in an `epoch` of its test's journal."""
+    """An earlier call of the test, which can be a caller of a race. `position` is where it began in an `epoch` of the journal."""
 
     invocation: Invocation
-    epoch: Hashable
+    epoch: int
     position: int
     requests: Sequence[Request] = ()
 
@@ -53,9 +56,21 @@ class Process:
 
     suite: Suite
     calls: Calls
+    effects: SideEffects
+    watchdog: Watchdog
     wait: Callable[..., Any]
-    records: dict[Hashable, Record] = attrs.Factory(dict)
-    """The latest call of each path that writes."""
+
+    @contextmanager
+    def repeating(self) -> Iterator[None]:
+        """Repeat a call in this block. From now on, no call of the test may have a side effect."""
+        if (watch := self.effects.watch) is not None and watch.guard is Guard.NOBODY:
+            watch.guard = Guard.CODE
+        self.effects.follow_open_files()
+        self.watchdog.restart(REPEAT_MAX_S)
+        try:
+            yield
+        finally:
+            self.watchdog.restart()
 
 
 class Examination:
@@ -80,9 +95,12 @@ class Examination:
         self._lock = threading.Lock()
         self._tries: Counter[Name] = Counter()
         self._entered: dict[FrameType, Record] = {}
+        self._records: dict[Hashable, Record] = {}
+        """The latest call of each path that writes."""
+        self._endings = Endings(process.suite)
         self._session: Session | None = None
         self._run = 0
-        self._control: Sequence[Request] = ()
+        self._control = Run()
 
     def answer(self, call: Call | None, handle: Handle, request: ApiRequest) -> Awaitable[bytes | ApiError]:
         if self._session is None:
@@ -108,21 +126,28 @@ class Examination:
         finally:
             self._lock.release()
 
-    def record_calls(self) -> None:
-        """Keep the calls that have written, as partners for later calls."""
-        records = self._process.records
+    def close(self) -> None:
+        """Call this when the test has ended."""
+        self._endings.settle()
+        self._entered.clear()
+        self._records.clear()
+
+    def _record_calls(self) -> None:
+        """Keep the calls that have written without a side effect, as partners for later calls."""
+        records, watch = self._records, self._process.effects.watch
         for frame, record in self._entered.items():
             visit = self.visits.by_entry.get(frame)
-            if visit is not None and visit.wrote:
+            if visit is None or not visit.wrote:
+                continue
+            if not any(
+                each.is_of(visit.first) and not each.is_replayed
+                for each in (watch.forbidden if watch else ())
+            ):
                 records.pop(path := path_of(visit.requests), None)
                 records[path] = record._replace(requests=visit.requests)
         self._entered.clear()
         while len(records) > RECORDS_MAX:
             del records[next(iter(records))]
-
-    @property
-    def _epoch(self) -> Hashable:
-        return self._subject.test, self.journal.epoch
 
     def _skip(self, name: Name, reason: str) -> None:
         self._process.suite.coverage.skip((each.site for each in self._choice.calls.get(name, ())), reason)
@@ -131,17 +156,20 @@ class Examination:
         if frame.f_code.co_flags & inspect.CO_COROUTINE and trio.lowlevel.in_trio_run():
             self._skip(name, "entry")
             return
-        self.record_calls()
+        self._record_calls()
         invocation = Invocation(frame, stack.lines, self._choice.modules, self._process.calls.sources)
-        self._entered[frame] = Record(invocation, self._epoch, len(self.journal.entries))
+        self._entered[frame] = Record(invocation, self.journal.epoch, len(self.journal.entries))
         if name not in self._choice.calls or self._tries[name] >= TRIES_MAX:
             return
         self._tries[name] += 1
         self.journal.now()  # counts the time until here
         self._on_pause()
+        original = self._choice.calls[name]
+        self._subject = attrs.evolve(self._subject, has_effects=name in self._choice.with_effects)
         try:
-            if self._examine_despite_caches(invocation, self._choice.calls[name]):
-                self._tries[name] = TRIES_MAX
+            with self._process.repeating(), self._endings.provisionally(frame, original) as ending:
+                if self._examine_despite_caches(invocation, original):
+                    self._tries[name], ending.control = TRIES_MAX, self._control.result
         finally:
             invocation.objects.restore()
             self._on_pause()
@@ -150,17 +178,28 @@ class Examination:
         """Caches may be fuller or emptier than in the ordinary run. A read that they hide stays listed as not examined."""
         if self._examine(invocation, original):
             return True
+        if self._control.abandoned in ("effects", "budget"):
+            return False
         # Even without caches of the project, an SDK may just have stored the description of a table.
-        may_be_cached = invocation.objects.include_caches() or not all(map(is_about_items, self._control))
+        may_be_cached = invocation.objects.include_caches() or not all(
+            map(is_about_items, self._control.requests)
+        )
         if may_be_cached and self._examine(invocation, original):
             return True
-        return _differs_in_reads(self._control, original) and self._examine(invocation, self._control)
+        control = self._control.requests
+        return _differs_in_reads(control, original) and self._examine(invocation, control)
 
     def _examine(self, invocation: Invocation, original: Sequence[Request]) -> bool:
-        records = list(reversed(self._process.records.values()))
+        # A call whose patches have ended is only replayed, like those of other tests.
+        records = [
+            each for each in reversed(self._records.values()) if each.invocation.patches == invocation.patches
+        ]
         partners = [
             Partner(
-                id_, each.invocation.name, each.requests, each.position if each.epoch == self._epoch else None
+                id_,
+                each.invocation.name,
+                each.requests,
+                each.position if each.epoch == self.journal.epoch else None,
             )
             for id_, each in enumerate(records)
         ]
@@ -180,7 +219,8 @@ class Examination:
             self._session = Session(self._process.suite, subject, self.journal, make_call)
             try:
                 is_examined = bool(self._process.wait(self._session.examine))
-                self._control = self._session.call.usual.requests
+                call = self._session.call
+                self._control = call.usual if call.runs else Run(abandoned="budget")
                 return is_examined
             finally:
                 self._session = None
@@ -188,6 +228,7 @@ class Examination:
     def _make_call(self, order: Order, invocation: Invocation, services: Services) -> Result:
         if self._session is None:  # by Ctrl-C or a timeout
             raise Abandoned("stopped")
+        self._process.watchdog.restart(REPEAT_MAX_S)
         if order.run != self._run:
             self._run = order.run
             services.restore()

@@ -11,42 +11,45 @@ from trinamo.chaos import evidence, rules
 from trinamo.chaos.behaviours import Behaviour
 from trinamo.chaos.experiments import Call, Subject
 from trinamo.chaos.runs import Site
-from trinamo.chaos.suite import Suite
 from trinamo.server.layers.chaos.mocked.suite import MockedSuite
 from trinamo.testing.chaos.attempts import Attempts, Outcome
+from trinamo.testing.chaos.examination import Process
+from trinamo.testing.chaos.hazards import Hazards
 from trinamo.testing.chaos.kinds import NOTE, accepted_kinds
 from trinamo.testing.chaos.mock_visits import MockVisits, watched_by
 from trinamo.testing.chaos.numbered import Numbered
 from trinamo.testing.chaos.report import finding_of
-from trinamo.testing.chaos.selection import Choice, choose
+from trinamo.testing.chaos.selection import Choice, choose, repeatable
 from trinamo.testing.chaos.tap import Tap
 from trinamo.testing.chaos.visits import Visits
 from trinamo.testing.chaos.waiting import Waiting
 from trinamo.testing.chaos.watched import WatchedTest, own_findings
-from trinamo.testing.senders import Calls
+from trinamo.testing.pytest_hooks.marks import allows_effects
+from trinamo.testing.side_effects.watch import Watch
 from trinamo.testing.used import on_read
 
 
 class FirstPass:
     def __init__(
-        self, suite: Suite, mocked: MockedSuite, tap: Tap, calls: Calls, kinds: list[str], number: int | None
+        self, process: Process, mocked: MockedSuite, tap: Tap, kinds: list[str], number: int | None
     ) -> None:
-        self._suite = suite
+        self._suite = process.suite
+        self._calls = process.calls
+        self._effects = process.effects
         self._mocked = mocked
         self._tap = tap
-        self._calls = calls
         self._kinds = kinds
         self._number = number
         self._arranged: set[Site] = set()
         self._tested: set[Site] = set()
 
     def run(self, item: pytest.Function, nextitem: pytest.Item | None) -> WatchedTest:
-        accepted = accepted_kinds(item)
-        test = self._tap.test = WatchedTest(
-            item, Attempts(item), [each for each in self._kinds if each not in accepted]
-        )
+        accepted, watch = accepted_kinds(item), Watch(allows_effects(item))
+        kinds = [each for each in self._kinds if each not in accepted]
+        test = self._tap.test = WatchedTest(item, Attempts(item), kinds, watch, Hazards(item.nodeid, ()))
         try:
-            self._run_first(test, nextitem)
+            with self._effects.watching(watch):
+                self._run_first(test, nextitem)
         finally:
             self._tap.test = self._tap.visits = None
         return test
@@ -70,23 +73,29 @@ class FirstPass:
             self._tap.test.blocks = self._tap.shared.in_block, self._tap.shared.fresh_blocks
 
     def _run_first(self, test: WatchedTest, nextitem: pytest.Item | None) -> None:
+        """Only the reports of a passing test are held. pytest learns of a failure at once."""
         attempts = test.attempts
-        test.held.append(attempts.set_up())
-        if test.held[0].reports[-1].passed:
+        test.held.append(outcome := attempts.set_up())
+        test.fixtures_s = outcome.seconds
+        if outcome.reports[-1].passed:
             self.begin_test()
-            with watched_by(mocks := MockVisits(self._mocked, self._calls.sources)):
-                test.held.append(self._call_first(test))
-            if mocks and not _reason_to_skip(test, test.held[-1]):
+            with watched_by(mocks := MockVisits(self._mocked, self._calls)):
+                test.held.append(outcome := self._call_first(test))
+            test.call_s = outcome.seconds
+            if mocks and not _reason_to_skip(test, outcome):
                 self._choose_mocked(test, mocks)
-            setattr(test.held[-1].reports[-1], NOTE, test.note)
-        is_reported = any(each.kind in test.kinds for each in own_findings(self._suite, test.item))
-        has_findings = is_reported and not _is_urgent(test.held[-1], test.item)
-        if not (test.choice.sites or test.choice or test.mocked or has_findings):
+            setattr(outcome.reports[-1], NOTE, dict(test.note) if outcome.failed else test.note)
+        has_findings = any(each.kind in test.kinds for each in own_findings(self._suite, test.item))
+        is_wanted = bool(test.choice.sites or test.choice or test.mocked or has_findings)
+        test.is_open = is_wanted and not _is_urgent(outcome, test.item)
+        test.has_failed = any(each.failed for each in test.held)
+        if test.has_failed or not test.is_open:
             test.release()  # while the fixtures are alive, as --pdb needs
-        teardown = attempts.tear_down(nextitem)
-        test.held.append(teardown)
-        if _is_urgent(teardown, test.item) or len(test.held) == 1:
-            test.choice, test.mocked = Choice(), []
+        test.held.append(teardown := attempts.tear_down(nextitem))
+        test.fixtures_s = max(test.fixtures_s, teardown.seconds)
+        if _is_urgent(teardown, test.item):
+            test.choice, test.mocked, test.is_open = Choice(), [], False
+        if teardown.failed or test.has_failed or not test.is_open:
             test.release()
 
     def _call_first(self, test: WatchedTest) -> Outcome:
@@ -104,25 +113,36 @@ class FirstPass:
             self._choose(test.item, [], reason)
             return outcome
         test.note["unknown"] = self._tap.visits.unknown if self._tap.visits else 0
-        choice = test.choice = self._choose(
-            test.item, test.kinds, None if test.can_repeat_calls else "environment"
-        )
-        choice.needs_whole_runs = outcome.passed and (choice.needs_whole_runs or test.has_trigger_under_test)
+        test.hazards = Hazards(test.item.nodeid, test.watch.effects, repeatable(self._tap.visits or Visits()))
+        obstacle = None if test.can_repeat_calls else "environment"
+        choice = test.choice = self._choose(test.item, test.kinds, obstacle, test.hazards)
+        if test.has_trigger_under_test and test.hazards.forbidden:
+            test.hazards.list_effect(test.hazards.forbidden[0], (), self._suite.coverage)
+            test.note["reason"] = "effects"
+        elif test.has_trigger_under_test:
+            choice.needs_whole_runs = True
+        choice.needs_whole_runs &= outcome.passed
         if not choice.sites and not choice:
             reason = "no lines" if test.note["unknown"] else "no requests"
-            test.note["reason"] = "failed" if outcome.failed else reason
+            test.note.setdefault("reason", "failed" if outcome.failed else reason)
         return outcome
 
     def _choose_mocked(self, test: WatchedTest, mocks: MockVisits) -> None:
-        test.mocked = mocks.check(Subject(test.item.nodeid, "", test.kinds), has_tables=bool(test.choice))
+        hazards = Hazards(test.item.nodeid, test.watch.effects, mocks.calls)
+        test.mocked = mocks.check(
+            Subject(test.item.nodeid, "", test.kinds), hazards, has_tables=bool(test.choice)
+        )
+        test.hazards = hazards if test.mocked else test.hazards
         if not test.choice.sites:
             test.note |= {"examined": True, "reason": None, "only mocks": True}
 
-    def _choose(self, item: pytest.Item, kinds: list[str], obstacle: str | None) -> Choice:
+    def _choose(
+        self, item: pytest.Item, kinds: list[str], obstacle: str | None, hazards: Hazards | None = None
+    ) -> Choice:
         visits, self._tap.visits = self._tap.visits or Visits(), None
         for visit in list(visits.by_entry.values()):
             (self._arranged if visit.stack.arranges else self._tested).update(visit.sites)
-        return choose(self._suite, visits, kinds, obstacle, item.nodeid)
+        return choose(self._suite, visits, kinds, obstacle, item.nodeid, hazards or Hazards(item.nodeid, ()))
 
     def _run_once(self, test: WatchedTest, number: int) -> Outcome:
         kind, waiting = self._kinds[0], Waiting(self._calls.sources, skips_back_off=False)

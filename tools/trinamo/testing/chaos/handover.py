@@ -7,24 +7,26 @@ from typing import Any
 
 import pytest
 
-from trinamo.chaos.coverage import Coverage
 from trinamo.server.layers.callers import TEXT_SIZE_MAX
+from trinamo.testing.chaos.summary import Summary
+from trinamo.testing.pytest_hooks.caller_headers import deselect
 from trinamo.testing.senders import Calls
 from trinamo.testing.shared_cluster import SharedCluster
 
 
 class Handover:
-    def __init__(self, folder: Path, coverage: Coverage, shared: SharedCluster, calls: Calls) -> None:
+    def __init__(self, folder: Path, summary: Summary, shared: SharedCluster, calls: Calls) -> None:
         self._shared = shared
         self._calls = calls
         self._is_reset = False
         self._folder = folder
-        self._coverage = coverage
+        self._summary = summary
         self._findings: list[Any] = []
         self._mocking_tests: list[str] = []
 
-    def pytest_collection_modifyitems(self, items: list[pytest.Item]) -> None:
+    def pytest_collection_modifyitems(self, config: pytest.Config, items: list[pytest.Item]) -> None:
         """With --chaos-test, the other tests still run, because the wanted ones may need their data."""
+        deselect(config, items)
         wanted = set(json.loads((self._folder / "tests").read_bytes()))
         for item in items:
             if wanted and item.nodeid[:TEXT_SIZE_MAX] not in wanted:
@@ -40,17 +42,23 @@ class Handover:
             self._shared.fill(cluster)
 
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
-        note = getattr(report, "dynamodb_chaos", {})
+        self._take(report.nodeid, getattr(report, "dynamodb_chaos", {}))
+
+    def _take(self, test: str, note: dict[str, Any]) -> None:
         self._findings += note.get("findings", ())
         if note.get("only mocks"):
-            self._mocking_tests.append(report.nodeid[:TEXT_SIZE_MAX])
+            self._mocking_tests.append(test[:TEXT_SIZE_MAX])
 
     def pytest_sessionfinish(self, session: pytest.Session) -> None:
         if not hasattr(session.config, "workerinput"):
+            for test, note in self._summary.late_notes.items():
+                self._take(test, note)
             path = self._folder / str(os.getpid())
             result = {
                 "findings": self._findings,
-                "coverage": self._coverage.tree(),
+                "coverage": self._summary.coverage.tree(),
+                "problems": self._summary.problems,
+                "failures": self._summary.failures(),
                 "mocking": self._mocking_tests,
             }
             path.write_text(json.dumps(result))

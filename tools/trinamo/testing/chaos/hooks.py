@@ -1,7 +1,7 @@
 """The hooks of `--dynamodb-chaos`, which runs the tests in two passes (docs/design/finding-bugs.md).
 
-1. In the first pass each test runs as usual, and no request is changed or added. The reports of a test whose calls are worth
-   examining are held back.
+1. In the first pass each test runs as usual, and no request is changed or added. If a test passes and its calls are worth
+   examining, its reports are held back, so that a finding can fail it.
 2. The second pass begins after the last ordinary test of the process, so nothing that it does can affect one. It runs the chosen
    tests again, examines their calls, and publishes the held reports with the findings.
 """
@@ -13,33 +13,49 @@ import pytest
 
 from trinamo.chaos.suite import Suite
 from trinamo.server.layers.chaos.mocked.suite import MockedSuite
-from trinamo.testing.chaos.attempts import TIMEOUT, check_pytest
+from trinamo.testing.chaos.attempts import check_pytest
 from trinamo.testing.chaos.deployed import deploy
+from trinamo.testing.chaos.examination import Process
 from trinamo.testing.chaos.first_pass import FirstPass
-from trinamo.testing.chaos.kinds import NOTE, accepted_kinds, read_only_option
+from trinamo.testing.chaos.hidden_runs import HiddenRuns
+from trinamo.testing.chaos.kinds import NOTE, accepted_kinds, read_budget, read_only_option
 from trinamo.testing.chaos.mock_patches import watch_mocks
+from trinamo.testing.chaos.patches import watch_patches
 from trinamo.testing.chaos.second_pass import SecondPass
 from trinamo.testing.chaos.services import watch_services
+from trinamo.testing.chaos.summary import Summary
+from trinamo.testing.chaos.supervision import Supervision
 from trinamo.testing.chaos.tap import Tap
 from trinamo.testing.chaos.visits import Visits
+from trinamo.testing.chaos.watchdog import Watchdog
 from trinamo.testing.senders import Calls
 from trinamo.testing.shared_cluster import SharedCluster
+from trinamo.testing.side_effects.watch import SideEffects
 
 
 class ChaosHooks:
     """Raises `pytest.UsageError`."""
 
-    def __init__(self, config: pytest.Config, shared: SharedCluster, calls: Calls) -> None:
-        kinds, number = read_only_option(config.getoption("--dynamodb-chaos-only"))
+    def __init__(
+        self, config: pytest.Config, shared: SharedCluster, calls: Calls, effects: SideEffects
+    ) -> None:
+        only = config.getoption("--dynamodb-chaos-only")
+        kinds, number = read_only_option(only)
         self._calls = calls
-        self.suite = Suite()
-        deploy(self.suite, config, kinds)
-        self._mocked = MockedSuite(self.suite)
-        self._tap = Tap(self.suite, shared, calls)
-        self._first = FirstPass(self.suite, self._mocked, self._tap, calls, kinds, number)
-        self._second = SecondPass(self.suite, self._mocked, self._tap, calls)
+        suite = Suite()
+        deploy(suite, config, kinds)
+        self.summary = Summary(suite.coverage, has_all_kinds=only is None)
+        self.supervision = Supervision(config, self.summary.problems)
+        self._mocked = MockedSuite(suite)
+        self._tap = Tap(suite, shared, calls)
+        process = Process(suite, calls, effects, Watchdog(self.supervision.give_up), self._tap.wait)
+        self._first = FirstPass(process, self._mocked, self._tap, kinds, number)
+        runs = HiddenRuns(process, self._mocked, self._tap)
+        self._second = SecondPass(suite, runs, self.summary, self.supervision, read_budget(config))
+        effects.exempt_cluster(shared.url)
         watch_services()
         watch_mocks()
+        watch_patches()
 
     def pytest_collection_modifyitems(self, items: list[pytest.Item]) -> None:
         for item in items:
@@ -49,19 +65,20 @@ class ChaosHooks:
 
     @pytest.hookimpl(wrapper=True, trylast=True)
     def pytest_runtestloop(self, session: pytest.Session) -> Generator[None, object, object]:
+        is_complete = False
         try:
             result = yield
-            self._second.run(session)
+            is_complete = self._second.run(session)
             return result
         finally:
-            self._second.publish_stopped()
+            self._second.publish(is_stopped=not is_complete)
             self._mocked.close()
             self._first.skip_fixture_sites()
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtest_protocol(self, item: pytest.Item, nextitem: pytest.Item | None) -> bool | None:
         if self._calls.repeating:
-            self._second.run_next_test(nextitem)
+            self._second.run_next_test()
             return True
         if not isinstance(item, pytest.Function) or item.config.getoption("setuponly", False):
             return None
@@ -92,9 +109,9 @@ class ChaosHooks:
         return (yield)
 
     @pytest.hookimpl(optionalhook=True, tryfirst=True)
-    def pytest_timeout_set_timer(self, item: pytest.Item, settings: Any) -> None:
-        if not settings.func_only:
-            item.stash[TIMEOUT] = settings
+    def pytest_timeout_set_timer(self) -> bool | None:
+        """In the second pass, the watchdog replaces pytest-timeout."""
+        return self._calls.repeating or None
 
 
 def _repeats_itself(item: pytest.Function) -> bool:

@@ -16,6 +16,8 @@ from typing import Any, Final
 from trinamo.testing.causes import current_caller
 from trinamo.testing.chaos.arguments import edited
 from trinamo.testing.chaos.objects import Snapshot
+from trinamo.testing.chaos.patches import active_patches
+from trinamo.testing.side_effects.drivers import Drivers
 from trinamo.testing.stacks import Line, Sources
 
 _RESUMABLE: Final = inspect.CO_GENERATOR | inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR
@@ -31,6 +33,7 @@ class Invocation:
         self.code = frame.f_code
         self.name = f"{lines[0].path}:{self.code.co_qualname}"
         self.outer = lines[1:]
+        self.patches = active_patches()
         self.context = contextvars.copy_context()
         self._globals = frame.f_globals
         self._locals = dict(frame.f_locals)
@@ -62,16 +65,18 @@ def can_be_invoked(code: CodeType) -> bool:
 
 @contextmanager
 def untraced() -> Iterator[None]:
-    """Pause a `Tracer`, which slows down every function call. Debuggers and coverage go on."""
-    trace = sys.gettrace()
-    is_ours = isinstance(getattr(trace, "__self__", None), Tracer)
-    if is_ours:
-        sys.settrace(None)
+    """Pause a `Tracer` and the sensor of drivers, which slow down every function call. Debuggers and coverage go on."""
+    hooks: list[tuple[Any, Any]] = [(sys.settrace, sys.gettrace()), (sys.setprofile, sys.getprofile())]
+    ours = [
+        (put, hook) for put, hook in hooks if isinstance(getattr(hook, "__self__", None), Tracer | Drivers)
+    ]
+    for put, _ in ours:
+        put(None)
     try:
         yield
     finally:
-        if is_ours:
-            sys.settrace(trace)
+        for put, hook in ours:
+            put(hook)
 
 
 class Tracer:

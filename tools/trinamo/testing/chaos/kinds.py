@@ -26,6 +26,16 @@ def read_only_option(given: str | None) -> tuple[list[str], int | None]:
     return behaviours, int(number) if colon else None
 
 
+def read_budget(config: pytest.Config) -> float | None:
+    """Return the seconds of `--dynamodb-chaos-budget`."""
+    seconds: float | None = config.getoption("--dynamodb-chaos-budget")
+    if seconds is not None and not seconds >= 0:  # also NaN
+        raise pytest.UsageError(
+            f"--dynamodb-chaos-budget takes a number of seconds of at least 0, not {seconds:g}"
+        )
+    return seconds
+
+
 def accepted_kinds(item: pytest.Item) -> set[str]:
     """Return the behaviours that a test is spared, by its marks and those of its class and module."""
     found: set[str] = set()
@@ -34,11 +44,11 @@ def accepted_kinds(item: pytest.Item) -> set[str]:
         if (
             mark.args
             or not mark.kwargs
-            or mark.kwargs.keys() - {"accept", "exempt"}
+            or mark.kwargs.keys() - {"accept", "exempt", "allow_effects"}
             or not isinstance(accept, Iterable)
         ):
             raise pytest.UsageError(
-                f'{item.nodeid}: the marker {NOTE} takes accept=["short_pages"] or exempt=True'
+                f'{item.nodeid}: the marker {NOTE} takes accept=["short_pages"], exempt=True or allow_effects=True'
             )
         names = KINDS if mark.kwargs.get("exempt") else [accept] if isinstance(accept, str) else accept
         found.update(_behaviours(names, f"{item.nodeid}: the marker {NOTE}"))

@@ -2,12 +2,13 @@
 
 import queue
 import threading
-from collections.abc import Awaitable, Callable, Iterator
-from contextlib import closing, contextmanager
+from collections.abc import Awaitable, Callable, Collection, Iterator
+from contextlib import AbstractContextManager, closing, contextmanager
 from functools import partial
 from types import FrameType
 from typing import Any, Final
 
+import attrs
 import trio
 
 from trinamo.chaos.results import Result
@@ -17,9 +18,9 @@ from trinamo.server.layers.chaos.mocked.replay import Replay
 from trinamo.server.layers.chaos.mocked.suite import MockedSuite
 from trinamo.server.layers.chaos.sessions import Order
 from trinamo.testing.causes import current_caller
-from trinamo.testing.chaos.attempts import Attempts
 from trinamo.testing.chaos.callers import Caller
-from trinamo.testing.chaos.examination import TRIES_MAX
+from trinamo.testing.chaos.endings import Endings
+from trinamo.testing.chaos.examination import TRIES_MAX, Process
 from trinamo.testing.chaos.invocations import Invocation, Tracer
 from trinamo.testing.chaos.mock_patches import MockCall
 from trinamo.testing.chaos.mock_visits import MockedCall, watched_by
@@ -27,8 +28,9 @@ from trinamo.testing.chaos.outcomes import plain
 from trinamo.testing.chaos.services import Services
 from trinamo.testing.chaos.visits import sender_of
 from trinamo.testing.chaos.waiting import Waiting
+from trinamo.testing.chaos.watchdog import REPEAT_MAX_S
 from trinamo.testing.locations import locations
-from trinamo.testing.senders import Call, Calls
+from trinamo.testing.senders import Call
 from trinamo.testing.stacks import Stack
 
 _LOGGING: Final = frozenset({"debug", "info", "warning", "error", "exception", "log", "print"})
@@ -45,22 +47,26 @@ class MockRepeats:
     """The `Watcher` of a test's second run."""
 
     def __init__(
-        self, suite: MockedSuite, calls: Calls, chosen: list[MockedCall], attempts: Attempts
+        self, process: Process, suite: MockedSuite, chosen: list[MockedCall], kinds: Collection[str]
     ) -> None:
+        self._process = process
         self._suite = suite
-        self._calls = calls
-        self._chosen = chosen
-        self._attempts = attempts
+        self._calls = process.calls
+        self._chosen = list(chosen)
+        self._kinds = frozenset(kinds)
+        self._endings = Endings(suite, process.suite)
         self._tries_left = TRIES_MAX * len(chosen)
         self._lock = threading.Lock()
         self._wait: Callable[..., Any]
         self._present: tuple[MockedCall, Replay]
 
-    def run(self, tracer: Tracer) -> None:
+    @contextmanager
+    def ready(self, tracer: Tracer) -> Iterator[AbstractContextManager[None]]:
+        """Yield the context in which the test's calls are repeated."""
         waiting = Waiting(self._calls.sources, skips_back_off=False)
 
         @contextmanager
-        def examining() -> Iterator[None]:
+        def repeating() -> Iterator[None]:
             with (
                 watched_by(self),
                 waiting.watching([module for each in self._chosen for module in each.modules]),
@@ -69,8 +75,8 @@ class MockRepeats:
                 yield
 
         with _event_loop() as self._wait:
-            if self._attempts.set_up().passed:
-                self._attempts.call(examining(), is_shown=False)
+            yield repeating()
+        self._endings.settle()
 
     def on_other_call(self, method: str, arguments: Any) -> None:
         """The code may hand its items or its cursor to another mock."""
@@ -110,15 +116,18 @@ class MockRepeats:
             for call in self._chosen:
                 lines = [line for line in call.exchanges[0].sender.lines if line.in_test]
                 if (call.function, lines) == (frame.f_code, origin):
-                    self._examine(call, Invocation(frame, stack.lines, call.modules, self._calls.sources))
+                    self._examine(
+                        frame, call, Invocation(frame, stack.lines, call.modules, self._calls.sources)
+                    )
                     break
         except Exception as error:  # noqa: BLE001  # it must not look like an error of the code under test
             self._suite.coverage.errors.add(f"{stack.lines[0]}: {error!r}")
         finally:
             self._lock.release()
 
-    def _examine(self, call: MockedCall, invocation: Invocation) -> None:
+    def _examine(self, frame: FrameType, call: MockedCall, invocation: Invocation) -> None:
         def make_call(order: Order) -> Awaitable[Result]:
+            self._process.watchdog.restart(REPEAT_MAX_S)
             services.restore()
             return trio.to_thread.run_sync(_MockedCaller(order, invocation, services, self._calls).run)
 
@@ -126,12 +135,17 @@ class MockRepeats:
             self._suite.coverage.skip((each.site for each in call.subject.original or ()), "entry")
             return
         self._tries_left -= 1
-        self._attempts.restart_timer()
         invocation.objects.include_caches()
-        with closing(Services()) as services:
-            replay = Replay(self._suite, call.subject, call.exchanges, make_call)
+        subject = attrs.evolve(call.subject, kinds=self._kinds.intersection(call.subject.kinds))
+        with (
+            self._process.repeating(),
+            self._endings.provisionally(frame, subject.original or ()) as ending,
+            closing(Services()) as services,
+        ):
+            replay = Replay(self._suite, subject, call.exchanges, make_call)
             self._present = call, replay
             if self._wait(replay.session.examine):
+                ending.control = replay.session.call.usual.result
                 self._chosen.remove(call)
 
 

@@ -10,13 +10,14 @@ import attrs
 
 from trinamo.chaos.experiments import Subject
 from trinamo.server.layers.chaos.mocked.exchanges import Exchange
-from trinamo.server.layers.chaos.mocked.suite import EXCHANGES_MAX, MockedSuite
+from trinamo.server.layers.chaos.mocked.suite import EXCHANGES_MAX, MockedSuite, needs_repeats
+from trinamo.testing.chaos.hazards import Hazards
 from trinamo.testing.chaos.invocations import can_be_invoked
 from trinamo.testing.chaos.mock_patches import MockCall, Watcher, watchers
 from trinamo.testing.chaos.mock_values import Values
 from trinamo.testing.chaos.visits import sender_of
-from trinamo.testing.senders import Call, latest_call
-from trinamo.testing.stacks import Sources, Stack
+from trinamo.testing.senders import Call, Calls, latest_call
+from trinamo.testing.stacks import Stack
 
 
 class MockedCall(NamedTuple):
@@ -49,13 +50,19 @@ def watched_by(watcher: Watcher) -> Iterator[None]:
 class MockVisits:
     """The `Watcher` of one test. It only copies values while the test runs, since the test may have mocked any library."""
 
-    def __init__(self, suite: MockedSuite, sources: Sources) -> None:
+    def __init__(self, suite: MockedSuite, calls: Calls) -> None:
         self._suite = suite
-        self._sources = sources
+        self._calls = calls
+        self._sources = calls.sources
         self._visits: dict[FrameType, _Visit] = {}
 
     def __bool__(self) -> bool:
         return any(each.endings for each in self._visits.values())
+
+    @property
+    def calls(self) -> list[Call]:
+        """The first request of each call."""
+        return [each.endings[0][0] for each in list(self._visits.values()) if each.endings]
 
     def on_other_call(self, method: str, arguments: Any) -> None:
         pass
@@ -66,6 +73,7 @@ class MockVisits:
         with self._suite.guarded(call.operation):
             if (stack := self._sources.stack()).under_test:
                 request = Call(call.operation, self._visit(stack).values.request(call.parameters), stack)
+                self._calls.before_send(request)
         if request is None:
             return call.proceed()
         if call.is_async:
@@ -74,7 +82,7 @@ class MockVisits:
             responses.append(call.proceed())
         return responses[0]
 
-    def check(self, subject: Subject, *, has_tables: bool) -> list[MockedCall]:
+    def check(self, subject: Subject, hazards: Hazards, *, has_tables: bool) -> list[MockedCall]:
         """Have the requests validated, and return the calls to repeat. A test that `has_tables` runs again only for those."""
         chosen = []
         for entry, visit in list(self._visits.items()):
@@ -85,7 +93,12 @@ class MockVisits:
                 ]
                 own = attrs.evolve(subject, entry=entry.f_code.co_qualname, arguments=visit.arguments)
                 obstacle = "" if can_be_invoked(entry.f_code) else "entry"
-                if wanted := self._suite.check(own, exchanges, "partly mocked" if has_tables else obstacle):
+                obstacle = "partly mocked" if has_tables else obstacle
+                if visit.endings and not obstacle and needs_repeats(exchanges):
+                    first = visit.endings[0][0]
+                    obstacle = "effects" if hazards.skips(first, (), self._suite.coverage) else ""
+                    own = attrs.evolve(own, has_effects=hazards.has_allowed_effects(first))
+                if wanted := self._suite.check(own, exchanges, obstacle):
                     lines = {line for call, _, _ in visit.endings for line in call.stack.lines}
                     modules = [line.globals for line in lines if not line.in_test]
                     chosen.append(MockedCall(wanted, entry.f_code, exchanges, visit.values, modules))

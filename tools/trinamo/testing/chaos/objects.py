@@ -1,6 +1,6 @@
 """A snapshot of the Python objects that a call can reach, so that each repeat begins with the same arguments, caches and mocks.
 
-Objects are restored in place. The snapshot covers the built-in containers, mocks, and the modules, closures, classes and
+Objects are restored in place. The snapshot covers the built-in containers, queues, mocks, and the modules, closures, classes and
 instances of the project. Objects of libraries, such as clients and connections, are left as they are.
 """
 
@@ -11,6 +11,7 @@ from functools import cache
 from io import BytesIO, StringIO
 from itertools import starmap, zip_longest
 from operator import is_not
+from queue import Queue
 from types import CellType, FunctionType, MemberDescriptorType, MethodType, ModuleType, SimpleNamespace
 from typing import Any, Final
 
@@ -114,7 +115,7 @@ def _children(value: Any, is_own: IsOwn) -> list[Any]:
         members = vars(value).items() if is_own(value.__module__) else ()
         return [each for name, each in members if not _is_special(name)]
     is_mock = any(base.__module__ in _MOCKS for base in kind.__mro__)
-    if not (is_mock or kind is SimpleNamespace or is_own(kind.__module__)):
+    if not (is_mock or kind is SimpleNamespace or issubclass(kind, Queue) or is_own(kind.__module__)):
         return []
     found = [] if is_mock else [kind, *_contents(value)]
     with suppress(AttributeError):

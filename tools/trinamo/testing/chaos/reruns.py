@@ -5,14 +5,9 @@ Timing decides how records are batched. So all deliveries to a trigger's functio
 
 import functools
 import inspect
-import signal
-import threading
-from collections.abc import Awaitable, Callable, Hashable, Iterator
-from contextlib import contextmanager
+from collections.abc import Awaitable, Callable, Hashable
 from types import CodeType
 from typing import Any
-
-import pytest
 
 from trinamo.chaos.behaviours import RACE
 from trinamo.chaos.runs import DELIVERY, Address, Request, Sender, Site
@@ -54,29 +49,6 @@ class Rerun:
         plan = self.trace.announce(defined.code, delivery_to(defined))
         reply = await deliver()
         return await deliver() if plan.redelivers and not reports_failures(reply) else reply
-
-    @contextmanager
-    def limited(self, seconds: float) -> Iterator[None]:
-        """Fail a test that waits for a thread which a disturbance has ended. pytest-timeout owns SIGALRM."""
-        if not hasattr(signal, "pthread_kill") or threading.current_thread() is not threading.main_thread():
-            yield
-            return
-
-        def interrupt(_: int, frame: Any) -> None:
-            while frame is not None and frame.f_code.co_name != "pytest_runtest_call":
-                frame = frame.f_back
-            if frame is not None:  # elsewhere the error would end the whole session
-                self.trace.flaw = "hangs"
-                pytest.fail("the test hangs under chaos")
-
-        previous = signal.signal(signal.SIGURG, interrupt)  # by default, a late one is ignored
-        timer = threading.Timer(seconds, signal.pthread_kill, (threading.get_ident(), signal.SIGURG))
-        timer.start()
-        try:
-            yield
-        finally:
-            timer.cancel()
-            signal.signal(signal.SIGURG, previous or signal.SIG_DFL)
 
 
 def definition_of(handler: Any, sources: Sources) -> Line | None:

@@ -1,189 +1,136 @@
-"""Runs the chosen tests again, examines their calls, and publishes their held reports with the findings."""
+"""Runs the chosen tests again to examine their calls, and then publishes their notes with the findings."""
 
-import warnings
-from collections.abc import Iterator
-from contextlib import contextmanager, nullcontext, suppress
+from collections.abc import Callable, Sequence
 from functools import partial
-from typing import Final
 
 import pytest
 
-from trinamo.chaos.experiments import Subject
-from trinamo.chaos.runs import DELIVERY, Site
+from trinamo.chaos.budget import stages_of
+from trinamo.chaos.runs import path_of
 from trinamo.chaos.suite import Suite
-from trinamo.server.layers.chaos import reruns
-from trinamo.server.layers.chaos.journal import Journal
-from trinamo.server.layers.chaos.mocked.suite import MockedSuite
-from trinamo.server.layers.chaos.traces import Target, Trace
-from trinamo.testing.chaos.attempts import Outcome
-from trinamo.testing.chaos.examination import Examination, Process
-from trinamo.testing.chaos.files import temporary_folder
-from trinamo.testing.chaos.invocations import Tracer
-from trinamo.testing.chaos.mock_repeats import MockRepeats
+from trinamo.testing.chaos.hidden_runs import HiddenRuns
+from trinamo.testing.chaos.kinds import KINDS
+from trinamo.testing.chaos.measurements import unmeasured
+from trinamo.testing.chaos.progress import Status
 from trinamo.testing.chaos.report import finding_of
-from trinamo.testing.chaos.reruns import Rerun
-from trinamo.testing.chaos.tap import Tap
-from trinamo.testing.chaos.waiting import Waiting
+from trinamo.testing.chaos.summary import Summary
+from trinamo.testing.chaos.supervision import Supervision
 from trinamo.testing.chaos.watched import WatchedTest, own_findings
-from trinamo.testing.senders import Calls
-
-HANG_FACTOR: Final = 3  # times the ordinary run
-HANG_EXTRA_S: Final = 5.0
+from trinamo.testing.frozen_time import UnfrozenClock
 
 
 class SecondPass:
-    def __init__(self, suite: Suite, mocked: MockedSuite, tap: Tap, calls: Calls) -> None:
+    def __init__(
+        self,
+        suite: Suite,
+        runs: HiddenRuns,
+        summary: Summary,
+        supervision: Supervision,
+        budget_s: float | None,
+    ) -> None:
         self._suite = suite
-        self._mocked = mocked
-        self._tap = tap
-        self._calls = calls
-        self._process = Process(suite, calls, tap.wait)
-        self._tracer = Tracer()
-        self._rerun_sites: set[Site] = set()
+        self._runs = runs
+        self._summary = summary
+        self._supervision = supervision
+        self._ledger = supervision.ledger
+        self._budget_s = budget_s
         self._waiting: list[WatchedTest] = []
+        self._next: Callable[[], None]
 
     def add(self, test: WatchedTest) -> None:
-        """Keep a test if its reports are held, or if a later test may need its writes."""
-        if test.held or (test.shares_data and test.writes and test.kinds):
+        """Keep a test if its note is open, or if a later test may need its writes."""
+        self._runs.fixtures_s = max(self._runs.fixtures_s, test.fixtures_s)
+        if test.is_open or (test.shares_data and test.writes and test.kinds):
             self._waiting.append(test)
+        if test.held and self._ledger.is_shared:
+            config = test.item.config
+            reports = (each for outcome in test.held for each in outcome.reports)
+            serialized = [
+                config.hook.pytest_report_to_serializable(config=config, report=each) for each in reports
+            ]
+            self._ledger.hold(test.item.nodeid, serialized)
 
-    def publish_stopped(self) -> None:
-        """Publish the tests that still wait because the run was stopped."""
-        for test in self._waiting:
-            self._suite.coverage.skip(test.choice.sites, "stopped")
-            self._publish(test, stopped=True)
-
-    def run(self, session: pytest.Session) -> None:
-        runs = _to_run_again(self._waiting)
-        following = dict(zip(runs, [*(test.item for test in runs[1:]), None], strict=False))
-        self._calls.repeating, self._tap.visits = True, None
-        with_findings: list[WatchedTest] = []
-
+    def run(self, session: pytest.Session) -> bool:
+        """Return whether the pass is complete. An error of chaos or `pytest.exit` ends only the pass, and not the session."""
+        if not (tests := _to_run_again(self._waiting)):
+            return True
+        if self._budget_s is not None:
+            now = UnfrozenClock().current_time
+            deadline = now() + self._budget_s
+            self._suite.is_out_of_time = lambda: now() >= deadline
         try:
-            with self._tracer.in_new_threads():
-                while self._waiting and not (session.shouldfail or session.shouldstop):
-                    test = self._waiting[0]
-                    if test in following:
-                        test.item.ihook.pytest_runtest_protocol(item=test.item, nextitem=following[test])
-                    # A later test may show that the fix for a finding belongs above a shared helper.
-                    waits = self._suite.findings(test.choice.sites) and not session.config.getoption(
-                        "maxfail"
-                    )
-                    (with_findings.append if waits else self._publish)(self._waiting.pop(0))
-        finally:
-            self._calls.repeating = False
-            for test in with_findings:
-                self._publish(test)
+            with self._supervision.showing_progress(), unmeasured(session.config), self._runs.active():
+                self._run_stages(session, tests)
+        except (Exception, pytest.fail.Exception) as error:  # noqa: BLE001  # the summary shows it
+            present = self._ledger.status.present if self._ledger.status else ""
+            self._summary.add_failure(present, error)
+            return False
+        return not (session.shouldfail or session.shouldstop)
 
-    def run_next_test(self, nextitem: pytest.Item | None) -> None:
-        """Only findings leave this run. A test may well fail in it, for example if it counts the messages in a queue."""
-        test = self._waiting[0]
-        try:
-            if test.mocked:
-                MockRepeats(self._mocked, self._calls, test.mocked, test.attempts).run(self._tracer)
-                return
-            outcome = self._examine(test)
-            if test.choice and (reason := self._search(test, outcome)) and not test.note["examined"]:
-                test.note["reason"] = reason
-        finally:
-            test.attempts.tear_down(nextitem)
-
-    def _examine(self, test: WatchedTest) -> Outcome | None:
-        """Run a test again, and repeat its chosen calls. There is no outcome if its fixtures fail."""
-        waiting = Waiting(self._calls.sources, skips_back_off=False)
-        choice, coverage = test.choice, self._suite.coverage
-        calls = coverage.calls
-
-        def on_pause() -> None:
-            test.attempts.restart_timer()
-            waiting.resume()
-
-        subject, journal = (
-            Subject(test.item.nodeid, "", test.kinds),
-            Journal(partial(self._tap.seconds, waiting)),
-        )
-        examination = Examination(self._process, subject, choice, journal, on_pause)
-
-        @contextmanager
-        def examining() -> Iterator[None]:
-            examination.folder = temporary_folder(test.item)
-            with (
-                waiting.watching(choice.modules),
-                self._tracer.watching(choice.functions, examination.on_entry)
-                if choice.calls
-                else nullcontext(),
-            ):
-                yield
-
-        if self._tap.cluster is not None:
-            journal.engine = self._tap.cluster.layers.engine
-        self._tap.examination = examination if choice.calls else None
-        try:
-            outcome = (
-                test.attempts.call(examining(), is_shown=False) if test.attempts.set_up().passed else None
-            )
-        finally:
-            self._tap.examination = None
-        examination.record_calls()
-        test.note["examined"] = coverage.calls > calls
-        return outcome
-
-    def _search(self, test: WatchedTest, outcome: Outcome | None) -> str | None:
-        """Examine by whole runs the sites that no repeat of a call covers. Return the reason if that is impossible."""
-        coverage = self._suite.coverage
-        if outcome is None or not outcome.passed:
-            return "not repeatable"
-        sites = {
-            each for each in test.choice.sites if each in self._rerun_sites or not coverage.has_examined(each)
+    def _run_stages(self, session: pytest.Session, tests: Sequence[WatchedTest]) -> None:
+        stages = stages_of(KINDS, has_budget=self._budget_s is not None)
+        # A test with side effects runs only once more, so it gets all behaviors in the first stage.
+        steps = [
+            (number, test, frozenset(test.kinds) if test.watch.forbidden else stage.intersection(test.kinds))
+            for number, stage in enumerate(stages)
+            for test in tests
+            if not (number and test.watch.forbidden)
+        ]
+        steps = [(number, test, kinds) for number, test, kinds in steps if kinds]
+        last_choices = {
+            (number, site): index
+            for index, (number, test, _) in enumerate(steps)
+            for site in test.choice.chosen_sites
         }
-        for later in self._waiting[1:] if sites else ():
-            sites -= {each.site for requests in later.choice.calls.values() for each in requests}
-        if not sites and test.can_repeat_calls:
-            return None
-        if test.shares_data or test.counts_requests:
-            return "shared data" if test.shares_data else "counts"
-        limit_s = outcome.reports[-1].duration * HANG_FACTOR + HANG_EXTRA_S
-        usual, calls = self._rerun(test, limit_s), coverage.calls
-        if not usual.passed:
-            return "not repeatable"
-        for address, call in usual.calls.items():
-            is_under_test = not all(each.sender.lines[0].in_test for each in call.requests)
-            if address.site.operation == DELIVERY and is_under_test:
-                sites.add(address.site)
-        self._rerun_sites |= sites
-        steps = reruns.examine(self._suite, usual, test.kinds, sites, "test")
-        with suppress(StopIteration):
-            target = next(steps)
-            while sites:
-                target = steps.send(self._rerun(test, limit_s, target, usual))
-        test.note["examined"] |= coverage.calls > calls and not usual.flaw
-        return "not repeatable" if usual.flaw == "flaky" else None
+        for index, (number, test, kinds) in enumerate(steps):
+            if session.shouldfail or session.shouldstop:
+                break
+            if self._suite.is_out_of_time():
+                self._list_untried(steps[index:])
+                break
+            self._ledger.set_status(Status(index, len(steps), test.item.nodeid))
+            following = next(
+                (
+                    each.item if later == number else session
+                    for later, each, _ in steps[index + 1 : index + 2]
+                ),
+                None,
+            )
+            later = {site for site in test.choice.sites if last_choices.get((number, site), 0) > index}
+            self._next = partial(self._runs.run, test, kinds, following, later)
+            test.item.ihook.pytest_runtest_protocol(
+                item=test.item, nextitem=None if following is session else following
+            )
+            if session.config.getoption("maxfail") and self._has_bug(test):
+                self._publish(test)
+        self._ledger.set_status(Status(len(steps), len(steps)))
 
-    def _rerun(
-        self, test: WatchedTest, limit_s: float, target: Target | None = None, usual: Trace | None = None
-    ) -> Trace:
-        attempts, waiting = test.attempts, Waiting(self._calls.sources, skips_back_off=True)
-        trace = Trace(Journal(partial(self._tap.seconds, waiting)), target, usual)
-        trace.name = test.item.nodeid
-        with warnings.catch_warnings(record=True):  # pytest warns of each thread that a disturbance ends
-            attempts.end_run()
-            rerun = self._tap.whole = Rerun(trace)
-            try:
-                trace.passed = attempts.set_up().passed
-                if trace.passed:
-                    with rerun.limited(limit_s):
-                        trace.passed = attempts.call(
-                            waiting.watching(test.choice.modules), is_shown=False
-                        ).passed
-            finally:
-                self._tap.whole = None
-        return trace
+    def run_next_test(self) -> None:
+        self._next()
 
-    def _publish(self, test: WatchedTest, *, stopped: bool = False) -> None:
-        """Publish the held reports of a test, with all that is known about its calls."""
+    def _list_untried(self, steps: Sequence[tuple[int, WatchedTest, frozenset[str]]]) -> None:
+        for _, test, kinds in (step for step in steps if step[1].choice or step[1].mocked):
+            self._suite.coverage.untried.update(kinds)
+            self._runs.skip(test, "budget")
+            if not test.note.get("examined") or test.mocked:
+                test.note.setdefault("reason", "budget")
+
+    def _has_bug(self, test: WatchedTest) -> bool:
+        return any(each.confirmed for each in self._suite.findings(test.choice.sites))
+
+    def publish(self, *, is_stopped: bool) -> None:
+        """Publish all notes. This comes last, because a later test may show that a fix belongs above a shared helper."""
+        for test in self._waiting:
+            if is_stopped and test.is_open:
+                self._runs.skip(test, "stopped")
+            self._publish(test, is_stopped=is_stopped)
+
+    def _publish(self, test: WatchedTest, *, is_stopped: bool = False) -> None:
+        """Publish the note of a test, with its held reports if it has passed."""
         item, note = test.item, test.note
-        if not test.held:
+        if not test.is_open:
             return
+        test.is_open = False
         # A repeat can reach sites that the test itself does not.
         own = own_findings(self._suite, item)
         others = [each for each in self._suite.findings(test.choice.sites) if each not in own]
@@ -192,20 +139,35 @@ class SecondPass:
         )
         if not note.get("examined"):
             is_covered = any(map(self._suite.coverage.has_examined, test.choice.sites))
-            note.setdefault("reason", "stopped" if stopped else "covered" if is_covered else "calls skipped")
+            skipped = "effects" if test.choice.has_skipped_effects else "calls skipped"
+            note.setdefault("reason", "stopped" if is_stopped else "covered" if is_covered else skipped)
+        if not test.held:
+            self._summary.add_late_note(item.nodeid, note)
+            return
         for plugin in item.config.pluginmanager.get_plugins():
             if type(plugin).__name__ == "WorkerInteractor":  # xdist expects the reports of its current test
                 vars(plugin)["item_index"] = item.session.items.index(item)
         item.ihook.pytest_runtest_logstart(nodeid=item.nodeid, location=item.location)
         test.release()
         item.ihook.pytest_runtest_logfinish(nodeid=item.nodeid, location=item.location)
+        self._ledger.hold(item.nodeid, [])
 
 
 def _to_run_again(tests: list[WatchedTest]) -> list[WatchedTest]:
-    """Return the tests with chosen calls, and those whose writes such a test may continue with."""
+    """Return the tests with chosen calls, and those without side effects whose writes such a test may continue with."""
+    elsewhere = {
+        path_of(requests)
+        for test in tests
+        if not test.hazards.repeats_effects
+        for requests in test.choice.calls.values()
+    }
+    for test in (each for each in tests if each.hazards.repeats_effects):
+        calls = test.choice.calls
+        test.choice.calls = {name: calls[name] for name in calls if path_of(calls[name]) not in elsewhere}
     last = max((index for index, test in enumerate(tests) if test.choice and test.shares_data), default=0)
-    return [
-        test
-        for index, test in enumerate(tests)
-        if test.choice or test.mocked or (index < last and test.shares_data and test.writes)
-    ]
+
+    def is_needed(index: int, test: WatchedTest) -> bool:
+        has_effects = any(each.in_call and not each.is_replayed for each in test.watch.forbidden)
+        return index < last and test.shares_data and test.writes and not has_effects
+
+    return [test for index, test in enumerate(tests) if test.choice or test.mocked or is_needed(index, test)]

@@ -23,11 +23,11 @@ from trinamo.testing.chaos.objects import Snapshot
 from trinamo.testing.chaos.outcomes import plain
 from trinamo.testing.routing.router import active_moto
 from trinamo.testing.routing.support import patch_when_imported
-from trinamo.testing.senders import SERVICES, replace
+from trinamo.testing.senders import READS, SERVICES, replace
+from trinamo.testing.side_effects.files import remove_temporary
 
 OBJECTS_MAX: Final = 200_000
 
-_READS: Final = ("Get", "BatchGet", "AdminGet", "List", "AdminList", "Describe", "Head", "Search", "Select")
 _WITHOUT_MESSAGES: Final = frozenset({"cloudwatch", "kms", "logs", "sts", "xray"})
 """Their requests only compute or monitor, so they are no part of an outcome."""
 
@@ -42,6 +42,9 @@ class Services:
     """
 
     def __init__(self, folder: Path | None = None) -> None:
+        self.is_closed = False
+        self.temporary: list[str] = []
+        """The files and folders that the repeats have made with `tempfile`."""
         self._new_files = NewFiles(folder)
         self._lock = threading.Lock()
         self._backends: list[Any] = []
@@ -68,7 +71,10 @@ class Services:
             self._is_used = False
 
     def close(self) -> None:
+        self.is_closed = True
         self.restore()
+        while self.temporary:
+            remove_temporary(self.temporary.pop())
         for file in self._files():
             del vars(file)["close"]
 
@@ -111,14 +117,14 @@ def _note(client: Any, operation: str, parameters: Any) -> None:
         return
     caller.stop_if_abandoned()
     caller.services.before_use()
-    if service not in _WITHOUT_MESSAGES and not operation.startswith((*_READS, "Receive")):
+    if service not in _WITHOUT_MESSAGES and not operation.startswith((*READS, "Receive")):
         caller.messages.append({"service": service, "operation": operation, "parameters": plain(parameters)})
 
 
 def _lasting_change(client: Any, model: Any) -> tuple[str, str] | None:
     """Return the service and operation of a request whose effect could not be undone."""
     service = model.service_model.service_name
-    if service in SERVICES or model.name.startswith(_READS):
+    if service in SERVICES or model.name.startswith(READS):
         return None
     is_mocked = active_moto() is not None and ".amazonaws.com" in client.meta.endpoint_url
     return None if is_mocked else (service, model.name)

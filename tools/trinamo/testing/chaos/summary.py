@@ -1,12 +1,16 @@
 """Says what chaos has examined in a run, and what it has skipped and why."""
 
-from collections.abc import Iterator
+import traceback
+from collections.abc import Iterator, Sequence
+from pathlib import Path
 from typing import Any, Final
 
 import pytest
 
 from trinamo.base.text import printable
 from trinamo.chaos.coverage import Coverage
+from trinamo.chaos.facts import shortened
+from trinamo.findings.model import Finding
 from trinamo.findings.text import LISTED_MAX, counted
 
 REASONS: Final = {
@@ -20,6 +24,8 @@ REASONS: Final = {
     "repeats itself": "Hypothesis or the flaky marker repeats the test",
     "not repeatable": "the test can fail without chaos when it runs again",
     "calls skipped": "none of the test's calls could be repeated",
+    "effects": "the test has side effects that chaos cannot undo",
+    "budget": "the time budget ended",
     "stopped": "the run stopped early",
     "failed": "the test fails without chaos",
     "no DynamoDB": "no request reached Trinamo",
@@ -31,54 +37,91 @@ _EXAMINED: Final = (None, "covered")
 
 
 class Summary:
-    """Adds up the notes on the reports of tests. pytest-xdist passes them on to the main process."""
+    """Adds up the notes about tests. A note travels with the test's report, unless that was published before the second pass."""
 
     name = "chaos"
 
     def __init__(self, coverage: Coverage, *, has_all_kinds: bool) -> None:
-        self._coverage = coverage
+        self.coverage = coverage
+        self.problems: list[str] = []
+        """The reasons why the run must fail, besides findings."""
+        self.late_notes: dict[str, dict[str, Any]] = {}
         self._has_all_kinds = has_all_kinds
-        self._unknown = 0
-        self._reasons: dict[str, str | None] = {}
+        self._notes: dict[str, dict[str, Any]] = {}
+
+    def add_late_note(self, test: str, note: dict[str, Any]) -> None:
+        self.late_notes[test] = self._notes[test] = note
+
+    def add_failure(self, test: str, error: BaseException) -> None:
+        """Take the error that has ended the second pass."""
+        place = traceback.extract_tb(error.__traceback__)[-1]
+        where = f"{Path(place.filename).name}:{place.lineno}"
+        self.problems.append(printable(f"chaos stopped{test and f' in {test}'}: {error!r} at {where}"))
 
     def pytest_sessionfinish(self, session: pytest.Session) -> None:
         if (output := getattr(session.config, "workeroutput", None)) is not None:
-            output[_OUTPUT] = self._coverage.tree()
+            output[_OUTPUT] = self.coverage.tree(), self.late_notes, self.problems
 
     @pytest.hookimpl(optionalhook=True)
     def pytest_testnodedown(self, node: Any) -> None:
-        self._coverage.merge(getattr(node, "workeroutput", {}).pop(_OUTPUT, {}))
+        coverage, notes, problems = getattr(node, "workeroutput", {}).pop(_OUTPUT, ({}, {}, []))
+        self.coverage.merge(coverage)
+        self.problems += problems
+        for test, note in notes.items():
+            self.add_late_note(test, note)
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
-        note = getattr(report, "dynamodb_chaos", None)
-        if note:
-            self._reasons[report.nodeid] = note.get("reason")
-            self._unknown += note.get("unknown", 0)
+        if note := getattr(report, "dynamodb_chaos", None):
+            self._notes[report.nodeid] = {name: note[name] for name in note if name != "findings"}
         elif report.failed and report.when != "teardown":
-            self._reasons[report.nodeid] = "failed"
+            self._notes[report.nodeid] = {"reason": "failed"}
         elif report.passed and report.when == "call":
-            self._reasons.setdefault(report.nodeid, "no DynamoDB")
+            self._notes.setdefault(report.nodeid, {"reason": "no DynamoDB"})
 
     @property
     def tests(self) -> int:
         """A run that has disturbed nothing fails. With one kind that is usual, since a fix may leave nothing to disturb."""
-        if self._has_all_kinds and not self._coverage.kinds:
+        if self._has_all_kinds and not self.coverage.kinds:
             return 0
-        return sum(reason in _EXAMINED for reason in self._reasons.values())
+        return sum(each.get("reason") in _EXAMINED for each in self._notes.values())
+
+    def findings(self) -> list[Finding]:
+        return [Finding.of(each) for note in self.late_notes.values() for each in note.get("findings", ())]
+
+    @property
+    def is_excused(self) -> bool:
+        return self.coverage.was_held_back
+
+    def failures(self) -> dict[str, str]:
+        """Return the error of each test that has passed, but has failed when it ran again."""
+        return {test: note["failure"] for test, note in self._notes.items() if "failure" in note}
 
     def summary(self) -> Iterator[str]:
-        coverage = self._coverage
+        coverage, notes = self.coverage, self._notes
         yield (
             f"chaos examined {counted(self.tests, 'test')}, {counted(coverage.calls, 'call')} and"
             f" {counted(len(coverage.examined), 'request site')} in {counted(coverage.runs, 'extra run')}"
         )
         yield f"  tried: {', '.join(sorted(coverage.kinds))}" if coverage.kinds else "  disturbed no request"
-        for reason in sorted(each for each in set(self._reasons.values()) if each and each not in _EXAMINED):
-            tests = [test for test, each in self._reasons.items() if each == reason]
+        reasons = {test: note.get("reason") for test, note in notes.items()}
+        for reason in sorted(each for each in set(reasons.values()) if each and each not in _EXAMINED):
+            tests = [test for test, each in reasons.items() if each == reason]
             yield f"  skipped {counted(len(tests), 'test')}: {REASONS.get(reason, reason)}"
             if reason == "not repeatable":
-                yield from (f"    {printable(test)}" for test in tests[:LISTED_MAX])
-        if self._unknown:
-            yield f"  did not examine {counted(self._unknown, 'request')} of another process or SDK; use trinamo run --chaos"
-        yield from coverage.lines()
+                yield from _listed(tests)
+        if failures := self.failures():
+            yield f"  {counted(len(failures), 'test')} passed, but failed in the run for chaos:"
+            yield from _listed([f"{test}: {shortened(error)}" for test, error in failures.items()])
+        if again := [test for test, note in notes.items() if note.get("ran again")]:
+            yield f"  ran {counted(len(again), 'test')} with side effects once more, to examine the calls that have none:"
+            yield from _listed(again)
+        if unknown := sum(note.get("unknown", 0) for note in notes.values()):
+            yield f"  did not examine {counted(unknown, 'request')} of another process or SDK; use trinamo run --chaos"
+        yield from coverage.lines("--dynamodb-chaos-allow-effects")
+
+
+def _listed(entries: Sequence[str]) -> Iterator[str]:
+    yield from (f"    {printable(each)}" for each in entries[:LISTED_MAX])
+    if len(entries) > LISTED_MAX:
+        yield f"    and {len(entries) - LISTED_MAX:,} more"

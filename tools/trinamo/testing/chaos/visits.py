@@ -24,13 +24,17 @@ Name = tuple[Hashable, int]
 
 @attrs.define(eq=False)
 class Visit:
-    """One call. `stack` is that of its first request."""
+    """One call. `first` is its first request."""
 
     name: Name
     function: CodeType
-    stack: Stack
+    first: Call
     stage: Stage | None
     requests: list[Request]
+
+    @property
+    def stack(self) -> Stack:
+        return self.first.stack
 
     @property
     def sites(self) -> set[Site]:
@@ -64,7 +68,7 @@ class Visits:
             self.unknown += has_no_line and Trait.ITEMS in row_of(sent.operation).traits
             journal = self._journal
             return await (handle(sent) if journal is None else journal.record(sender_of(call), handle, sent))
-        visit = self.by_entry.get(call.stack.entry) or self._begin(call.stack.entry, call.stack)
+        visit = self.by_entry.get(call.stack.entry) or self._begin(call.stack.entry, call)
         if visit.stage is not None:
             return await visit.stage.answer(handle, sent, sender_of(call))
         self.modules |= {id(line.globals): line.globals for line in call.stack.lines if not line.in_test}
@@ -74,10 +78,10 @@ class Visits:
         request.wrote = writes_items(request.accesses) and not request.error
         return answer
 
-    def _begin(self, entry: FrameType, stack: Stack) -> Visit:
-        name, stage = self.next_name(stack), None if self._journal is None else Stage(self._journal)
+    def _begin(self, entry: FrameType, first: Call) -> Visit:
+        name, stage = self.next_name(first.stack), None if self._journal is None else Stage(self._journal)
         self._counts[name[0]] += 1
-        self.by_entry[entry] = Visit(name, entry.f_code, stack, stage, stage.run.requests if stage else [])
+        self.by_entry[entry] = Visit(name, entry.f_code, first, stage, stage.run.requests if stage else [])
         return self.by_entry[entry]
 
 
@@ -96,4 +100,5 @@ def sender_of(call: Call | None) -> Sender:
         call.retries_off,
         0.0 if caller is None else caller.waited_s,
         is_test_code=not call.stack.under_test,
+        may_hold_lock=call.may_hold_lock,
     )

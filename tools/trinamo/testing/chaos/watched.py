@@ -9,8 +9,10 @@ from trinamo.chaos.suite import Suite
 from trinamo.findings.model import Finding
 from trinamo.testing.chaos.attempts import Attempts, Outcome
 from trinamo.testing.chaos.deployed import LocalTables
+from trinamo.testing.chaos.hazards import Hazards
 from trinamo.testing.chaos.mock_visits import MockedCall
 from trinamo.testing.chaos.selection import Choice
+from trinamo.testing.side_effects.watch import Watch
 
 
 @attrs.define(eq=False)
@@ -20,13 +22,22 @@ class WatchedTest:
     item: pytest.Function
     attempts: Attempts
     kinds: list[str]
+    watch: Watch
+    """The side effects of its ordinary run."""
+    hazards: Hazards
     held: list[Outcome] = attrs.Factory(list)
+    """The reports of a test that has passed, and that a finding may still fail."""
+    is_open: bool = False
+    """Whether the second pass may add to its `note`."""
     note: dict[str, Any] = attrs.Factory(dict)
     choice: Choice = attrs.Factory(Choice)
     mocked: list[MockedCall] = attrs.Factory(list)
     blocks: tuple[bool, int] | None = None
     """The blocks of the shared cluster when the test's own fixtures began."""
     tables: LocalTables = attrs.Factory(LocalTables)
+    call_s: float = 0.0
+    fixtures_s: float = 0.0
+    has_failed: bool = False
     shares_data: bool = False
     sends: bool = False
     writes: bool = False

@@ -4,15 +4,19 @@ import json
 import os
 from collections.abc import Callable
 from pathlib import Path
-from types import FrameType
+from types import CodeType, FrameType
+from typing import Final
 
 import pytest
 
 from trinamo.findings.model import Location
-from trinamo.server.layers.callers import HEADER, TEXT_SIZE_MAX, Caller
+from trinamo.server.layers.callers import HEADER, TEXT_SIZE_MAX, Caller, as_field
 from trinamo.testing.locations import locations
 from trinamo.testing.senders import Call, Calls
 from trinamo.testing.shared_cluster import SharedCluster
+from trinamo.testing.stacks import Line
+
+CALLS_MAX: Final = 2_000  # of one test; reruns record no more requests
 
 
 class CallerHeaders:
@@ -21,6 +25,9 @@ class CallerHeaders:
     def __init__(self, calls: Calls, url: str, spared_by: Callable[[pytest.Item], frozenset[str]]) -> None:
         self.lines: dict[tuple[str, int], Location] = {}
         """Those that were sent, with their code, which the header lacks."""
+        self.calls: dict[str, tuple[CodeType, tuple[Line, ...]]] = {}
+        """The function and the lines of each call of the latest test, by its name in the header."""
+        self.watches_effects = False
         self._url = url
         self._shared: SharedCluster | None = None
         self._test = self._outcome = ""
@@ -41,25 +48,33 @@ class CallerHeaders:
             return {}
         self._has_sent, stack = True, call.stack
         if not stack.under_test:
-            return {HEADER: Caller(self._test, test_code=True).header()}
+            return {HEADER: Caller(self._test, test_code=True, watches_effects=self.watches_effects).header()}
         if stack.entry is not self._entry:
             self._entry, self._entries = stack.entry, self._entries + 1
+            if stack.entry is not None and len(self.calls) < CALLS_MAX:
+                self.calls[str(self._entries)] = stack.entry.f_code, stack.lines
         lines = locations(stack.lines)
         self.lines.update({(each.path, each.line): each for each in lines})
         accepted = frozenset(name for line in stack.lines for name in line.accepted)
-        caller = Caller(self._test, str(self._entries), lines, accepted=accepted, spared=self._spared)
+        caller = Caller(
+            self._test,
+            str(self._entries),
+            lines,
+            accepted=accepted,
+            spared=self._spared,
+            watches_effects=self.watches_effects,
+            may_hold_lock=call.may_hold_lock,
+        )
         return {HEADER: caller.header()}
 
     def pytest_collection_modifyitems(self, config: pytest.Config, items: list[pytest.Item]) -> None:
         """In its further executions, `trinamo run --chaos` needs only some tests."""
-        if path := os.environ.get("TRINAMO_TESTS"):
-            wanted = set(json.loads(Path(path).read_bytes()))
-            config.hook.pytest_deselected(items=[each for each in items if _name(each) not in wanted])
-            items[:] = [each for each in items if _name(each) in wanted]
+        deselect(config, items, listed_tests("TRINAMO_TESTS"))
 
     def pytest_runtest_logstart(self, nodeid: str) -> None:
         self._test, self._outcome, self._entry, self._entries = nodeid[:TEXT_SIZE_MAX], "passed", None, 0
         self._has_sent = False
+        self.calls.clear()
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtest_setup(self, item: pytest.Item) -> None:
@@ -81,5 +96,23 @@ class CallerHeaders:
             self._shared.stop()  # the report of the last test comes with the end of the sandbox
 
 
-def _name(item: pytest.Item) -> str:
-    return item.nodeid[:TEXT_SIZE_MAX]
+def name_of(item: pytest.Item) -> str:
+    return as_field(item.nodeid)
+
+
+def listed_tests(variable: str) -> set[str] | None:
+    """Return the names in the file that an environment variable of `trinamo run` names."""
+    path = os.environ.get(variable)
+    return set(json.loads(Path(path).read_bytes())) if path else None
+
+
+def deselect(config: pytest.Config, items: list[pytest.Item], wanted: set[str] | None = None) -> None:
+    """Keep only the `wanted` tests, and none that must not run again because of its side effects."""
+    skipped = listed_tests("TRINAMO_SKIPPED_TESTS") or set()
+    if wanted is not None or skipped:
+        kept = {
+            each: name_of(each) not in skipped and (wanted is None or name_of(each) in wanted)
+            for each in items
+        }
+        config.hook.pytest_deselected(items=[each for each in items if not kept[each]])
+        items[:] = [each for each in items if kept[each]]

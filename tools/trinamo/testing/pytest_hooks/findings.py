@@ -32,6 +32,19 @@ class Finder(Protocol):
     def summary(self) -> Iterable[str]: ...
 
 
+class Chaos(Protocol):
+    """What only chaos adds to the end of a run."""
+
+    problems: list[str]
+
+    @property
+    def is_excused(self) -> bool:
+        """Whether safety or the budget explains a run that has examined nothing."""
+
+    def findings(self) -> Iterable[Finding]:
+        """Return those of the tests that have failed by themselves. Their reports were published earlier."""
+
+
 class _Crash(NamedTuple):
     """The line that pytest shows in its short summary, and with `--tb=line`."""
 
@@ -61,8 +74,13 @@ class FindingsHooks:
     """`advice` returns the adviser's findings at the end of the run. Raises `pytest.UsageError`."""
 
     def __init__(
-        self, config: pytest.Config, finders: Sequence[Finder], advice: Callable[[], Iterable[Finding]]
+        self,
+        config: pytest.Config,
+        finders: Sequence[Finder],
+        advice: Callable[[], Iterable[Finding]],
+        chaos: Chaos | None = None,
     ) -> None:
+        self._chaos = chaos
         self._finders = finders
         self._advice = advice
         self._html = _path(config, "--dynamodb-html")
@@ -90,9 +108,12 @@ class FindingsHooks:
         if any(session.config.getoption(name, False) for name in ("collectonly", "setuponly")):
             return
         self._is_concluded = True
-        for finding in self._advice():
+        chaos = self._chaos
+        for finding in (*(chaos.findings() if chaos else ()), *self._advice()):
             self._report.add(finding)
-        if not self._finders[0].tests:  # beside chaos, the adviser may have none: it sees no mocked request
+        self._problems += chaos.problems if chaos else ()
+        # Beside chaos, the adviser may have no test: it sees no mocked request.
+        if not self._finders[0].tests and not (chaos and (chaos.is_excused or chaos.problems)):
             self._problems += (
                 f"--dynamodb-{each.name} examined no test, so this run fails"
                 for each in self._finders

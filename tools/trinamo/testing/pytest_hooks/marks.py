@@ -1,5 +1,6 @@
 """Tells whether a collected test uses Trinamo. A project may have a mark `dynamodb` and fixtures of our names itself."""
 
+import os
 from typing import Any, Final
 
 import pytest
@@ -13,8 +14,8 @@ MARK: Final = (
     "realistic), throttling, and separate tables per Region"
 )
 CHAOS_MARK: Final = (
-    "dynamodb_chaos(accept, exempt): with --dynamodb-chaos, accept lists the behaviors under which the test may "
-    "fail, and exempt=True runs the test without chaos"
+    "dynamodb_chaos(accept, exempt, allow_effects): with --dynamodb-chaos, accept lists the behaviors under which the "
+    "test may fail, exempt=True runs the test without chaos, and allow_effects=True lets chaos repeat its side effects"
 )
 RUN_FIXTURE: Final = "_dynamodb_run"
 """All fixtures of the plugin depend on it."""
@@ -33,6 +34,20 @@ def mark_of(node: Any) -> pytest.Mark | None:
         if not mark.kwargs.keys().isdisjoint(MARK_KEYWORDS) or not has_own_mark(node.config):
             return mark  # type: ignore[no-any-return]  # pytest does not export the class of nodes
     return None
+
+
+def allows_effects(item: pytest.Item) -> bool:
+    """Whether the user lets chaos repeat the side effects of a test. The closest mark counts, and otherwise the option."""
+    marked = (
+        mark.kwargs["allow_effects"]
+        for mark in item.iter_markers("dynamodb_chaos")
+        if "allow_effects" in mark.kwargs
+    )
+    by_option = (
+        item.config.getoption("--dynamodb-chaos-allow-effects")
+        or os.environ.get("TRINAMO_ALLOW_EFFECTS") == "1"
+    )
+    return next(marked, by_option) is True
 
 
 def decorator_of(node: Any) -> Options | None:

@@ -24,6 +24,7 @@ from trinamo.cli.run.wishes import Wishes
 from trinamo.findings.model import Finding
 from trinamo.findings.text import counted
 from trinamo.server.layers.chaos.effects import OnlyEffects
+from trinamo.testing.chaos.ledger import status_in
 
 _NO_TESTS: Final = 5  # pytest's exit status if all tests are deselected
 _BUDGET_MIN_S: Final = 0.001  # pytest takes only a budget above 0
@@ -63,7 +64,7 @@ class Handover:
                 execution = await hidden.execute(
                     {"TRINAMO_SKIPPED_TESTS": skipped},
                     self._environment(folder),
-                    lambda: None,
+                    lambda: status_in(folder / "ledger"),
                     self._timeout_s(),
                 )
             results = _results_in(folder)

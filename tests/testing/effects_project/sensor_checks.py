@@ -1,0 +1,228 @@
+"""What each sensor sees, and what it must not see. The sensors stay in a process, so pytest runs this file in one of its own."""
+
+import asyncio
+import fcntl
+import logging.handlers
+import multiprocessing
+import os
+import shutil
+import socket
+import sqlite3
+import subprocess
+import tempfile
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, suppress
+from pathlib import Path
+from unittest import mock
+
+import pytest
+
+from trinamo.testing.side_effects import contacts
+from trinamo.testing.side_effects.watch import Guard, Watch
+
+KEPT = Path("kept/file")
+
+
+@pytest.fixture(scope="module", autouse=True)
+def outside():
+    KEPT.parent.mkdir()
+    KEPT.write_text("the user's")
+    with closing(sqlite3.connect("kept/dev.db")) as database:
+        database.execute("create table users (id)")
+
+
+@pytest.fixture
+def watching(request):
+    return request.config.pluginmanager.get_plugin("trinamo-side-effects").watching
+
+
+def state():
+    files = Path("kept").rglob("*")
+    return {each: (each.read_bytes(), each.stat().st_mode, each.stat().st_mtime_ns) for each in files}
+
+
+def through_a_link(folder):
+    (folder / "link").symlink_to(KEPT.resolve())
+    (folder / "link").write_text("lost")
+
+
+def relative_to_a_descriptor(_):
+    descriptor = os.open("kept", os.O_RDONLY)
+    try:
+        os.remove("file", dir_fd=descriptor)
+    finally:
+        os.close(descriptor)
+
+
+def in_a_pool(_):
+    with ThreadPoolExecutor(1) as pool:
+        pool.submit(os.remove, KEPT).exception()
+
+
+STOPPED = {
+    "writes to kept/file": [
+        lambda _: KEPT.write_text("lost"),
+        lambda _: os.open(KEPT, os.O_RDWR),
+        lambda _: os.truncate(KEPT, 0),
+        lambda folder: shutil.copy(__file__, KEPT),
+        lambda folder: os.replace(shutil.copy(__file__, folder), KEPT),
+        through_a_link,
+    ],
+    "deletes kept/file": [
+        lambda _: KEPT.unlink(),
+        lambda _: mock.Mock(wraps=os.remove)(KEPT),
+        relative_to_a_descriptor,
+    ],
+    "deletes kept": [lambda _: shutil.rmtree("kept", ignore_errors=True)],
+    "moves kept/file": [lambda folder: KEPT.rename(folder / "file")],
+    "changes kept/file": [lambda _: KEPT.chmod(0o600), lambda _: os.utime(KEPT, (0, 0))],
+    "creates kept/": [lambda _: os.makedirs("kept/a/b"), lambda _: tempfile.mkdtemp(dir="kept")],
+    "uses the database kept/dev.db": [
+        lambda _: sqlite3.connect("kept/dev.db"),
+        lambda _: sqlite3.connect("file:kept/dev.db?mode=rw", uri=True),
+    ],
+    "starts rm": [lambda _: subprocess.run(["rm", KEPT], check=False)],
+    "starts a shell": [lambda _: os.system(f"rm {KEPT}")],
+    "starts a process": [
+        lambda _: multiprocessing.get_context("spawn").Process(target=os.remove, args=[KEPT]).start()
+    ],
+    "sends signal 9": [lambda _: os.kill(os.getpid(), 9)],
+    "ends the process": [lambda _: os._exit(0)],
+}
+
+
+@pytest.mark.parametrize(("text", "act"), [(text, act) for text, acts in STOPPED.items() for act in acts])
+def test_an_effect_is_stopped_before_it_happens(watching, tmp_path, text, act):
+    before = state()
+    with watching(Watch(guard=Guard.EVERYBODY)) as watch, pytest.raises(pytest.fail.Exception):
+        act(tmp_path)
+    assert watch.effects[0].text.startswith(text)
+    assert state() == before
+
+
+def test_an_effect_in_a_pool_is_stopped(watching, tmp_path):
+    with watching(Watch(guard=Guard.EVERYBODY)):
+        in_a_pool(tmp_path)
+    assert KEPT.exists()
+
+
+def test_an_open_connection_stays_guarded_after_the_first_stop(watching):
+    with closing(sqlite3.connect("kept/dev.db", isolation_level=None)) as database:
+        with watching(Watch(guard=Guard.EVERYBODY)):
+            for target in database, database.cursor(), database:
+                with suppress(pytest.fail.Exception):
+                    target.execute("insert into users values (1)")
+        assert database.execute("select * from users").fetchall() == []
+
+
+@pytest.mark.parametrize(("mode", "buffering"), [("a", -1), ("ab", -1), ("ab", 0), ("r+b", -1)])
+def test_an_open_file_is_guarded(watching, mode, buffering):
+    before = KEPT.read_bytes()
+    with (
+        KEPT.open(mode, buffering) as file,
+        watching(Watch(guard=Guard.EVERYBODY)),
+        pytest.raises(pytest.fail.Exception),
+    ):
+        file.writelines([b"lost" if "b" in mode else "lost"])
+    assert KEPT.read_bytes() == before
+
+
+def test_a_datagram_is_stopped(watching):
+    with socket.socket(type=socket.SOCK_DGRAM) as receiver, socket.socket(type=socket.SOCK_DGRAM) as sender:
+        receiver.bind(("127.0.0.1", 0))
+        with (
+            watching(Watch(guard=Guard.EVERYBODY)),
+            pytest.raises(pytest.fail.Exception, match="sends to 127"),
+        ):
+            sender.sendto(b"x", receiver.getsockname())
+        with pytest.raises(BlockingIOError):
+            receiver.recv(1, socket.MSG_DONTWAIT)
+
+
+def test_a_lookup_of_another_host_is_stopped(watching):
+    with watching(Watch(guard=Guard.EVERYBODY)):
+        contacts._audit("socket.getaddrinfo", ("localhost", 80, 0, 0, 0))  # only the event: nothing is sent
+        with pytest.raises(pytest.fail.Exception, match=r"connects to mail\.invalid:80"):
+            contacts._audit("socket.getaddrinfo", (b"mail.invalid", 80, 0, 0, 0))
+
+
+def rotate_a_log(_):
+    with closing(logging.handlers.RotatingFileHandler("rotating.txt", maxBytes=1, backupCount=1)) as handler:
+        for _ in range(3):
+            handler.emit(logging.makeLogRecord({"msg": "text"}))
+
+
+def use_temporary_files(folder):
+    with (
+        tempfile.TemporaryFile() as first,
+        tempfile.NamedTemporaryFile() as second,
+        tempfile.TemporaryDirectory() as third,
+    ):
+        for each in first, second:
+            each.write(b"x")
+        shutil.copytree("kept", Path(third, "copy"))
+        shutil.move(Path(third, "copy"), folder)
+    shutil.rmtree(folder / "copy")
+
+
+def wake_an_event_loop(_):
+    asyncio.run(asyncio.to_thread(int))
+
+
+def call_the_tests_own_server(_):
+    with (
+        socket.create_server(("127.0.0.1", 0)) as server,
+        socket.create_connection(server.getsockname()) as client,
+    ):
+        client.sendall(b"x")
+        with server.accept()[0] as served:
+            served.recv(1)
+
+
+def use_own_databases(folder):
+    for name in ":memory:", folder / "own.db", "file:shared?mode=memory":
+        with closing(sqlite3.connect(name, uri=True)) as database:
+            database.execute("create table users (id)")
+
+
+def import_a_module(_):
+    import tables
+
+    assert tables.table("a")
+
+
+HARMLESS = [
+    lambda _: KEPT.read_text(),
+    lambda _: os.makedirs("kept", exist_ok=True),
+    lambda _: shutil.rmtree("missing", ignore_errors=True),
+    lambda _: Path("missing").unlink(missing_ok=True),
+    lambda _: Path(os.devnull).write_text("x"),
+    lambda _: Path("debug.log").write_text("x"),
+    lambda _: os.kill(os.getpid(), 0),
+    rotate_a_log,
+    use_temporary_files,
+    wake_an_event_loop,
+    call_the_tests_own_server,
+    use_own_databases,
+    import_a_module,
+]
+
+
+@pytest.mark.parametrize("act", HARMLESS)
+def test_this_is_no_side_effect(watching, tmp_path, act):
+    with watching(Watch(guard=Guard.EVERYBODY, senses_locks=True)) as watch:
+        act(tmp_path)
+    assert watch.effects == []
+
+
+def test_the_sensors_do_not_call_what_a_test_has_mocked(watching, tmp_path):
+    with (
+        mock.patch("os.path.exists") as exists,
+        mock.patch("os.path.realpath") as realpath,
+        watching(Watch()),
+    ):
+        Path("made").mkdir()
+        with (tmp_path / "lock").open("w") as file:
+            fcntl.flock(file, fcntl.LOCK_EX)
+    assert not exists.called
+    assert not realpath.called

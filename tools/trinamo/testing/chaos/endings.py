@@ -1,0 +1,82 @@
+"""Compares how a test's own call ends with how its control run has ended.
+
+The repeats come first, so their findings are provisional. They are taken back if the endings differ, as when only the repeats
+fail because they run in another thread.
+"""
+
+import dis
+import inspect
+from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import Future
+from contextlib import ExitStack, contextmanager
+from types import FrameType
+from typing import Any, Final
+
+import attrs
+
+from trinamo.chaos.results import Result
+from trinamo.chaos.runs import Request
+from trinamo.chaos.suite import Suite
+from trinamo.testing.chaos.outcomes import result_of
+
+_NO_ERRORS: Final = (StopIteration, StopAsyncIteration)  # they pass through a frame that iterates or awaits
+
+
+@attrs.define(eq=False)
+class Ending:
+    """Follows the frame of one call."""
+
+    requests: Sequence[Request]
+    control: Result | None = None
+    """It is set if the call was examined."""
+    retractions: list[Callable[[], None]] = attrs.Factory(list)
+    _returned: Result | None = None
+    _errors: set[str] = attrs.Factory(set)
+    """The classes of the errors that have reached the frame. The call may have caught some of them."""
+
+    def trace(self, frame: FrameType, event: str, value: Any) -> Any:
+        if event == "exception" and issubclass(value[0], Exception) and value[0] not in _NO_ERRORS:
+            self._errors.add(value[0].__name__)
+        elif event == "return" and dis.opname[frame.f_code.co_code[frame.f_lasti]].startswith("RETURN_"):
+            self._errors.clear()
+            # The repeats have also waited for the result of such a value.
+            is_pending = inspect.iscoroutine(value) or inspect.isgenerator(value) or type(value) is Future
+            self._returned = None if is_pending else result_of(value)
+        return self.trace
+
+    @property
+    def differs(self) -> bool:
+        """False also if the ending is unknown, as for a generator that the test has not exhausted."""
+        assert self.control is not None
+        if self._returned is not None:
+            return not self.control.ends_like(self._returned)
+        return bool(self._errors) and self.control.error not in self._errors
+
+
+class Endings:
+    """Those of one run of a test. The first of the `suites` lists the calls that were taken back."""
+
+    def __init__(self, *suites: Suite) -> None:
+        self._suites = suites
+        self._endings: list[Ending] = []
+
+    @contextmanager
+    def provisionally(self, frame: FrameType, requests: Sequence[Request]) -> Iterator[Ending]:
+        """Examine a call in this block. `frame` is its entry, which is being traced."""
+        ending = Ending(requests)
+        with ExitStack() as stack:
+            ending.retractions = [stack.enter_context(each.provisionally()) for each in self._suites]
+            yield ending
+        if ending.control is not None:
+            frame.f_trace, frame.f_trace_lines = ending.trace, False
+            self._endings.append(ending)
+
+    def settle(self) -> None:
+        """Call this when the test has ended."""
+        while self._endings:
+            if (ending := self._endings.pop()).differs:
+                for retract in ending.retractions:
+                    retract()
+                self._suites[0].coverage.skip(
+                    (each.site for each in ending.requests if each.accesses), "ending"
+                )

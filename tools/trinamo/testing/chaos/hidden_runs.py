@@ -1,0 +1,236 @@
+"""Runs one test again: once to repeat its calls, and then as a whole for the calls that cannot be repeated alone.
+
+pytest gets no report of these runs. A test may well fail in them, for example if it counts the messages in a queue.
+"""
+
+import warnings
+from collections.abc import Collection, Iterator
+from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
+from functools import partial
+from typing import Any
+
+from trinamo.chaos.experiments import Subject
+from trinamo.chaos.runs import DELIVERY, Site
+from trinamo.server.layers.chaos import reruns
+from trinamo.server.layers.chaos.journal import Journal
+from trinamo.server.layers.chaos.mocked.suite import MockedSuite
+from trinamo.server.layers.chaos.traces import Target, Trace
+from trinamo.testing.chaos.attempts import Outcome
+from trinamo.testing.chaos.examination import Examination, Process
+from trinamo.testing.chaos.files import temporary_folder
+from trinamo.testing.chaos.invocations import Tracer
+from trinamo.testing.chaos.mock_repeats import MockRepeats
+from trinamo.testing.chaos.reruns import Rerun
+from trinamo.testing.chaos.tap import Tap
+from trinamo.testing.chaos.waiting import Waiting
+from trinamo.testing.chaos.watchdog import FIXTURES_EXTRA_S, HANG_EXTRA_S, HANG_FACTOR
+from trinamo.testing.chaos.watched import WatchedTest
+from trinamo.testing.side_effects.watch import Guard, Watch
+
+
+class HiddenRuns:
+    def __init__(self, process: Process, mocked: MockedSuite, tap: Tap) -> None:
+        self.fixtures_s = 0.0
+        """The longest time that fixtures have taken for a test. Any test may be the first to need a shared fixture."""
+        self._process = process
+        self._suite = process.suite
+        self._calls = process.calls
+        self._mocked = mocked
+        self._tap = tap
+        self._tracer = Tracer()
+        self._rerun_sites: set[Site] = set()
+
+    @contextmanager
+    def active(self) -> Iterator[None]:
+        """Between two tests, a worker may still have something that a repeat has given it."""
+        self._calls.repeating, self._tap.visits = True, None
+        try:
+            with (
+                self._process.watchdog.running(),
+                self._tracer.in_new_threads(),
+                self._process.effects.watching(Watch(guard=Guard.CODE)),
+            ):
+                yield
+        finally:
+            self._calls.repeating = False
+
+    def skip(self, test: WatchedTest, reason: str) -> None:
+        """List the sites that a test was to examine."""
+        coverage = self._suite.coverage
+        waiting = test.choice.sites if test.choice.needs_whole_runs else test.choice.chosen_sites
+        coverage.skip((each for each in waiting if not coverage.is_skipped_for_safety(each)), reason)
+        for call in test.mocked:
+            self._mocked.coverage.skip((each.site for each in call.subject.original or ()), reason)
+
+    def run(self, test: WatchedTest, kinds: Collection[str], following: Any, later: Collection[Site]) -> None:
+        """Try `kinds` on a test. The fixtures of `following` stay, and `later` tests repeat calls with those sites."""
+        watch = Watch(test.watch.allows_all, senses_locks=True)
+        self._process.watchdog.has_interrupted = False
+        with self._process.effects.watching(watch):
+            try:
+                outcome = self._examine(test, kinds, watch)
+                if (
+                    test.choice
+                    and (reason := self._search(test, kinds, outcome, later))
+                    and not test.note["examined"]
+                ):
+                    test.note["reason"] = reason
+            finally:
+                watch.guard = Guard.NOBODY if test.watch.forbidden else Guard.CODE
+                with self._limited_fixtures():
+                    test.attempts.tear_down(None if self._suite.is_out_of_time() else following)
+        self._list_effects(test, watch)
+
+    def _list_effects(self, test: WatchedTest, watch: Watch) -> None:
+        for effect in watch.forbidden:
+            if effect.was_stopped:
+                known = (each for each in test.watch.forbidden if each.lines == effect.lines)
+                test.hazards.list_effect(next(known, effect), (), self._suite.coverage)
+            elif not effect.is_replayed:
+                test.note["ran again"] = True
+
+    def _limited_fixtures(self) -> AbstractContextManager[None]:
+        return self._process.watchdog.limited(self.fixtures_s * HANG_FACTOR + FIXTURES_EXTRA_S)
+
+    def _attempt(self, test: WatchedTest, context: AbstractContextManager[object]) -> Outcome:
+        """Set up a test, and call it in a context. Return the outcome of the last phase that has run."""
+        with self._limited_fixtures():
+            outcome = test.attempts.set_up()
+        if not outcome.passed:
+            return outcome
+        with self._process.watchdog.limited(test.call_s * HANG_FACTOR + HANG_EXTRA_S):
+            return test.attempts.call(context, is_shown=False)
+
+    def _examine(self, test: WatchedTest, kinds: Collection[str], watch: Watch) -> Outcome:
+        """Run a test again, and repeat its chosen calls."""
+        calls = self._suite.coverage.calls
+
+        @contextmanager
+        def guarded(context: AbstractContextManager[object]) -> Iterator[None]:
+            if not test.hazards.repeats_effects:  # otherwise the guard begins with the first repeat
+                watch.guard = Guard.CODE if test.watch.forbidden else Guard.EVERYBODY
+            with context:
+                yield
+
+        if test.mocked:
+            with MockRepeats(self._process, self._mocked, test.mocked, kinds).ready(
+                self._tracer
+            ) as repeating:
+                outcome = self._attempt(test, guarded(repeating))
+        else:
+            with self._examination(test, kinds) as repeating:
+                outcome = self._attempt(test, guarded(repeating))
+            test.note["examined"] = test.note.get("examined") or self._suite.coverage.calls > calls
+        if self._process.watchdog.has_interrupted:
+            self.skip(test, "hangs")
+        is_expected = (
+            test.has_failed or test.counts_requests or any(each.was_stopped for each in watch.effects)
+        )
+        if outcome.failed and not is_expected:
+            test.note.setdefault("failure", outcome.message)
+        return outcome
+
+    @contextmanager
+    def _examination(
+        self, test: WatchedTest, kinds: Collection[str]
+    ) -> Iterator[AbstractContextManager[None]]:
+        """Record a test from its first fixture on. Yield the context in which its calls are repeated."""
+        choice, waiting = test.choice, Waiting(self._calls.sources, skips_back_off=False)
+        journal = Journal(partial(self._tap.seconds, waiting))
+        subject = Subject(test.item.nodeid, "", kinds)
+        examination = Examination(self._process, subject, choice, journal, waiting.resume)
+
+        @contextmanager
+        def repeating() -> Iterator[None]:
+            examination.folder = temporary_folder(test.item)
+            entries = self._tracer.watching(choice.functions, examination.on_entry)
+            with waiting.watching(choice.modules), entries if choice.calls else nullcontext():
+                yield
+
+        if self._tap.cluster is not None:
+            journal.engine = self._tap.cluster.layers.engine
+        self._tap.examination = examination if choice.calls else None
+        try:
+            yield repeating()
+        finally:
+            self._tap.examination = None
+            examination.close()
+
+    def _search(
+        self, test: WatchedTest, kinds: Collection[str], outcome: Outcome, later: Collection[Site]
+    ) -> str | None:
+        """Examine by whole runs the sites that no repeat of a call covers. Return the reason if that is impossible."""
+        coverage = self._suite.coverage
+        sites = {
+            each
+            for each in test.choice.sites
+            if (each in self._rerun_sites or not coverage.has_examined(each)) and each not in later
+        }
+        if not sites and test.can_repeat_calls:
+            return None if outcome.passed else "not repeatable"
+        if reason := self._why_not_rerun(test, outcome, sites):
+            return reason
+        usual, calls = self._rerun(test), coverage.calls
+        if not usual.passed:
+            return "effects" if usual.flaw == "effects" else "not repeatable"
+        for address, call in usual.calls.items():
+            is_under_test = not all(each.sender.lines[0].in_test for each in call.requests)
+            if address.site.operation == DELIVERY and is_under_test:
+                sites.add(address.site)
+        self._rerun_sites |= sites
+        steps = reruns.examine(self._suite, usual, kinds, sites, "test")
+        with suppress(StopIteration):
+            target = next(steps)
+            while sites:
+                target = steps.send(self._rerun(test, target, usual))
+        test.note["examined"] |= coverage.calls > calls and not usual.flaw
+        return "not repeatable" if usual.flaw == "flaky" else None
+
+    def _why_not_rerun(self, test: WatchedTest, outcome: Outcome, sites: Collection[Site]) -> str | None:
+        coverage, watch = self._suite.coverage, self._process.effects.watch
+        assert watch is not None
+        if outcome.passed and not (test.shares_data or test.counts_requests or watch.forbidden):
+            watch.guard = Guard.NOBODY
+            with self._limited_fixtures():
+                test.attempts.end_run()  # this shows the side effects of the test's own teardown
+        if effects := watch.forbidden:
+            known = (each for each in test.watch.forbidden if each.lines == effects[0].lines)
+            test.hazards.list_effect(next(known, effects[0]), (), coverage)
+            return "effects"
+        if not outcome.passed:
+            return "not repeatable"
+        if test.shares_data or test.counts_requests:
+            return "shared data" if test.shares_data else "counts"
+        if self._suite.is_out_of_time():
+            coverage.untried.update(test.kinds)
+            coverage.skip(sites, "budget")
+            return "budget"
+        return None
+
+    def _rerun(self, test: WatchedTest, target: Target | None = None, usual: Trace | None = None) -> Trace:
+        process, waiting = self._process, Waiting(self._calls.sources, skips_back_off=True)
+        trace = Trace(Journal(partial(self._tap.seconds, waiting)), target, usual)
+        trace.name = test.item.nodeid
+        is_made_up = target is not None and target.plan.is_made_up
+        watch = Watch(
+            test.watch.allows_all, Guard.EVERYBODY, is_rerun=True, is_made_up=is_made_up, senses_locks=True
+        )
+        process.watchdog.has_interrupted = False
+        # pytest warns of each thread that a disturbance ends.
+        with warnings.catch_warnings(record=True), process.effects.watching(watch):
+            self._tap.whole = Rerun(trace)
+            try:
+                trace.passed = self._attempt(test, waiting.watching(test.choice.modules)).passed
+            finally:
+                self._tap.whole = None
+                has_hung = process.watchdog.has_interrupted
+                with self._limited_fixtures():
+                    test.attempts.end_run()
+        trace.has_effects = any(each.is_allowed for each in watch.effects)
+        if stopped := [each for each in watch.effects if each.was_stopped]:
+            trace.flaw = "made up" if stopped[0].is_allowed else "effects"
+            if not stopped[0].is_allowed:
+                test.hazards.list_effect(stopped[0], (), self._suite.coverage)
+        elif has_hung:
+            trace.flaw = "hangs"
+        return trace

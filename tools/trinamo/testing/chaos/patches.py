@@ -1,0 +1,70 @@
+"""Tells whether the patches and the environment of a test are still those under which it has made a call."""
+
+import functools
+import os
+from collections.abc import Hashable
+from contextlib import suppress
+from os import getcwd
+from typing import Any
+
+import pytest
+
+from trinamo.testing.routing.support import patch_when_imported
+from trinamo.testing.senders import replace
+
+_started: list[int] = []
+"""The `id` of each active patch of `unittest.mock`."""
+_changes = 0
+"""Counts the patches that cannot be listed: those of `monkeypatch`, and the ends of its contexts."""
+
+
+def active_patches() -> Hashable:
+    folder = None
+    with suppress(OSError):  # the test has deleted it
+        folder = getcwd()
+    return tuple(_started), _changes, folder, hash(tuple(os.environ.items()))
+
+
+@functools.cache
+def watch_patches() -> None:
+    """Install the patches, which stay for the life of the process."""
+    for name in "unittest.mock", "mock.mock":
+        patch_when_imported(name, _follow_mock, "chaos cannot tell when a patch ends")
+    for name in "setattr", "delattr", "setitem", "delitem", "undo":
+        _count_calls(pytest.MonkeyPatch, name)
+
+
+def _follow_mock(module: Any) -> None:
+    for owner, begin, end in (
+        (module._patch, "__enter__", "__exit__"),
+        (module._patch_dict, "_patch_dict", "_unpatch_dict"),
+    ):
+        _follow(owner, begin, end)
+
+
+def _follow(owner: type, begin: str, end: str) -> None:
+    start, stop = getattr(owner, begin), getattr(owner, end)
+
+    @replace(owner, begin)
+    def on_start(patch: Any) -> Any:
+        __tracebackhide__ = True
+        result = start(patch)
+        _started.append(id(patch))
+        return result
+
+    @replace(owner, end)
+    def on_stop(patch: Any, *error: Any) -> Any:
+        with suppress(ValueError):
+            _started.remove(id(patch))
+        return stop(patch, *error)
+
+
+def _count_calls(owner: type, name: str) -> None:
+    original = getattr(owner, name)
+
+    @replace(owner, name)
+    def counted(*arguments: Any, **named: Any) -> Any:
+        __tracebackhide__ = True
+        global _changes
+        _changes += 1
+        return original(*arguments, **named)

@@ -1,0 +1,105 @@
+"""Ends a test that hangs when chaos runs it again.
+
+It replaces pytest-timeout in those runs. That plugin would count the repeats, and its thread method ends the whole process.
+"""
+
+import os
+import signal
+import threading
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from types import FrameType
+from typing import Final
+
+import pytest
+
+from trinamo.testing.frozen_time import UnfrozenClock
+
+HANG_FACTOR: Final = 3  # times the ordinary duration
+HANG_EXTRA_S: Final = 10.0
+FIXTURES_EXTRA_S: Final = 30.0
+REPEAT_MAX_S: Final = 120.0  # a run has two callers, and each is abandoned after 30 seconds
+POLL_S: Final = 0.5
+CLEANUP_S: Final = 2.0  # for the `finally` blocks of an interrupted test
+INTERRUPTS_MAX: Final = 30
+
+_PHASES: Final = ("pytest_runtest_setup", "pytest_runtest_call", "pytest_runtest_teardown")
+
+
+def raise_in(thread: int, error: type[BaseException]) -> None:
+    """Raise an error in another thread when it next runs Python. That ends a loop, but not a wait."""
+    import ctypes
+
+    ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(thread), ctypes.py_object(error))
+
+
+class Watchdog:
+    """`give_up` is called in another thread, just before the process ends because a test ignores all interrupts."""
+
+    def __init__(self, give_up: Callable[[], None]) -> None:
+        self.has_interrupted = False
+        """Whether it has ended a phase since this was last cleared."""
+        self._give_up = give_up
+        self._now = UnfrozenClock().current_time
+        self._limit_s = 0.0
+        self._deadline: float | None = None
+        self._interrupts = 0
+
+    @contextmanager
+    def running(self) -> Iterator[None]:
+        ended = threading.Event()
+        has_signals = (
+            hasattr(signal, "pthread_kill") and threading.current_thread() is threading.main_thread()
+        )
+        # By default, a late SIGURG is ignored.
+        previous = signal.signal(signal.SIGURG, self._interrupt) if has_signals else None
+        arguments = ended, threading.get_ident(), has_signals
+        threading.Thread(target=self._watch, args=arguments, name="trinamo-watchdog", daemon=True).start()
+        try:
+            yield
+        finally:
+            ended.set()
+            if has_signals:
+                signal.signal(signal.SIGURG, previous or signal.SIG_DFL)
+
+    @contextmanager
+    def limited(self, seconds: float) -> Iterator[None]:
+        self._limit_s = seconds
+        self.restart()
+        try:
+            yield
+        finally:
+            self._deadline = None
+
+    def restart(self, seconds: float | None = None) -> None:
+        """Give the present phase its whole time again, or `seconds`."""
+        self._deadline, self._interrupts = self._now() + (seconds or self._limit_s), 0
+
+    def _is_overdue(self) -> bool:
+        deadline = self._deadline
+        return deadline is not None and self._now() > deadline
+
+    def _watch(self, ended: threading.Event, tested: int, has_signals: bool) -> None:
+        while not ended.wait(POLL_S):
+            if self._is_overdue():
+                self._interrupts += 1
+                if self._interrupts > INTERRUPTS_MAX:
+                    self._give_up()
+                    os._exit(pytest.ExitCode.INTERNAL_ERROR)
+                if has_signals:
+                    signal.pthread_kill(tested, signal.SIGURG)
+                else:
+                    self._note_interrupt()
+                    raise_in(tested, pytest.fail.Exception)
+
+    def _interrupt(self, _: int, frame: FrameType | None) -> None:
+        __tracebackhide__ = True
+        while frame is not None and frame.f_code.co_name not in _PHASES:
+            frame = frame.f_back
+        if frame is not None and self._is_overdue():  # elsewhere the error would end the whole session
+            self._note_interrupt()
+            pytest.fail("the test hangs")
+
+    def _note_interrupt(self) -> None:
+        self.has_interrupted = True
+        self._deadline = self._deadline and self._now() + CLEANUP_S

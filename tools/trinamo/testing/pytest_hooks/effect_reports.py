@@ -1,0 +1,67 @@
+"""Tells `trinamo run --chaos` the side effects of each test, and stops them in its reruns (docs/design/adapters.md)."""
+
+import os
+import sys
+from collections.abc import Generator, Iterator
+from itertools import islice
+from typing import Any, Final
+
+import pytest
+
+from trinamo.client.control import ControlRefused
+from trinamo.testing.pytest_hooks.caller_headers import CallerHeaders, listed_tests, name_of
+from trinamo.testing.pytest_hooks.marks import allows_effects
+from trinamo.testing.running import RunningCluster
+from trinamo.testing.side_effects.watch import Guard, SideEffect, SideEffects, Watch
+
+EFFECTS_MAX: Final = 50  # of one test, as on the server
+
+
+class EffectReports:
+    def __init__(self, effects: SideEffects, headers: CallerHeaders, url: str) -> None:
+        self._effects = effects
+        self._headers = headers
+        self._server = RunningCluster(url, None, "us-east-1")
+        self._is_rerun = bool(os.environ.get("TRINAMO_GUARD_EFFECTS"))
+        self._made_up = listed_tests("TRINAMO_GUARD_EFFECTS") or set()
+        headers.watches_effects = True
+        effects.exempt_cluster(url)
+
+    @pytest.hookimpl(wrapper=True)
+    def pytest_runtest_protocol(self, item: pytest.Item) -> Generator[None, object, object]:
+        watch = Watch(
+            allows_effects(item),
+            Guard.EVERYBODY if self._is_rerun else Guard.NOBODY,
+            is_rerun=self._is_rerun,
+            is_made_up=name_of(item) in self._made_up,
+            senses_locks=self._is_rerun,
+            ignores_shared_fixtures=False,  # each execution runs them again
+        )
+        with self._effects.watching(watch):
+            result = yield
+        # If the list is cut, the effects that matter most stay.
+        effects = sorted(watch.effects, key=lambda each: (each.is_allowed, not each.in_call))
+        if entries := list(islice((entry for each in effects for entry in self._entries(each)), EFFECTS_MAX)):
+            self._send(name_of(item), entries)
+        return result
+
+    def _entries(self, effect: SideEffect) -> Iterator[dict[str, Any]]:
+        in_call = effect.in_call and not effect.is_replayed
+        calls = [name for name, call in self._headers.calls.items() if in_call and effect.belongs_to(*call)]
+        for call in calls or [""]:
+            yield {
+                "call": call,
+                "in_call": in_call,
+                "entry": effect.entry.code.co_qualname if effect.entry else "",
+                "origin": str(effect.origin or ""),
+                "effect": effect.text,
+                "at": "".join(map(str, effect.lines[:1])),
+                "allowed": effect.is_allowed,
+                "stopped": effect.was_stopped,
+            }
+
+    def _send(self, test: str, entries: list[dict[str, Any]]) -> None:
+        try:
+            self._server._control_request("POST", "chaos/effects", {"test": test, "effects": entries})
+        except (ConnectionError, ControlRefused) as error:  # the guard still stops them in a rerun
+            sys.stderr.write(f"trinamo: cannot report the side effects of {test}: {error}\n")
