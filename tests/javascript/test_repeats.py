@@ -35,7 +35,7 @@ def check_entries_and_surroundings(project, runner):
     output = chaos(project, "lost_answer", *RUNNERS[runner], "entries", "surroundings")
     assert re.search(r"1 failed\W+9 passed", output), output
     assert confirmed(output) == faulty("entries.ts", "surroundings.ts"), output
-    assert re.search(r"callHome \(test/surroundings.test.ts:\d+\) connects to home.test:\d+", output), output
+    assert len(re.findall(r"callHome \(.*\) connects to home.test:\d+ at src/", output)) == 2, output
     assert (project.folder / "received").read_text().split() == ["POST"]
 
 

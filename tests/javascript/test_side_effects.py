@@ -138,6 +138,7 @@ def test_a_rerun_of_a_whole_test_is_stopped_before_an_effect(workspace):
     assert marks == Counter(["hook-before", "first-promise", "hook-after", "uploads/keep.txt"]), output
     assert re.search(r"alerts after an error connects to 127.0.0.1:\d+ at src/ways.js", output), output
     assert confirmed(output) == {bug_in("serve")}, output
+    assert "reran whole tests for 1 request site: the call ends differently" in output
 
 
 def test_the_flag_allows_repeats_but_no_made_up_input(workspace):
@@ -147,3 +148,15 @@ def test_the_flag_allows_repeats_but_no_made_up_input(workspace):
     assert marks["archived-u1,u2"] > 2
     assert confirmed(output) == {line_of("src/effects.js", '"archives"')}, output
     assert "in 1 extra execution" in output
+
+
+def test_a_request_says_whether_its_call_may_hold_a_lock(workspace, recorder):
+    """This server rejects the reports of effects, which must not fail a test."""
+    project = Project(workspace, APPLICATION)
+    watching = {"TRINAMO_URL": recorder.url, "TRINAMO_CALLERS": "1", "TRINAMO_WATCH_EFFECTS": "1"}
+    with neighbor(project) as variables:
+        output = project.run(*RUNNERS["mocha"], "test/calls.test.js", RUNNER="mocha", **watching, **variables)
+    assert 'the side effects of "test/calls.test.js > allows effects" were not reported' in output
+    assert all("watches-effects" in each for each in recorder.callers)
+    lockers = [each["test"] for each in recorder.callers if "may-hold-lock" in each]
+    assert lockers == [[f"test/calls.test.js > {each}"] for each in ("uses its own files", "allows effects")]

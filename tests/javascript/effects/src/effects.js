@@ -4,7 +4,7 @@ import { ways } from "./ways.js";
 
 export async function use(way) {
   await db.put(note(way));
-  await ways[way](`usual-${way}`);
+  await ways[way](`usual-${way}`, "// chaos: allow effects, but this is no comment");
 }
 
 export async function useFirst(way) {
@@ -56,11 +56,11 @@ export function alertOnError(done) {
 }
 
 export async function announce(ids) {
-  await db.batchWrite(puts(ids));
   // chaos: allow effects
   await Promise.all(
     ids.map((id) => ways.fetch(`announced-${id}`)),
   );
+  await db.batchWrite(puts(ids));
 }
 
 export async function reportOnError(ids) {
@@ -73,7 +73,7 @@ export async function reportOnError(ids) {
 }
 
 export async function archive(ids) {
+  await ways.request(`archived-${ids.join()}`);
   await db.batchWrite(puts(ids));
-  await ways.request(`archived-${ids.join()}`, "// chaos: allow effects");
   await db.update(increment("archives"));
 }

@@ -1,4 +1,4 @@
-// Calls without side effects. Each has the same bug: a retry counts twice.
+// Calls without side effects. Each that writes has the same bug: a retry counts twice.
 import fs from "node:fs";
 import { join } from "node:path";
 import { SendMessageCommand, SQSClient } from "@aws-sdk/client-sqs";
@@ -45,4 +45,14 @@ export async function withMockedHttp() {
 export function serve(_request, response) {
   const counted = db.update(increment("a")); // twice
   counted.catch(() => response.writeHead(500)).then(() => response.end());
+}
+
+/** Chaos cannot restore the variable of a closure. */
+export function singleUse() {
+  let isUsed = false;
+  return async () => {
+    await db.get({ TableName: "notes", Key: { id: "init" } });
+    if (isUsed) throw new Error("used before");
+    isUsed = true;
+  };
 }

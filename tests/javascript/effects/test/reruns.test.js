@@ -2,7 +2,7 @@ import assert from "node:assert";
 import { once } from "node:events";
 import http from "node:http";
 import { alertOnError } from "../src/effects.js";
-import { serve } from "../src/harmless.js";
+import { serve, singleUse } from "../src/harmless.js";
 
 it("alerts after an error", () => new Promise((resolve, reject) => alertOnError((error) => (error ? reject(error) : resolve()))));
 
@@ -12,4 +12,8 @@ it("talks to its own server", async () => {
   const [response] = await once(http.get({ host: "127.0.0.1", port: server.address().port, agent: false }), "response");
   server.close().closeAllConnections();
   assert.equal(response.resume().statusCode, 200);
+});
+
+it("makes a call that works only once", async () => {
+  await singleUse()();
 });
