@@ -71,6 +71,11 @@ def test_the_error_of_a_test_that_fails_only_when_it_runs_again_is_shown(verdict
     assert "test_passes_only_once" not in verdicts.failed
 
 
+def test_a_test_runs_again_without_what_later_tests_have_left_in_the_environment(bank):
+    leaks = run(bank, "--dynamodb-chaos-only=race", "-k", "TestLeaks")
+    assert [each.function for each in leaks.findings] == ["deposit"], leaks.output
+
+
 def test_a_test_that_hangs_is_ended_and_pytest_timeout_does_not_end_the_process(bank, plugins):
     timeout = "--timeout=9", "--timeout-method=thread"  # less than chaos waits
     ends = run(bank, "--dynamodb-chaos-only=race,lost_answer", "-k", "TestEnds", *timeout)

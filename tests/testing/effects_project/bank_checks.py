@@ -1,6 +1,7 @@
 """The tests of bank.py. A run selects them by their classes."""
 
 import itertools
+import os
 import queue
 import sqlite3
 import subprocess
@@ -67,6 +68,15 @@ class TestVerdicts:
     def test_passes_only_once(self, table):
         assert next(runs) == 0, "it has run before"
         bank.read(table, "a")
+
+
+class TestLeaks:
+    def test_with_the_first_environment(self, table):
+        bank.deposit(table, os.environ.get("ACCOUNT", "a") if os.path.exists("bank.py") else "elsewhere")
+
+    def test_that_leaks(self, tmp_path):
+        os.environ["ACCOUNT"] = "missing"
+        os.chdir(tmp_path)
 
 
 class TestEnds:

@@ -7,7 +7,7 @@
     visits, selection, hazards  records the calls of a test; which of them are worth repeating, and safe to repeat
     examination, endings        offers a call to the engine, and obeys its orders; checks how its control run has ended
     invocations, callers        catches a call at its entry; makes it again in a thread
-    patches                     whether an earlier call of the test still has its patches
+    patches, leaks              whether an earlier call still has its patches; gives a test its own environment
     arguments, outcomes         the arguments and the result of a call, as JSON
     objects, services, files    restore Python objects, other AWS services and `tmp_path` after a repeat
     reruns                      runs a whole test again, if its calls cannot be repeated

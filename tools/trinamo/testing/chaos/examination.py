@@ -29,6 +29,7 @@ from trinamo.testing.chaos.arguments import as_json
 from trinamo.testing.chaos.callers import Caller
 from trinamo.testing.chaos.endings import Endings
 from trinamo.testing.chaos.invocations import Invocation
+from trinamo.testing.chaos.leaks import Leaks
 from trinamo.testing.chaos.selection import Choice
 from trinamo.testing.chaos.services import Services
 from trinamo.testing.chaos.visits import Name, Visits, is_about_items, sender_of
@@ -59,6 +60,7 @@ class Process:
     effects: SideEffects
     watchdog: Watchdog
     wait: Callable[..., Any]
+    leaks: Leaks = attrs.Factory(Leaks)
 
     @contextmanager
     def repeating(self) -> Iterator[None]:

@@ -36,6 +36,7 @@ class FirstPass:
         self._suite = process.suite
         self._calls = process.calls
         self._effects = process.effects
+        self._leaks = process.leaks
         self._mocked = mocked
         self._tap = tap
         self._kinds = kinds
@@ -71,6 +72,8 @@ class FirstPass:
     def begin_test(self) -> None:
         if self._tap.test is not None and self._tap.test.blocks is None:
             self._tap.test.blocks = self._tap.shared.in_block, self._tap.shared.fresh_blocks
+            self._tap.test.leaks = self._leaks.position
+            self._leaks.begin_test()
 
     def _run_first(self, test: WatchedTest, nextitem: pytest.Item | None) -> None:
         """Only the reports of a passing test are held. pytest learns of a failure at once."""
@@ -82,6 +85,7 @@ class FirstPass:
             with watched_by(mocks := MockVisits(self._mocked, self._calls)):
                 test.held.append(outcome := self._call_first(test))
             test.call_s = outcome.seconds
+            self._leaks.end_call()
             if mocks and not _reason_to_skip(test, outcome):
                 self._choose_mocked(test, mocks)
             setattr(outcome.reports[-1], NOTE, dict(test.note) if outcome.failed else test.note)
@@ -92,6 +96,7 @@ class FirstPass:
         if test.has_failed or not test.is_open:
             test.release()  # while the fixtures are alive, as --pdb needs
         test.held.append(teardown := attempts.tear_down(nextitem))
+        self._leaks.end_test()
         test.fixtures_s = max(test.fixtures_s, teardown.seconds)
         if _is_urgent(teardown, test.item):
             test.choice, test.mocked, test.is_open = Choice(), [], False

@@ -47,6 +47,7 @@ class HiddenRuns:
         try:
             with (
                 self._process.watchdog.running(),
+                self._process.leaks.restored_afterward(),
                 self._tracer.in_new_threads(),
                 self._process.effects.watching(Watch(guard=Guard.CODE)),
             ):
@@ -94,6 +95,7 @@ class HiddenRuns:
 
     def _attempt(self, test: WatchedTest, context: AbstractContextManager[object]) -> Outcome:
         """Set up a test, and call it in a context. Return the outcome of the last phase that has run."""
+        self._process.leaks.restore(test.leaks)
         with self._limited_fixtures():
             outcome = test.attempts.set_up()
         if not outcome.passed:

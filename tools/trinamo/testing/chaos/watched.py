@@ -35,6 +35,8 @@ class WatchedTest:
     blocks: tuple[bool, int] | None = None
     """The blocks of the shared cluster when the test's own fixtures began."""
     tables: LocalTables = attrs.Factory(LocalTables)
+    leaks: int = 0
+    """The position of `Leaks` before it."""
     call_s: float = 0.0
     fixtures_s: float = 0.0
     has_failed: bool = False

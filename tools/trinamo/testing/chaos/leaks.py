@@ -1,0 +1,68 @@
+"""Gives a test its own environment when it runs again, although later tests have changed variables and not restored them."""
+
+import os
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from os import chdir, getcwd
+from typing import Final
+
+_FOLDER: Final = "="  # stands for the working directory; no variable has this name
+_OF_PYTEST: Final = "PYTEST_CURRENT_TEST"
+
+
+class Leaks:
+    """Only a test and its own fixtures count. A fixture with a wider scope sets its variables again, perhaps to new values."""
+
+    def __init__(self) -> None:
+        self._leaks: list[tuple[str, str | None, str | None]] = []
+        """Each variable that a test has left changed, with its old and its new value."""
+        self._before: dict[str, str] = {}
+        self._after_call: dict[str, str] = {}
+
+    @property
+    def position(self) -> int:
+        return len(self._leaks)
+
+    def begin_test(self) -> None:
+        self._before = self._after_call = _environment()
+
+    def end_call(self) -> None:
+        self._after_call = _environment()
+
+    def end_test(self) -> None:
+        before, changed = self._before, self._after_call
+        self._before = self._after_call = {}
+        names = {name for name, _ in before.items() ^ changed.items()} - {_OF_PYTEST}
+        present = _environment() if names else {}
+        self._leaks += [
+            (each, before.get(each), present.get(each))
+            for each in names
+            if before.get(each) != present.get(each)
+        ]
+
+    def restore(self, position: int) -> None:
+        """Give each leaked variable the value that it had at a position of the ordinary run."""
+        values = {name: new for name, _, new in self._leaks[:position]}
+        values |= {name: old for name, old, _ in reversed(self._leaks[position:])}
+        for name, value in values.items():
+            if name == _FOLDER:
+                with suppress(OSError):  # a test has deleted it
+                    chdir(value or "")
+            elif value is None:
+                os.environ.pop(name, None)
+            else:
+                os.environ[name] = value
+
+    @contextmanager
+    def restored_afterward(self) -> Iterator[None]:
+        try:
+            yield
+        finally:
+            self.restore(self.position)
+
+
+def _environment() -> dict[str, str]:
+    found = dict(os.environ)
+    with suppress(OSError):
+        found[_FOLDER] = getcwd()
+    return found
