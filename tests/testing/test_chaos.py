@@ -140,6 +140,9 @@ def test_the_summary_says_which_tests_have_no_verdict(project):
             "exempt=True",
             "'stale' is not a behavior; the behaviors are short_pages, ",
         ),
+        (["--dynamodb-chaos-budget=5"], "exempt=True", "--dynamodb-chaos-budget needs --dynamodb-chaos"),
+        (["--dynamodb-chaos", "--dynamodb-chaos-budget=-1"], "exempt=True", "seconds of at least 0, not -1"),
+        (["--dynamodb-chaos"], "allow_effects='yes'", "the marker dynamodb_chaos takes accept="),
         (["--dynamodb-chaos"], "'throttle'", "test_a.py::test_a: the marker dynamodb_chaos takes accept="),
     ],
 )

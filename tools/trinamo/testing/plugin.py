@@ -192,8 +192,10 @@ def _configure_finders(config: pytest.Config) -> None:
             handover = Handover(Path(folder), chaos, _run_of(config).shared, calls_of(config))
             config.pluginmanager.register(handover, "trinamo-handover")
             return
-    elif getattr(config.option, "dynamodb_chaos_budget", None) is not None:
+    elif isinstance(getattr(config.option, "dynamodb_chaos_budget", None), float):
         raise pytest.UsageError("--dynamodb-chaos-budget needs --dynamodb-chaos")
+    elif getattr(config.option, "dynamodb_chaos_allow_effects", None) is True:
+        raise pytest.UsageError("--dynamodb-chaos-allow-effects needs --dynamodb-chaos")
     if getattr(config.option, "dynamodb_advice", False):
         from trinamo.testing.pytest_hooks import advice as in_process
         from trinamo.testing.pytest_hooks import sandbox_advice

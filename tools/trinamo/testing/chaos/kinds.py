@@ -46,6 +46,7 @@ def accepted_kinds(item: pytest.Item) -> set[str]:
             or not mark.kwargs
             or mark.kwargs.keys() - {"accept", "exempt", "allow_effects"}
             or not isinstance(accept, Iterable)
+            or not isinstance(mark.kwargs.get("allow_effects", False), bool)
         ):
             raise pytest.UsageError(
                 f'{item.nodeid}: the marker {NOTE} takes accept=["short_pages"], exempt=True or allow_effects=True'
