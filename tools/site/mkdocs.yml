@@ -133,4 +133,5 @@ nav:
       - The simulator: simulator.md
       - Simulation: design/simulation.md
       - Finding bugs: design/finding-bugs.md
+      - Adapters: design/adapters.md
   - Contributing: contributing.md
