@@ -189,3 +189,14 @@ def test_a_terminal_gets_a_progress_bar(bank):
             while chunk := terminal.read(4_096):
                 shown += chunk
     assert "0 of 1 tests; test_bank.py::TestVerdicts::test_a_patch_that_has_ended" in shown.decode()
+
+
+def test_a_replay_from_another_test_blames_no_correct_code(bank):
+    replays = run(bank, "--dynamodb-chaos-only=race", "-k", "TestReplays")
+    assert not [each for each in replays.findings if each.function == "appraise"], replays.output
+    doubted = [
+        each for each in replays.findings if "in which B read other values" in " ".join(each.text.split())
+    ]
+    assert doubted, replays.output
+    assert not any(each.confirmed for each in doubted)
+    assert "did not finish" not in replays.output  # a replay that does not fit is just left out

@@ -90,3 +90,43 @@ def save(table):
     except Exception:  # noqa: BLE001
         return False
     return True
+
+
+def appraise(table, name):
+    """It is correct beside `upgrade`: each outcome is that of one order of the two calls."""
+    worth = read(table, name)["level"] * 10
+    table.update_item(
+        Key={"id": name}, UpdateExpression="SET worth = :v", ExpressionAttributeValues={":v": worth}
+    )
+
+
+def upgrade(table, name):
+    item = read(table, name)
+    condition = {"ConditionExpression": "#l = :l", "ExpressionAttributeNames": {"#l": "level"}}
+    table.put_item(
+        Item=item | {"level": item["level"] + 1}, ExpressionAttributeValues={":l": item["level"]}, **condition
+    )
+
+
+def ship(table, name):
+    if read(table, name)["step"] == "paid":
+        table.update_item(
+            Key={"id": name}, UpdateExpression="SET step = :v", ExpressionAttributeValues={":v": "sent"}
+        )
+        return True
+    return False
+
+
+def withdraw(table, name):
+    """`ship` never writes a draft, but a replay of its requests cannot know that."""
+    step = read(table, name)["step"].replace("draft", "gone")
+    table.update_item(
+        Key={"id": name}, UpdateExpression="SET step = :w", ExpressionAttributeValues={":w": step}
+    )
+
+
+def check_and_stamp(table, checked, name):
+    read(table, checked)
+    table.update_item(
+        Key={"id": name}, UpdateExpression="SET stamped = :v", ExpressionAttributeValues={":v": True}
+    )

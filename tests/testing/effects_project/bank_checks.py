@@ -110,3 +110,19 @@ class TestReports:
     def test_save(self, table, record_testsuite_property):
         record_testsuite_property("build", "7")
         assert bank.save(table)
+
+
+class TestReplays:
+    @pytest.mark.parametrize("name", ["appraise", "upgrade"])
+    def test_levels(self, table, name):
+        table.put_item(Item={"id": "b", "level": 1})
+        getattr(bank, name)(table, "b")
+
+    @pytest.mark.parametrize(("name", "step"), [("ship", "paid"), ("withdraw", "draft")])
+    def test_steps(self, table, name, step):
+        table.put_item(Item={"id": "c", "step": step})
+        getattr(bank, name)(table, "c")
+
+    def test_an_item_that_only_this_test_has(self, table):
+        table.put_item(Item={"id": "other", "phase": "open"})
+        bank.check_and_stamp(table, "other", "b")
