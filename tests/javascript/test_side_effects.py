@@ -22,7 +22,7 @@ RUNNERS = {
     "ava": ("ava", f"--node-arguments={HOOK}"),
     "node:test": ("node", HOOK, f"--import={GLOBALS}", "--test"),
 }
-FILES = ("calls", "connected", "unexamined")
+FILES = ("connected", "calls", "unexamined")  # under Mocha, a repeat stops the effects of all later files
 EFFECTS = {
     **dict.fromkeys(
         ("sync", "callback", "promise", "newStream", "openStream", "descriptor", "handle"),
@@ -114,9 +114,11 @@ def test_chaos_changes_nothing_outside_the_tests_and_still_finds_bugs(workspace,
     assert marks == {each: count for each, count in expected.items() if each not in allowed}, output
     assert {"uploads/keep.txt", "signal", "usual-store", "usual-udp", "hook-after"} <= marks.keys()
 
-    usual = [("use", line_of("test/connected.test.js", f'"{way}"'), text) for way, text in EFFECTS.items()]
+    usual = [
+        ("use", line_of("test/connected.test.js", f'use("{way}")'), text) for way, text in EFFECTS.items()
+    ]
     others = [
-        ("useFirst", "test/calls.test.js", "useFirst(", "writes to journal.txt"),
+        ("useFirst", "test/connected.test.js", "useFirst(", "writes to journal.txt"),
         ("useFirst", "test/unexamined.test.js", "useFirst(", "writes to journal.txt"),
         ("tryEverythingOnError", "test/connected.test.js", "OnError(", "writes to journal.txt"),
         ("leaveWorkOnError", "test/calls.test.js", "leaveWorkOnError(", "writes to journal.txt"),
@@ -127,6 +129,7 @@ def test_chaos_changes_nothing_outside_the_tests_and_still_finds_bugs(workspace,
     assert sorted(skipped_calls(output)) == sorted(named), output
 
     harmless = ["besideEffects", "withOwnFiles", "withMockedFiles", "withVariable", "withQueue"]
+    harmless.append("withVirtualFiles")
     assert confirmed(output) == set(map(bug_in, harmless + ["withMockedHttp"] * has_spies)), output
     assert "in 1 extra execution" in output
     assert "chaos execution 1 exited" not in output
@@ -150,13 +153,42 @@ def test_the_flag_allows_repeats_but_no_made_up_input(workspace):
     assert "in 1 extra execution" in output
 
 
+@pytest.mark.parametrize(
+    "runner", ["mocha", *(pytest.param(each, marks=pytest.mark.soak) for each in ("vitest", "jest"))]
+)
+def test_nothing_sends_what_repeats_have_queued_and_no_cleanup_is_lost(workspace, runner):
+    flags = ("--chaos", "--chaos-only", "lost_answer,throttle,rejected_request")
+    output, marks = run(workspace, runner, ["queues"], *flags, status=1)
+    mailed = ["mailed-same-test", "mailed-usual-hook", "mailed-library", "mailed-unawaited"]
+    assert marks == Counter([*mailed, "uploads/keep.txt"]), output
+    bugs = {line_of("src/mailer.js", text) for text in ("// after the effects", "// between hooks")}
+    assert confirmed(output) == bugs, output
+    for call in "await shared.flush()", "await mailer.flush()":
+        assert f"flush ({line_of('test/queues.test.js', call)}) writes to journal.txt" in output
+    for suite in "flushes", "flushes only after an error":
+        assert f"with a hook that {suite} writes to journal.txt" in output
+    assert "in 1 extra execution" in output
+    assert not re.search("exited with|failed only", output), output
+
+
+def test_a_later_allowed_effect_gets_no_made_up_input_and_a_warning_is_shown_once(workspace):
+    flags = ("--chaos", "--chaos-allow-effects", "--chaos-budget=3600")
+    output, marks = run(workspace, "mocha", ["newsletter"], *flags, "--chaos-only=race,rejected_request")
+    mailed = {f"mailed-{each}" for each in ("e1", "e2", "s1", "s2")}
+    assert marks.keys() - {"mailed-a"} == {*mailed, "uploads/keep.txt"}, output
+    assert marks["mailed-s1"] > 2, "the allowed effect is not stopped"
+    assert "chaos execution 2: repeating" in output
+    assert output.count("chaos cannot parse src/unparsed.js") == 1, output
+
+
 def test_a_request_says_whether_its_call_may_hold_a_lock(workspace, recorder):
     """This server rejects the reports of effects, which must not fail a test."""
     project = Project(workspace, APPLICATION)
     watching = {"TRINAMO_URL": recorder.url, "TRINAMO_CALLERS": "1", "TRINAMO_WATCH_EFFECTS": "1"}
     with neighbor(project) as variables:
         output = project.run(*RUNNERS["mocha"], "test/calls.test.js", RUNNER="mocha", **watching, **variables)
-    assert 'the side effects of "test/calls.test.js > allows effects" were not reported' in output
+    assert 'the side effects of "test/calls.test.js > calls > allows effects" were not reported' in output
     assert all("watches-effects" in each for each in recorder.callers)
     lockers = [each["test"] for each in recorder.callers if "may-hold-lock" in each]
-    assert lockers == [[f"test/calls.test.js > {each}"] for each in ("uses its own files", "allows effects")]
+    titles = "uses its own files", "allows effects"
+    assert lockers == [[f"test/calls.test.js > calls > {each}"] for each in titles]

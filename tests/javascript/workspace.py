@@ -45,6 +45,7 @@ def install(folder, *pins):
         "aws-sdk-client-mock@4",
         "classic-level@3",
         "nock@14",
+        "mock-fs@5",
         "mocha@11",
         "ava@6",
         "tsx@4",

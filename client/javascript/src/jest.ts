@@ -90,6 +90,7 @@ function endTest(): Promise<void> {
 function plan(block: Block, suite: Suite): void {
   if (block !== root && block.hooks.some(({ type }) => type.endsWith("All"))) {
     block.hooks.unshift(hook(block, "beforeAll", () => file.enter(suite)));
+    if (file.watcher) block.hooks.push(hook(block, "afterAll", () => file.watcher?.leave(suite)));
   }
   // The hooks of a test's own block are the last before its function, and the first after it.
   const markBody = (value: boolean) => () => {

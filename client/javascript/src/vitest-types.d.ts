@@ -18,6 +18,7 @@ declare module "vitest" {
   type GetHooks = (suite: Task) => {
     beforeAll: Hook[];
     afterAll: Hook[];
+    afterEach: Hook[];
     beforeEach: ((context: Context) => Promise<void>)[];
     /** Since Vitest 4.1. */
     aroundEach?: ((runTest: () => Promise<void>, context: Context) => Promise<void>)[];

@@ -4,6 +4,7 @@ import { isMainThread } from "node:worker_threads";
 import type { GetHooks, Hook, Task } from "vitest";
 import * as vitest from "vitest";
 import { prepareVitest } from "./chaos/runners.js";
+import { isStoppedError } from "./effects/uses.js";
 import type { Suite, Test } from "./plan.js";
 import type { Outcome } from "./sandbox.js";
 import { TIMEOUT_MS } from "./server/control.js";
@@ -86,14 +87,29 @@ function deletingOnFailure(hook: Hook): Hook {
   };
 }
 
+/** A failed hook would cancel the later ones, which may clean up. */
+function ignoringStop(hook: Hook): Hook {
+  return async (...args) => {
+    try {
+      await hook(...args);
+    } catch (error) {
+      if (!isStoppedError(error)) throw error;
+    }
+  };
+}
+
 function plan(parent: Task, suite: Suite): void {
+  const { afterEach, afterAll } = getHooks(parent);
+  for (const hooks of file.watcher?.stopsEffects ? [afterEach, afterAll] : []) {
+    hooks.splice(0, hooks.length, ...hooks.map(ignoringStop));
+  }
   for (const task of parent.tasks ?? []) {
     task.concurrent = false; // the tests of a file take turns with its sandbox
     if (task.tasks) {
       const inner = suite.suite(task.name);
       if (task.mode === "run" && file.selection.skips(inner)) task.mode = "skip";
       const { beforeAll, afterAll } = getHooks(task);
-      if (beforeAll.length || afterAll.length) beforeAll.unshift(() => file.enter(inner));
+      if (beforeAll.length || afterAll.length) beforeAll.unshift(() => enter(inner));
       plan(task, inner);
     } else {
       const test = suite.test(task.name);
@@ -101,6 +117,12 @@ function plan(parent: Task, suite: Suite): void {
       if (task.mode === "run" && !file.selection.includes(test)) task.mode = "skip";
     }
   }
+}
+
+/** Vitest calls the result after the suite's `afterAll` hooks. */
+async function enter(suite: Suite): Promise<(() => unknown) | undefined> {
+  await file.enter(suite);
+  return file.watcher && (() => file.watcher?.leave(suite));
 }
 
 function outcomeOf({ result, fails = false }: Task): Outcome {

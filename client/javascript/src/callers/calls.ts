@@ -34,6 +34,10 @@ export class Calls {
   readonly #all: Call[] = [];
   #entering: { call: Call; place: string; stacks: Set<string> } | undefined;
 
+  get count(): number {
+    return this.#all.length;
+  }
+
   /** Returns the id of the call to which a request of the code under test belongs. */
   identify(frames: Frame[]): string {
     const boundary = frames.findIndex((frame) => frame.isTestCode);

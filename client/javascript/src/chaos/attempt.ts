@@ -98,16 +98,16 @@ export class Attempt {
     return { abandoned: "effects", effect: at ? `${effect} at ${at}` : effect, origin: lineOf(this.call.origin[0]) };
   }
 
-  /** Takes a side effect that is about to happen. Returns whether it must be stopped. */
-  addEffect(effect: Effect): boolean {
+  /** Takes a side effect that is about to happen, and that an earlier run may have fed. Returns whether to stop it. */
+  addEffect(effect: Effect, isFed = false): boolean {
     const { allowed } = effect;
-    if (allowed && !this.role?.is_made_up) {
+    if (allowed && !this.role?.is_made_up && !isFed) {
       this.hasAllowedEffects = true;
       return false;
     }
     this.obstacle = allowed ? "made up" : "effects";
     if (!allowed) this.effect ??= effect;
-    return !!this.role;
+    return !!this.role || isFed;
   }
 
   /** Whether it may send no further request. */

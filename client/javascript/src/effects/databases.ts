@@ -22,6 +22,7 @@ const OTHERS = new RegExp(
 );
 const IN_MEMORY = /^$|^(file:)?:memory:|[?&]mode=memory\b/;
 const OPENS = /^(Database|DatabaseSync|db_open)$/;
+const CLOSES = /^(db_)?close$/;
 
 /** The use that each native object stands for. */
 const uses = new WeakMap<object, Use>();
@@ -75,7 +76,7 @@ function watch(owner: object, name: string, fallback: Use | undefined): void {
     const file = OPENS.test(name) ? args.find((each) => !isObject(each) || paths.absolutePath(each)) : undefined;
     const known = [self, ...args].map((each) => uses.get(each as object)).find(Boolean);
     const use = file === undefined ? (known ?? fallback) : useOf(file);
-    if (use) permit(use);
+    if (use) permit({ ...use, closes: CLOSES.test(name) && use !== fallback });
     const result = proceed(args);
     const opened = name === "db_open" ? args[0] : result; // LevelDB fills a context that it has returned earlier
     if (use && isObject(opened)) uses.set(opened, use);
@@ -88,5 +89,6 @@ function useOf(file: unknown): Use {
   if (!path || IN_MEMORY.test(String(file)))
     return { text: "uses a database in memory", isTemporary: true, mayLock: true };
   const real = paths.followed(path);
-  return { text: `uses the database ${paths.shown(real)}`, isTemporary: paths.isTemporary(real), mayLock: true };
+  const text = `uses the database ${paths.shown(real)}`;
+  return { text, isTemporary: paths.isTemporary(real), mayLock: true, writes: real };
 }

@@ -88,7 +88,9 @@ function changeOf(verb: string, file: unknown, isAppend = false): Use | undefine
   if (!path || (verb === "writes to" && DEVICE.test(path)) || (isAppend && LOG.test(path))) return undefined;
   const real = FOLLOWING_LINKS.includes(verb) ? paths.followed(path) : paths.withFollowedFolder(path);
   const [isTemporary, mayLock] = [paths.isTemporary(real), path.endsWith(".lock")];
-  return isTemporary && !mayLock ? undefined : { text: `${verb} ${paths.shown(real)}`, isTemporary, mayLock };
+  if ((isTemporary && !mayLock) || paths.areMocked()) return undefined;
+  const change = verb === "deletes" ? { deletes: real } : { writes: real };
+  return { text: `${verb} ${paths.shown(real)}`, isTemporary, mayLock, ...change };
 }
 
 function appends(name: string, options: unknown): boolean {

@@ -26,6 +26,11 @@ export function exists(path: string): boolean {
   return existsSync(path);
 }
 
+/** mock-fs replaces the layer below `node:fs`. The first test avoids the deprecated `process.binding`. */
+export function areMocked(): boolean {
+  return !exists(__filename) && !!tryRead(() => Reflect.get(process, "binding")("fs")._mockedBinding);
+}
+
 /** Resolves the symbolic links in the part of a path that exists. */
 export function followed(path: string): string {
   return tryRead(() => realpath(path)) ?? withFollowedFolder(path);
@@ -52,7 +57,16 @@ export function addTemporary(path: string): void {
 
 /** The caller resolves symbolic links, because one in a temporary folder may lead to any file. */
 export function isTemporary(path: string): boolean {
-  return temporary.has(path) || (dirname(path) !== path && isTemporary(dirname(path)));
+  return isWithin(path, temporary);
+}
+
+export function isWithin(path: string, folders: ReadonlySet<string>): boolean {
+  return folders.has(path) || (dirname(path) !== path && isWithin(dirname(path), folders));
+}
+
+/** Returns the outermost file or folder that the creation of a path adds. */
+export function outermostMissing(path: string): string | undefined {
+  return dirname(path) === path || exists(path) ? undefined : (outermostMissing(dirname(path)) ?? path);
 }
 
 export function shown(path: string): string {

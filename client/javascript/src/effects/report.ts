@@ -11,6 +11,11 @@ export interface Effect {
   at: string;
   allowed: boolean;
   stopped: boolean;
+  may_flush: boolean;
+  may_clean_up: boolean;
+  /** How many calls of the test had sent requests at its first and its last occurrence. */
+  first: number;
+  last: number;
 }
 
 /** `entry` is the outermost frame of the code under test. */
@@ -25,6 +30,7 @@ export function nameOf(entry: Frame | undefined): string {
 }
 
 const EFFECTS_MAX = 50; // as on the server
+const MERGED = ["stopped", "may_flush", "may_clean_up"] as const;
 
 export class Report {
   readonly #effects = new Map<string, Noticed>();
@@ -38,15 +44,26 @@ export class Report {
     return [...this.#effects.values()].some((each) => !each.allowed);
   }
 
-  /** Keeps the first effect of each call. If it is full, only a first effect that is not allowed gets in. */
+  /** Merges the effects of each call. If it is full, only a first effect that is not allowed gets in. */
   add(effect: Noticed): void {
-    const key = [effect.origin, effect.entry?.name, effect.allowed, effect.in_call].join();
-    if (this.#effects.has(key)) return;
-    if (this.#effects.size >= EFFECTS_MAX) {
-      if (effect.allowed || this.hasForbidden) return;
+    const key = [effect.origin, nameOf(effect.entry), effect.allowed, effect.in_call].join();
+    const known = this.#effects.get(key);
+    if (known) {
+      known.last = effect.last;
+      for (const flag of MERGED) known[flag] ||= effect[flag];
+    } else if (this.#effects.size < EFFECTS_MAX) {
+      this.#effects.set(key, effect);
+    } else if (!effect.allowed && !this.hasForbidden) {
       this.#effects.delete([...this.#effects.keys()].at(-1) as string);
+      this.#effects.set(key, effect);
+    } else {
+      this.assumeWorst();
     }
-    this.#effects.set(key, effect);
+  }
+
+  /** Call this if an effect is not recorded. It might be a cleanup that a repeat can feed. */
+  assumeWorst(): void {
+    for (const each of this.#effects.values()) Object.assign(each, { may_flush: true, may_clean_up: true });
   }
 
   /** Empties the report. A call may have its effect before its first request, so its ID is known only now. */

@@ -11,6 +11,12 @@ export interface Use {
   isTemporary?: boolean;
   /** Whether it may take a lock that keeps other callers out. */
   mayLock?: boolean;
+  /** The path that it writes, and may create. */
+  writes?: string;
+  /** The path that it deletes. */
+  deletes?: string;
+  /** Whether it only closes a database. */
+  closes?: boolean;
   /** Set for traffic on a socket. */
   peer?: "own server" | "other";
   /** The async resource whose later callbacks continue this use. */

@@ -6,16 +6,18 @@
  * 3. With made-up input, it is also stopped before an allowed effect.
  * 4. Work that began before a disturbed run and goes on after it is stopped like that run. It may be a driver's timer
  *    that sends what the run has queued.
+ * 5. So is each later effect that may flush what a repeat has left behind, in a test or in a hook.
  */
 
 import { type Frame, lineOf } from "../callers/frames.js";
-import { currentAttempt } from "../chaos/attempt.js";
+import { context, currentAttempt } from "../chaos/attempt.js";
 import { readNames, type Suite } from "../plan.js";
 import { control } from "../server/control.js";
 import type { Running, TestFile } from "../test-file.js";
 import type { Cause } from "./causes.js";
 import { allowsEffects } from "./comments.js";
 import { ignoreStoppedErrors, installHooks } from "./hooks.js";
+import { leftovers, mayFlush, noteCreation } from "./leftovers.js";
 import { type Effect, Report } from "./report.js";
 import { stoppedError, type Use } from "./uses.js";
 
@@ -38,12 +40,19 @@ export class Watcher {
   readonly #lockers = new Set<string>();
   /** The suite whose hooks may be running. It is undefined while the file loads. */
   #suite: Suite | undefined;
+  /** Whether the hooks that may be running are those after a test. */
+  #hasEndedTest = false;
   #uses = 0;
 
   constructor(private readonly file: TestFile) {}
 
   get hasUnreportedEffects(): boolean {
     return !this.#report.isEmpty;
+  }
+
+  /** Whether this is a hidden execution. */
+  get stopsEffects(): boolean {
+    return !!this.#guarded || !!this.file.repeater;
   }
 
   /** Returns an error if the use must not happen. */
@@ -70,20 +79,32 @@ export class Watcher {
   endDisturbedRun(isMadeUp: boolean): void {
     this.#causes.epoch++;
     if (isMadeUp) this.#causes.madeUpEpoch = this.#causes.epoch;
+    leftovers.ofRepeats ||= !this.#guarded;
+    leftovers.ofMadeUpInput ||= isMadeUp;
   }
 
   /** Call this before the `beforeAll` hooks of a suite, and before each of its tests. */
   async enter(suite: Suite): Promise<void> {
     const messages = this.takeMessages(suite);
     this.#suite = suite;
+    this.#hasEndedTest = false;
     this.#uses = 0;
     this.#lockers.clear();
     this.#causes.beginTest();
     await this.#send(messages);
   }
 
+  /** Call this after the `afterAll` hooks of a suite. Otherwise their effects may count for the outer suites too. */
+  async leave({ parent }: Suite): Promise<void> {
+    const messages = this.takeMessages(parent);
+    this.#suite = parent;
+    this.#hasEndedTest = true;
+    await this.#send(messages);
+  }
+
   async endTest({ test, calls }: Running): Promise<void> {
     const effects = this.#report.take((origin, entry) => calls.find(origin, entry));
+    this.#hasEndedTest = true;
     this.#uses = 0;
     if (this.#guarded) this.endDisturbedRun(this.#guarded.has(test.name));
     await this.#send(effects.length && this.#reports ? [{ test: test.name, effects }] : []);
@@ -110,8 +131,11 @@ export class Watcher {
     const entry = frames.findLast((each) => !each.isTestCode);
     if (use.peer === "own server" && !attempt && !entry) return undefined;
     // Repeats replay the requests to other AWS services, so only a rerun of the whole test would send them again.
-    const isReplayed = cause.agent === "aws" && !!use.peer;
-    const isInCall = !!attempt || (!!running?.isInBody() && !!entry && !isReplayed);
+    const isReplayed = (cause.agent === "aws" || context.getStore() === "request") && !!use.peer;
+    // Between tests, an effect without a line of the project is the runner's. Traffic may be a library's flush.
+    const isOfProject = !!running || frames.length > 0 || !!use.peer;
+    const isInHook = !attempt && !running?.isInBody();
+    const isInCall = !!attempt || (!isInHook && !!entry && !isReplayed);
     const origin = lineOf(attempt?.call.origin[0] ?? frames.find((each) => each.isTestCode));
     if (use.mayLock && attempt) attempt.mayHoldLock = true;
     else if (use.mayLock && isInCall) this.#lockers.add(origin);
@@ -126,14 +150,20 @@ export class Watcher {
       effect: use.text,
       at: lineOf(frames[0]),
       allowed,
+      may_flush: isOfProject && !isReplayed && mayFlush(use, !!entry || !!attempt, isInHook),
+      may_clean_up: running ? isInHook : this.#hasEndedTest,
+      first: running?.calls.count ?? 0,
+      last: running?.calls.count ?? 0,
     };
+    const isFed = effect.may_flush && (allowed ? leftovers.ofMadeUpInput : leftovers.ofRepeats);
     // While a repeat runs, any work may act for it, such as a loop that waits for jobs.
     const suspects = attempt ? [attempt] : (this.file.repeater?.repeats ?? []);
-    const stops = suspects.map((each) => each.addEffect(effect));
-    const stopped =
-      stops.includes(true) || (!attempt && (this.#isLeftOver(cause, allowed) || this.#isGuarded(cause, allowed)));
+    const stops = suspects.map((each) => each.addEffect(effect, isFed));
+    const isBarred = this.#isLeftOver(cause, allowed) || (isOfProject && this.#isGuarded(allowed));
+    const stopped = isFed || stops.includes(true) || (!attempt && isBarred);
+    if (isInHook && !stopped) noteCreation(use);
     const isInResult = suspects.some((each) => each.role && !each.hasEnded);
-    if (!isInResult && (running || frames.length)) this.#report.add({ ...effect, stopped });
+    if (!isInResult && isOfProject) this.#report.add({ ...effect, stopped });
     return stopped ? stoppedError(use.text) : undefined;
   }
 
@@ -141,10 +171,9 @@ export class Watcher {
     return epoch < (allowed ? this.#causes.madeUpEpoch : this.#causes.epoch);
   }
 
-  /** Between tests, an effect without a line of the project is the runner's. */
-  #isGuarded({ sites }: Cause, allowed: boolean): boolean {
+  #isGuarded(allowed: boolean): boolean {
     const { running, selection, suite } = this.file;
-    if (!this.#guarded || !this.#suite || !(running || sites.length)) return false;
+    if (!this.#guarded || !this.#suite) return false;
     if (selection.skips(suite)) return false; // its hooks only clean up after its loading
     return !allowed || (!!running && this.#guarded.has(running.test.name));
   }
@@ -155,8 +184,10 @@ export class Watcher {
     const attempt = currentAttempt();
     if (use.mayLock) this.#lockers.add("");
     if (use.mayLock && attempt) attempt.mayHoldLock = true;
-    const isOrdinary = !this.#guarded && !this.file.repeater;
-    return !!use.isTemporary || (isOrdinary && (this.#allowsAll || this.#report.hasForbidden));
+    if (use.isTemporary) return true;
+    if (this.stopsEffects || !(this.#allowsAll ? this.hasUnreportedEffects : this.#report.hasForbidden)) return false;
+    this.#report.assumeWorst();
+    return true;
   }
 
   /** The result of a test must not depend on chaos. */

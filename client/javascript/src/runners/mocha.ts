@@ -7,6 +7,7 @@ import { projectPath } from "../callers/frames.js";
 import { realTimers } from "../chaos/attempt.js";
 import { intercept } from "../chaos/intercept.js";
 import type { Repeater } from "../chaos/repeater.js";
+import { isStoppedError } from "../effects/uses.js";
 import { Suite, type Test } from "../plan.js";
 import { TIMEOUT_MS } from "../server/control.js";
 import { TestFile } from "../test-file.js";
@@ -22,6 +23,7 @@ interface Runnable {
   retriedTest(): Runnable | undefined;
   timeout(ms?: number): unknown;
   callback(error: Error): void;
+  run(done: (error?: unknown) => void): void;
 }
 
 interface Block {
@@ -105,6 +107,7 @@ function prepare(root: Block, runner: Runner): void {
 }
 
 function plan(block: Block): void {
+  if (file.watcher?.stopsEffects) [...block.getHooks("afterEach"), ...block.getHooks("afterAll")].forEach(ignoreStop);
   for (const child of block.tests) tests.set(child, suiteAround(child).test(child.title));
   block.tests = block.tests.filter((child) => file.selection.includes(tests.get(child) as Test));
   for (const child of block.suites) {
@@ -115,9 +118,18 @@ function plan(block: Block): void {
     };
     const before = child.getHooks("beforeAll");
     if (before.length || child.getHooks("afterAll").length) before.unshift(hook(child, enter));
+    const { watcher } = file;
+    const after = child.getHooks("afterAll");
+    if (watcher && after.length) after.push(hook(child, () => watcher.leave(inner)));
     suites.set(child, inner);
     plan(child);
   }
+}
+
+/** A failed hook would cancel the later ones, which may clean up. */
+function ignoreStop(cleanup: Runnable): void {
+  const { run } = cleanup;
+  cleanup.run = (done) => run.call(cleanup, (error) => done(isStoppedError(error) ? undefined : error));
 }
 
 function suiteAround(child: Runnable | Block): Suite {

@@ -83,7 +83,8 @@ function adapt(prototype: object): void {
     await ending;
     await enter(task as Task);
     runningHooks++;
-    return (proceed(args) as Promise<void>).finally(() => runningHooks--);
+    await (proceed(args) as Promise<void>).finally(() => runningHooks--);
+    if (suite?.parent && args[0] === "after") await file.watcher?.leave(suite);
   });
 }
 

@@ -1,9 +1,15 @@
-import { tryEverythingOnError, use } from "../src/effects.js";
+import { tryEverythingOnError, use, useFirst } from "../src/effects.js";
+import { besideEffects } from "../src/harmless.js";
 import { connect, disconnect } from "../src/ways.js";
 
 describe("connected", () => {
   beforeAll(() => connect());
   afterAll(() => disconnect());
+
+  it("has calls with and without effects", async () => {
+    await useFirst("sync");
+    await besideEffects();
+  });
 
   it("has effects", async () => {
     await use("sync");

@@ -24,6 +24,15 @@ class Effect(NamedTuple):
     at: str = ""
     allowed: bool = False
     stopped: bool = False
+    may_flush: bool = False
+    may_clean_up: bool = False
+    first: int = 0
+    last: int = 0
+
+    @property
+    def can_be_fed(self) -> bool:
+        """Whether it may pass on what a repeat has left behind, so that an adapter stops it after a repeat."""
+        return self.in_call or self.may_flush
 
     @property
     def text(self) -> str:
@@ -66,6 +75,10 @@ class EffectLog:
     def of(self, test: str) -> list[Effect]:
         return [effect for _, effect in self.with_owners(test)]
 
+    def own(self, test: str) -> list[Effect]:
+        """Leave out the effects of the test's suites."""
+        return [*self._by_name.get(as_field(test), ()), *self._of_all]
+
     def with_owners(self, test: str) -> Iterator[tuple[str, Effect]]:
         """Yield each effect of a test, with the name of the test or suite that has reported it."""
         parts = as_field(test).split(_SUITE_SEPARATOR)
@@ -75,8 +88,8 @@ class EffectLog:
         yield from (("another test", each) for each in self._of_all)
 
 
-def _kind_of(effect: Effect) -> tuple[bool, bool, bool]:
-    return effect.allowed, effect.stopped, effect.in_call
+def _kind_of(effect: Effect) -> tuple[bool, ...]:
+    return effect.allowed, effect.stopped, effect.in_call, effect.may_flush, effect.may_clean_up
 
 
 @runtime_checkable

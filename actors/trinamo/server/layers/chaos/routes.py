@@ -22,7 +22,7 @@ _TYPE_NAMES: Final = {
 }
 _RESULT: Final = {"error": str, "is_crash": bool, "has_cause": bool, "messages": list, "kept": int}
 _EFFECT_TEXTS: Final = ("effect", "call", "entry", "origin", "at")
-_EFFECT_FLAGS: Final = ("in_call", "allowed", "stopped")
+_EFFECT_FLAGS: Final = ("in_call", "allowed", "stopped", "may_flush", "may_clean_up")
 
 
 def chaos_routes(layers: Layers) -> list[Route]:
@@ -127,6 +127,7 @@ def _effect_of(body: Tree) -> "Effect":
 
     members = {name: _optional(body, name, str)[:TEXT_SIZE_MAX] for name in _EFFECT_TEXTS}
     members |= {name: _optional(body, name, bool) for name in _EFFECT_FLAGS}
+    members |= {name: _optional(body, name, int) for name in ("first", "last")}
     return Effect(**members | {"effect": members["effect"] or "has a side effect"})
 
 

@@ -13,6 +13,7 @@ from typing import Final, NamedTuple
 import attrs
 import trio
 
+from trinamo.chaos.coverage import name_of
 from trinamo.chaos.experiments import Partner, Subject
 from trinamo.chaos.runs import Request, Sender, Tree, path_of
 from trinamo.chaos.suite import Suite
@@ -104,7 +105,8 @@ class _Sandbox:
 class Subjects:
     """A `Layer`. Only the calls of `tests` are examined, each for the kinds of bugs that its test maps to.
 
-    `has_faults` tells whether a fault affects an account.
+    `has_faults` tells whether a fault affects an account. For a test with side effects, `safe_sites` names the first
+    sites of the calls that may be repeated. The tests `before_allowed_effects` get no made-up input.
     """
 
     suite: Suite
@@ -114,12 +116,16 @@ class Subjects:
     _clock: Clock
     _nursery: trio.Nursery
     _has_faults: Callable[[str], bool]
+    _safe_sites: Mapping[str, Container[str]] = attrs.Factory(dict)
+    _before_allowed_effects: Container[str] = ()
     orders: dict[str, Orders] = attrs.field(factory=dict, init=False)
     """Those of the examinations in progress, by the id of their subject."""
     mocked: MockedOffers | None = attrs.field(default=None, init=False)
     effects: EffectLog = attrs.field(factory=EffectLog, init=False)
     repeated: set[str] = attrs.field(factory=set, init=False)
     """The tests that have waited for an examination."""
+    warning: str = attrs.field(default="", init=False)
+    """The first that an adapter has sent."""
     _sandboxes: dict[str, _Sandbox] = attrs.field(factory=dict, init=False)
     _numbers: "count[int]" = attrs.field(factory=lambda: count(1), init=False)
 
@@ -130,6 +136,7 @@ class Subjects:
             self._sandboxes[request.account] = _Sandbox(self._engine)
         box, caller = self._sandboxes[request.account], declared_caller(request)
         sender = sender_of(caller, self._sources)
+        self.warning = self.warning or caller.warning
         if caller.run:
             if box.repeating is None or not box.repeating.orders.is_running(caller.run, caller.role):
                 return validation("The repeat of this call has ended")
@@ -151,7 +158,7 @@ class Subjects:
         if offer.effect is not None:
             self._skip_for_effect(call, offer.effect)
             return None
-        if obstacle := offer.obstacle or _obstacle_of(box, call):
+        if obstacle := offer.obstacle or _obstacle_of(box, call) or self._hazard_of(call):
             self._skip(call, obstacle)
             return None
         # A call of another test would run without the patches and fixtures of that test.
@@ -161,7 +168,9 @@ class Subjects:
         if call.test not in self.tests:
             return None
         kinds, previous = frozenset(self.tests[call.test]), writers[0].entry if writers else None
-        if not self.suite.is_new_path(call.requests, (previous, kinds)):  # each stage of a budget counts anew
+        has_effects = offer.has_effects or call.test in self._before_allowed_effects
+        # Each stage of a budget counts anew.
+        if not self.suite.is_new_path(call.requests, (previous, kinds, has_effects)):
             return None
         latest = {path_of(each.requests): each for each in reversed(writers)}.values()
         writers = [each for each in writers if each in latest]
@@ -178,7 +187,7 @@ class Subjects:
             offer.arguments,
             partners,
             ending=offer.ending,
-            has_effects=offer.has_effects,
+            has_effects=has_effects,
         )
         by_id = {each.id: each for each in (*writers, call)}
         id_ = str(next(self._numbers))
@@ -210,6 +219,11 @@ class Subjects:
 
     def forget_ended(self, live: Container[str]) -> None:
         self._sandboxes = {id_: box for id_, box in self._sandboxes.items() if id_ in live}
+
+    def _hazard_of(self, call: _Call) -> str:
+        if (safe := self._safe_sites.get(call.test)) is None:
+            return ""
+        return "" if all(name_of(each.site) in safe for each in call.requests[:1]) else "beside effects"
 
     def _skip(self, call: _Call, reason: str) -> None:
         if call.test in self.tests:

@@ -8,8 +8,10 @@ from pathlib import Path
 from typing import Final
 
 import attrs
+import click
 import trio
 
+from trinamo.base.text import printable
 from trinamo.chaos.coverage import name_of
 from trinamo.chaos.runs import Tree
 from trinamo.chaos.suite import Suite
@@ -19,6 +21,7 @@ from trinamo.cli.run.chaos.recorder import has_faults
 from trinamo.cli.run.chaos.safety import Safety
 from trinamo.cli.run.execution import Execution
 from trinamo.findings.text import counted
+from trinamo.server.layers.chaos.effects import Effect
 from trinamo.server.layers.chaos.mocked.offers import MockedOffers
 from trinamo.server.layers.chaos.mocked.suite import MockedSuite
 from trinamo.server.layers.chaos.subjects import Subjects, sender_of
@@ -41,6 +44,7 @@ class CallRepeats:
     _safety: Safety
     _sources: Sources
     _traces: Collection[Trace]
+    _shown_warnings: set[str]
     _staged: set[str] = attrs.field(factory=set, init=False)
     """The tests that still need the later stages."""
 
@@ -100,18 +104,31 @@ class CallRepeats:
                 execution = await hidden.execute(lists, {"TRINAMO_REPEAT_CALLS": "1"}, read_status, math.inf)
             nursery.cancel_scope.cancel()
         self._safety.effects.merge(layer.effects)
+        if layer.warning and layer.warning not in self._shown_warnings:
+            self._shown_warnings.add(layer.warning)
+            click.echo(f"trinamo: {printable(layer.warning)}", err=True)
         if hidden.command.signal is None:
-            self._explain(execution, layer.repeated, has_begun=bool(ended))
+            self._explain(execution, layer, has_begun=bool(ended))
 
     def _layer(
         self, tests: Mapping[str, frozenset[str]], mocked_kinds: frozenset[str], nursery: trio.Nursery
     ) -> Subjects:
         cluster, sources = self._hidden.command.cluster, self._sources
-        faults = partial(has_faults, cluster)
-        layer = Subjects(self._suite, tests, sources, cluster.layers.engine, cluster.clock, nursery, faults)
+        safe_sites = {test: sites for test in tests if (sites := self._safety.safe_sites(test)) is not None}
+        layer = Subjects(
+            self._suite,
+            tests,
+            sources,
+            cluster.layers.engine,
+            cluster.clock,
+            nursery,
+            partial(has_faults, cluster),
+            safe_sites,
+            self._safety.before_allowed_effects,
+        )
         layer.mocked = MockedOffers(
             self._mocked,
-            tests if mocked_kinds else (),
+            tests.keys() - safe_sites.keys() if mocked_kinds else (),  # a mocked call may lie between effects
             mocked_kinds,
             layer.orders,
             layer.effects,
@@ -119,6 +136,7 @@ class CallRepeats:
             partial(sender_of, sources=sources),
             cluster.clock,
             nursery,
+            self._safety.before_allowed_effects,
         )
         return layer
 
@@ -133,20 +151,32 @@ class CallRepeats:
                 left_s -= TICK_S
         command.time_out()
 
-    def _explain(self, execution: Execution, repeated: set[str], *, has_begun: bool) -> None:
-        """A test that has made all its calls, and has then failed for the time of their repeats, has cost nothing."""
+    def _explain(self, execution: Execution, layer: Subjects, *, has_begun: bool) -> None:
+        """A test that has made all its calls, and has then failed for the time of their repeats, has cost nothing.
+
+        A test or hook that was stopped before an effect is listed for that effect.
+        """
         hidden = self._hidden
         failed = with_outcome(execution, "failed") - with_outcome(hidden.first, "failed")
-        too_slow = (failed & repeated) - self._cut_short() if _TOO_SLOW in execution.output else set()
+        too_slow = (failed & layer.repeated) - self._cut_short() if _TOO_SLOW in execution.output else set()
+        stopped = {
+            name for name in failed | layer.effects.names if any(map(_has_cut, layer.effects.of(name)))
+        }
         if execution.status and not has_begun:
             hidden.failures.add(hidden.count, execution, failed)
         else:
-            hidden.failures.compare(hidden.count, execution, failed - too_slow, is_harmless=bool(too_slow))
+            excused = too_slow | stopped
+            hidden.failures.compare(hidden.count, execution, failed - excused, is_harmless=bool(excused))
 
     def _cut_short(self) -> set[str]:
         coverage = self._suite.coverage
         unreached = {site for site, why in coverage.skipped.items() if why == "unreached"} - coverage.examined
         return {each.name for each in self._traces if not unreached.isdisjoint(map(name_of, each.sites))}
+
+
+def _has_cut(effect: Effect) -> bool:
+    """The effect of a repeat's result has no `may_flush`. Its stop does not reach the test."""
+    return effect.stopped and effect.may_flush
 
 
 def mocking_tests(first: Execution) -> set[str]:

@@ -66,7 +66,8 @@ class Recorder:
         """The tests whose adapter can repeat single calls."""
         self.chains: dict[TestId, tuple[str, int]] = {}
         """Tests that build on each other's items have the same value."""
-        self._has_warned = targets is not None
+        self.warning = ""
+        """The adapter's line that the user has seen."""
         self._cluster = cluster
         self._sources = sources
         self._targets = targets
@@ -86,8 +87,8 @@ class Recorder:
         self.marks_test_code |= caller.test_code
         if caller.repeats_calls:
             self.repeating_tests.add(caller.test)
-        if caller.warning and not self._has_warned:
-            self._has_warned = True
+        if caller.warning and not self.warning and self._targets is None:
+            self.warning = caller.warning
             click.echo(f"trinamo: {printable(caller.warning)}", err=True)
         is_setup = caller.test_code or request.operation == "CreateTable"
         if not (self._targets is None or test in self._targets or is_setup):

@@ -3,11 +3,14 @@
 1. A test with an effect that is not allowed is never rerun as a whole.
 2. It runs at most once more, undisturbed, and only so that its calls without effects can be repeated.
 3. An effect that was stopped in a repeat has not happened, so it forbids only reruns.
+4. After a repeat, an adapter stops each effect that the repeat may have fed through a queue. That must not cost a cleanup,
+   so a call is repeated only before the first or after the last such effect of its test, and never before one of a hook.
+5. Allowed effects are not stopped. So no test gets made-up input if one follows in its sandbox.
 """
 
 from collections.abc import Collection, Hashable, Iterable
 
-from trinamo.chaos.coverage import Coverage
+from trinamo.chaos.coverage import Coverage, name_of
 from trinamo.cli.run.execution import Execution
 from trinamo.server.layers.chaos.effects import Effect, EffectLog
 from trinamo.server.layers.chaos.traces import Trace, TracedCall
@@ -25,7 +28,11 @@ class Safety:
         self._traces: dict[str, list[Trace]] = {}
         for trace in traces:
             self._traces.setdefault(trace.name, []).append(trace)
-            trace.has_effects = any(each.allowed for each in effects.of(trace.name))
+        self.before_allowed_effects = self._before_allowed_effects(first)
+        for name, each_traces in self._traces.items():
+            for trace in each_traces:
+                is_allowed = any(each.allowed for each in effects.of(name))
+                trace.has_effects = is_allowed or name in self.before_allowed_effects
         self._tests = {*self._traces, *(report["test"] for report in first.reports if report["test"])}
 
     @property
@@ -43,8 +50,18 @@ class Safety:
 
     def is_worth_a_run(self, test: str) -> bool:
         """Whether a test may run in an execution that repeats its calls."""
-        calls = {each.call for each in self._usual_effects(test) if each.in_call}
-        return not calls or any(_has_other_call(each, calls) for each in self._traces.get(test, ()))
+        return self.safe_sites(test) != set()
+
+    def safe_sites(self, test: str) -> set[str] | None:
+        """Name the first sites of the calls that may be repeated. Return None if all may."""
+        if any(each.can_be_fed and each.may_clean_up for each in self._usual_effects(test)):
+            return set()
+        in_body = [each for each in self.effects.own(test) if _is_usual(each) and not each.may_clean_up]
+        if not any(each.can_be_fed for each in in_body):
+            return None
+        if not all(each.can_be_fed for each in in_body):
+            return set()  # the repeats of an earlier test, too, would cut it before its own cleanup
+        return set().union(*(_safe_sites(each, in_body) for each in self._traces.get(test, ())))
 
     def skipped_in_reruns(self) -> set[str]:
         return {each for each in self.known_tests if not self.may_rerun(each)}
@@ -66,7 +83,8 @@ class Safety:
         """Name the calls of these tests that were not repeated."""
         for test in tests:
             for owner, effect in self.effects.with_owners(test):
-                if effect.in_call and not effect.allowed:
+                is_obstacle = effect.in_call or (effect.may_flush and (effect.stopped or effect.may_clean_up))
+                if is_obstacle and not effect.allowed:
                     coverage.skip_for_effect(effect.subject(owner), effect.text)
 
     def list_test(self, coverage: Coverage, trace: Trace) -> None:
@@ -77,13 +95,37 @@ class Safety:
         coverage.skip_for_effect(effect.subject(owner), effect.text, sites)
 
     def _usual_effects(self, test: str) -> list[Effect]:
-        return [each for each in self.effects.of(test) if not (each.allowed or each.stopped)]
+        return [each for each in self.effects.of(test) if _is_usual(each)]
+
+    def _before_allowed_effects(self, first: Execution) -> set[str]:
+        """The tests of one sandbox share their modules."""
+        tests, sandboxes = set(), set()
+        for report in reversed(first.reports):
+            if any(each.allowed and each.can_be_fed for each in self.effects.of(report["test"] or "")):
+                sandboxes.add(report["id"])
+            if report["id"] in sandboxes and report["test"]:
+                tests.add(report["test"])
+        return tests
 
 
-def _has_other_call(trace: Trace, with_effects: Collection[str]) -> bool:
+def _is_usual(effect: Effect) -> bool:
+    return not (effect.allowed or effect.stopped)
+
+
+def _safe_sites(trace: Trace, effects: Collection[Effect]) -> set[str]:
     """An adapter reports one effect for each line of a test, so the calls of a loop count as one."""
-    calls = {name: _origin_of(call) for name, call in trace.named_calls.items()}
-    return bool(set(calls.values()) - {calls.get(name) for name in with_effects})
+    calls = trace.named_calls
+    with_effects = {_origin_of(calls[each.call]) for each in effects if each.call in calls}
+    first, last = min(each.first for each in effects), max(each.last for each in effects)
+    safe: set[str] = set()
+    unsafe: set[str] = set()
+    for index, call in enumerate(calls.values()):
+        if _origin_of(call) in with_effects:
+            first = min(first, index)  # its effect may have come after the start of an overlapping call
+        else:
+            sites = unsafe if first <= index < last else safe
+            sites.update(name_of(each.site) for each in call.requests[:1])
+    return safe - unsafe
 
 
 def _origin_of(call: TracedCall) -> Hashable:

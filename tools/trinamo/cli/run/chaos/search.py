@@ -122,7 +122,9 @@ class Search:
         self._mocked = mocked = MockedSuite(suite)
         self._safety = safety = Safety(ordinary.effects, ordinary.traces.values(), hidden.first)
         self._handover = Handover(hidden, wishes, safety, suite.coverage, mocked.tests)
-        self._repeats = CallRepeats(hidden, suite, mocked, safety, sources, self._tests.values())
+        self._repeats = CallRepeats(
+            hidden, suite, mocked, safety, sources, self._tests.values(), {ordinary.warning}
+        )
         self._reruns = TestReruns(hidden, suite, safety, sources, ordinary, self._stages)
         suite.is_out_of_time = hidden.is_out_of_time
 

@@ -35,6 +35,7 @@ class MockedOffers:
     _sender_of: Callable[[Caller], Sender]
     _clock: Clock
     _nursery: trio.Nursery
+    _before_allowed_effects: Collection[str] = ()
     _replays: dict[str, Replay] = attrs.field(factory=dict, init=False)
     _numbers: "count[int]" = attrs.field(factory=count, init=False)
 
@@ -53,7 +54,7 @@ class MockedOffers:
             self._kinds,
             arguments=offer.arguments,
             ending=offer.ending,
-            has_effects=offer.has_effects,
+            has_effects=offer.has_effects or test in self._before_allowed_effects,
         )
         with self._suite.guarded(entry):
             if subject := self._suite.check(offered, exchanges, offer.obstacle):

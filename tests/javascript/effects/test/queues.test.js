@@ -1,0 +1,96 @@
+// The order matters, because a repeat stops later effects. Mocha runs the tests of a file before its suites.
+import fs from "node:fs";
+import { createMailer, release, rent, visit, visitAgain, visitInSuite } from "../src/mailer.js";
+
+it("has a call only between its effects", async () => {
+  await rent("between");
+  await visit("a");
+  await release("between");
+});
+
+it("would be cut after an effect of its own code", async () => {
+  fs.writeFileSync("uploads/own", "");
+  await visit("a");
+  await rent("cut");
+  await release("cut");
+  fs.rmSync("uploads/own");
+});
+
+describe("with hooks that clean up", () => {
+  beforeAll(() => rent("suite"));
+  afterAll(() => release("suite"));
+
+  it("examines only the call after its effects", async () => {
+    await rent("around");
+    await visit("a");
+    await release("around");
+    await visitAgain("a");
+  });
+
+  it("is examined", async () => {
+    await visitInSuite("a");
+  });
+});
+
+describe("without hooks", () => {
+  const shared = createMailer();
+
+  it("queues for a later test", async () => {
+    await shared.queueOnError("later-test");
+  });
+
+  it("flushes what an earlier test has queued", async () => {
+    await shared.flush();
+    await visit("a");
+  });
+
+  it("flushes after its call", async () => {
+    const mailer = createMailer();
+    await mailer.register(["same-test"]);
+    await mailer.flush();
+  });
+});
+
+describe("with a hook that flushes", () => {
+  const mailer = createMailer();
+  afterAll(() => mailer.flush());
+
+  it("queues", async () => {
+    await mailer.register(["usual-hook"]);
+  });
+});
+
+describe("with a hook that sends like a library", () => {
+  const mailer = createMailer();
+  afterEach(() => fetch(`http://127.0.0.1:${process.env.WEB_PORT}/mailed-${mailer.drain()}`, { method: "POST" }));
+
+  it("queues", async () => {
+    await mailer.register(["library"]);
+  });
+});
+
+describe("with a library that sends without a line of the project", () => {
+  const mailer = createMailer();
+  // Code from `Function` has no file, like that of a library.
+  const send = new Function("url", "return Promise.resolve(url).then(fetch).then((response) => response.text())");
+  afterAll(() => send(`http://127.0.0.1:${process.env.WEB_PORT}/mailed-${mailer.drain()}`));
+
+  it("queues", async () => {
+    await mailer.queueOnError("a");
+    await mailer.register(["unawaited"]);
+  });
+});
+
+describe("with a hook that flushes only after an error", () => {
+  const mailer = createMailer();
+  const tidy = () => fs.rmSync("uploads/draft", { force: true });
+  beforeAll(() => fs.writeFileSync("uploads/draft", ""));
+  if (process.env.RUNNER === "vitest") afterAll(tidy); // it runs the last hook first
+  afterAll(() => mailer.flush());
+  if (process.env.RUNNER !== "vitest") afterAll(tidy);
+
+  it("queues", async () => {
+    await mailer.queueOnError("new-hook");
+    await mailer.queueOnError("new-hook");
+  });
+});
