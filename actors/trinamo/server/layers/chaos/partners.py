@@ -5,7 +5,7 @@ The call itself must not run here, because the patches, environment and fixtures
 
 import re
 from collections.abc import Sequence
-from typing import Any, Final
+from typing import Final
 
 import attrs
 
@@ -16,8 +16,10 @@ from trinamo.model.values.items import Item
 from trinamo.server.layers.chaos.engine import Tree, copied
 from trinamo.server.layers.chaos.stage import Stage
 
-_GENERATED: Final = re.compile(r"\d{4}-\d\d-\d\d|\d{9}|[0-9a-f]{8}-?[0-9a-f]{4}|[0-9A-Z]{26}")
-"""Finds times, UUIDs and ULIDs. They differ between tests that set up the same item."""
+_GENERATED: Final = re.compile(
+    r"[0-9a-f]{8}-?[0-9a-f]{4}-?[1-8][0-9a-f]{3}-?[0-9a-f]{4}-?[0-9a-f]{12}|\b[0-7][0-9A-Z]{25}\b"
+)
+"""Finds UUIDs and ULIDs, which differ between tests that set up the same item. A time that differs may decide what B does."""
 
 
 class ReplayedPartner:
@@ -80,5 +82,5 @@ def _meets_a(request: Request, run: Run) -> bool:
     return sees_items and not request.items.isdisjoint(items_written(run.of("A")))
 
 
-def _steady(item: Item) -> dict[str, Any]:
-    return {name: None if _GENERATED.search(str(value)) else value for name, value in item.items()}
+def _steady(item: Item) -> dict[str, str]:
+    return {name: _GENERATED.sub("", str(value)) for name, value in item.items()}
