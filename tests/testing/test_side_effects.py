@@ -76,7 +76,7 @@ def ordinary(tmp_path_factory):
         tmp_path_factory.mktemp("ordinary"),
         lambda folder, **variables: pytest_run(folder, *FLAGS, **variables),
     )
-    assert "16 passed" in output, output
+    assert "21 passed" in output, output
     return outside
 
 
@@ -96,8 +96,8 @@ def not_allowed(requests):
 def test_files_rows_processes_and_requests_are_those_of_an_ordinary_run(ordinary, with_chaos):
     shop, outside = with_chaos
     assert (outside.files, outside.users) == (ordinary.files, ordinary.users), shop.output
-    # The one exception: a test runs once more to reach a call that comes after its last side effect.
-    assert not_allowed(outside.requests) == not_allowed(ordinary.requests) | {"/twice": 2}
+    # The one exception: two tests run once more to reach a call that comes after their last side effect.
+    assert not_allowed(outside.requests) == not_allowed(ordinary.requests) | {"/twice": 4}
     assert (
         "with side effects once more, to examine the calls that have none:\n    test_shop.py::test_after_an_effect\n"
         in shop.output
@@ -134,7 +134,7 @@ def test_the_calls_without_side_effects_are_still_examined(with_chaos):
     assert {each.code for each in shop.findings if each.confirmed and "race" in each.kinds} == marked, (
         shop.output
     )
-    assert "another call of its test has a side effect" in shop.output
+    assert "its test has side effects before and after the call" in shop.output
     assert "failed in the run for chaos" not in shop.output
 
 

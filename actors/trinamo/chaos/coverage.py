@@ -14,7 +14,7 @@ REASONS: Final = {
     "different": "the call sends other requests when it is repeated; reset its caches or files in a fixture",
     "ending": "the call ends differently when it is repeated; it may need its own thread, as SQLite does",
     "effects": "the call or its test has a side effect that chaos cannot undo",
-    "beside effects": "another call of its test has a side effect; add a test that makes the call alone",
+    "beside effects": "its test has side effects before and after the call; add a test without them",
     "made up": "the check needs made-up input, which a call with side effects never gets",
     "budget": "the time budget ended; raise it",
     "flaky": "the test passes only sometimes; make it independent of time and of earlier runs",

@@ -2,14 +2,19 @@
 
 import asyncio
 import fcntl
+import importlib
+import inspect
 import logging.handlers
 import multiprocessing
+import multiprocessing.pool
 import os
+import pickle
 import shutil
 import socket
 import sqlite3
 import subprocess
 import tempfile
+import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, suppress
 from pathlib import Path
@@ -17,6 +22,7 @@ from unittest import mock
 
 import pytest
 
+from trinamo.testing.senders import other_aws_operation
 from trinamo.testing.side_effects import contacts
 from trinamo.testing.side_effects.watch import Guard, Watch
 
@@ -52,11 +58,6 @@ def relative_to_a_descriptor(_):
         os.remove("file", dir_fd=descriptor)
     finally:
         os.close(descriptor)
-
-
-def in_a_pool(_):
-    with ThreadPoolExecutor(1) as pool:
-        pool.submit(os.remove, KEPT).exception()
 
 
 STOPPED = {
@@ -100,9 +101,12 @@ def test_an_effect_is_stopped_before_it_happens(watching, tmp_path, text, act):
     assert state() == before
 
 
-def test_an_effect_in_a_pool_is_stopped(watching, tmp_path):
-    with watching(Watch(guard=Guard.EVERYBODY)):
-        in_a_pool(tmp_path)
+def test_an_effect_in_a_pool_is_stopped(watching):
+    Path("cleaner.py").write_text(
+        "import os\ndef clean(pool, path): return pool.submit(os.remove, path).exception()"
+    )
+    with watching(Watch(guard=Guard.CALLS)), ThreadPoolExecutor(1) as pool:
+        assert isinstance(importlib.import_module("cleaner").clean(pool, KEPT), PermissionError)
     assert KEPT.exists()
 
 
@@ -226,3 +230,109 @@ def test_the_sensors_do_not_call_what_a_test_has_mocked(watching, tmp_path):
             fcntl.flock(file, fcntl.LOCK_EX)
     assert not exists.called
     assert not realpath.called
+
+
+def test_the_patches_keep_what_a_test_can_notice(watching, monkeypatch):
+    assert pickle.loads(pickle.dumps(os._exit)) is os._exit
+    monkeypatch.setattr(os, "lstat", spy := mock.Mock(wraps=os.lstat))
+    with watching(Watch()):
+        Path("spied").mkdir()
+    assert not spy.called
+
+
+def test_a_descriptor_that_is_already_open_is_guarded(watching):
+    descriptor = os.open(KEPT, os.O_WRONLY)
+    with (
+        watching(Watch(guard=Guard.EVERYBODY)),
+        pytest.raises(pytest.fail.Exception, match="writes to kept/file"),
+    ):
+        os.write(descriptor, b"lost")
+    os.close(descriptor)
+
+
+def test_a_connection_to_another_machine_is_stopped(watching):
+    with (
+        watching(Watch(guard=Guard.EVERYBODY)),
+        pytest.raises(pytest.fail.Exception, match="connects to 192"),
+    ):
+        contacts._audit("socket.connect", (None, ("192.0.2.1", 443)))  # only the event: nothing is sent
+
+
+@pytest.mark.parametrize(("operation", "is_stopped"), [("SendMessage", True), ("GetObject", False)])
+def test_only_a_write_to_an_emulator_is_stopped_and_only_in_a_rerun(watching, operation, is_stopped):
+    token = other_aws_operation.set(operation)
+    for is_rerun in False, True:
+        with (
+            watching(Watch(guard=Guard.EVERYBODY, is_rerun=is_rerun)) as watch,
+            suppress(pytest.fail.Exception),
+        ):
+            contacts._audit("socket.connect", (None, ("127.0.0.1", 4566)))
+        assert any(each.was_stopped for each in watch.effects) == (is_stopped and is_rerun)
+    other_aws_operation.reset(token)
+
+
+def test_a_log_handler_that_sends_a_request_is_stopped(watching):
+    class Pager(logging.Handler):
+        def emit(self, record):
+            subprocess.run(["true"], check=True)
+
+    with watching(Watch(guard=Guard.EVERYBODY)), pytest.raises(pytest.fail.Exception):
+        Pager().handle(logging.makeLogRecord({}))
+
+
+def test_work_for_a_process_is_stopped_but_not_for_a_pool_of_threads(watching):
+    jobs = multiprocessing.SimpleQueue()
+    with watching(Watch(guard=Guard.EVERYBODY)):
+        with multiprocessing.pool.ThreadPool(1) as pool:
+            assert pool.map(abs, [-1]) == [1]
+        with pytest.raises(pytest.fail.Exception, match="hands work to another process"):
+            jobs.put(1)
+    assert jobs.empty()
+
+
+def installed(folder, monkeypatch, name, source):
+    """Import a stand-in for a library."""
+    (folder / "site-packages").mkdir()
+    (folder / "site-packages" / f"{name}.py").write_text(source)
+    monkeypatch.syspath_prepend(folder / "site-packages")
+    return importlib.import_module(name)
+
+
+def test_work_for_the_thread_of_a_library_is_stopped(watching, tmp_path, monkeypatch):
+    source = "import queue\nevents = queue.Queue()\ndef send(): events.get()\ndef track(): events.put(1)"
+    analytics = installed(tmp_path, monkeypatch, "analytics", source)
+    analytics.track()
+    with ThreadPoolExecutor(1) as sender:
+        sender.submit(analytics.send)
+    with (
+        watching(Watch(guard=Guard.EVERYBODY)),
+        pytest.raises(pytest.fail.Exception, match="a thread of analytics"),
+    ):
+        analytics.track()
+    assert analytics.events.empty()
+
+
+def test_a_patched_driver_is_stopped_and_keeps_its_kinds_of_methods(watching, tmp_path, monkeypatch):
+    source = "class Connection:\n @classmethod\n def _connect_gen(cls): return cls\nclass AsyncConnection:\n async def wait(self): ..."
+    psycopg = installed(tmp_path, monkeypatch, "psycopg", source)
+    own = type("Own", (psycopg.Connection,), {})
+    assert own._connect_gen() is own
+    assert inspect.iscoroutinefunction(psycopg.AsyncConnection.wait)
+    with watching(Watch(guard=Guard.EVERYBODY)), pytest.raises(pytest.fail.Exception, match="uses psycopg"):
+        own._connect_gen()
+
+
+def test_a_driver_in_c_is_stopped_also_in_a_thread_that_was_started_earlier(watching, tmp_path, monkeypatch):
+    cursor = installed(tmp_path, monkeypatch, "psycopg2", "class Cursor(set): ...").Cursor()  # `add` is in C
+    go = threading.Event()
+
+    def work():
+        go.wait()
+        with suppress(PermissionError):
+            cursor.add(1)
+
+    (worker := threading.Thread(target=work)).start()
+    with watching(Watch(guard=Guard.EVERYBODY)):
+        go.set()
+        worker.join()
+    assert not cursor

@@ -35,7 +35,7 @@ def read(table, name):
 
 
 def add(table, name):
-    table.put_item(Item={"id": name, "n": read(table, name)["n"] + 1})
+    table.put_item(Item={"id": name, "n": read(table, name)["n"] + 1})  # race
 
 
 def archive(table, name):
@@ -155,3 +155,31 @@ def notify_all(table, ids):
             batch.delete_item(Key={"id": str(each)})
     for each in [*ids, *(item["id"] for item in table.scan(ConsistentRead=True)["Items"])]:
         post(f"/allowed/user/{each}")
+
+
+outbox = bytearray()  # it stands for the buffer of a library, which chaos does not restore
+
+
+def remind(table, name):
+    outbox.append(1)
+    table.delete_item(Key={"id": name})
+
+
+def remind_again(table, name):
+    outbox.append(1)
+    table.update_item(Key={"id": name}, UpdateExpression="REMOVE n")
+
+
+def flush():
+    while outbox:
+        outbox.pop()
+        post("/reminder")
+
+
+def consume(name):
+    Path(name).unlink()
+
+
+def beside_files(table, name):
+    item = read(table, name)
+    table.put_item(Item=item | {"n": item["n"] + 7})  # race

@@ -1,5 +1,6 @@
 """The tests of shop.py."""
 
+import threading
 from pathlib import Path
 
 import boto3
@@ -81,3 +82,50 @@ def test_comment(table):
 @pytest.mark.dynamodb_chaos(allow_effects=True)
 def test_marker(table):
     shop.notify_all(table, [7])
+
+
+@pytest.fixture
+def flushed():
+    shop.outbox.clear()
+    yield
+    shop.flush()
+
+
+def test_a_buffer_that_a_fixture_flushes(table, flushed):
+    shop.remind(table, "a")
+
+
+def test_a_buffer_that_is_flushed_when_it_is_full(table):
+    shop.outbox.clear()
+    shop.post("/twice")
+    shop.remind_again(table, "a")
+    if len(shop.outbox) > 1:
+        shop.flush()
+
+
+@pytest.fixture
+def inbox():
+    Path("inbox.txt").touch(exist_ok=False)
+
+
+def test_a_call_that_removes_what_a_fixture_has_made(table, inbox):
+    shop.read(table, "a")
+    shop.consume("inbox.txt")
+
+
+def test_a_thread_that_ends_after_an_effect(table):
+    threading.Thread(target=(done := threading.Event()).wait).start()
+    shop.add(table, "a")
+    shop.post("/stop")
+    done.set()
+
+
+@pytest.fixture
+def settings():
+    Path("settings.txt").write_text("for this test")
+    yield
+    Path("settings.txt").unlink()
+
+
+def test_a_fixture_with_files(table, settings):
+    shop.beside_files(table, "a")

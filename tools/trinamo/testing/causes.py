@@ -30,6 +30,8 @@ _SHARED_WORKERS: Final = ("concurrent.", "multiprocessing.", "anyio.", "trio.", 
 current_caller: ContextVar[Any] = ContextVar("current_caller", default=None)
 """The `Caller`, in the threads in which chaos repeats a call of the code under test."""
 
+before_thread_start: list[Callable[[threading.Thread], None]] = []
+
 _tasks: dict[Any, Stack] = {}
 
 ReadStack = Callable[[], Stack | None]
@@ -122,6 +124,8 @@ def _patch_threads(read_stack: ReadStack) -> None:
 
     @functools.wraps(original)
     def start(thread: threading.Thread) -> None:
+        for prepare in before_thread_start:
+            prepare(thread)
         is_replaced = "run" in vars(thread)  # perhaps by a mock, which the test will look for
         cause = None if is_replaced or _starts_shared_worker() else read_stack()
         if cause is None:

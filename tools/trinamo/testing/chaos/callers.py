@@ -73,18 +73,10 @@ class Caller:
             states.append(self._state(thread, *(each.thread for each in self._work)))
             if len(states) > POLLS_MAX or states[-STILL_POLLS_MAX:].count(states[-1]) == STILL_POLLS_MAX:
                 self.abandoned = self.abandoned or "blocked"
-                self._leave(thread, is_busy=len(states) > POLLS_MAX)
+                if len(states) > POLLS_MAX and thread.ident is not None:  # it may be using a core
+                    raise_in(thread.ident, Abandoned)
                 return
             thread.join(POLL_S)
-
-    def _leave(self, thread: threading.Thread, *, is_busy: bool) -> None:
-        """Keep an abandoned call from using a core, and from holding up the end of the process."""
-        if is_busy and thread.ident is not None:
-            raise_in(thread.ident, Abandoned)
-        joined_at_exit = getattr(sys.modules.get("concurrent.futures.thread"), "_threads_queues", {})
-        for work in self._work:
-            if work.thread is not None and work.thread.daemon and not work.done.is_set():
-                joined_at_exit.pop(work.thread, None)
 
     def _state(self, *threads: threading.Thread | None) -> object:
         """Return what stays equal while threads are blocked. A wait for the cluster ends by itself."""

@@ -57,7 +57,8 @@ class FirstPass:
 
     def note_for_self_repeating(self, item: pytest.Function) -> dict[str, Any]:
         """Return the note for a test that another plugin has run."""
-        self._choose(item, [], "repeats itself")
+        visits, self._tap.visits = self._tap.visits or Visits(), None
+        self._choose(item, visits, [], "repeats itself")
         found = [
             finding_of(each, item).tree()
             for each in own_findings(self._suite, item)
@@ -76,32 +77,47 @@ class FirstPass:
             self._leaks.begin_test()
 
     def _run_first(self, test: WatchedTest, nextitem: pytest.Item | None) -> None:
-        """Only the reports of a passing test are held. pytest learns of a failure at once."""
-        attempts = test.attempts
+        """Only the reports of a passing test are held. Its calls are chosen last, because its teardown may have side effects."""
+        attempts, mocks = test.attempts, MockVisits(self._mocked, self._calls)
         test.held.append(outcome := attempts.set_up())
         test.fixtures_s = outcome.seconds
-        if outcome.reports[-1].passed:
+        if is_called := outcome.reports[-1].passed:
             self.begin_test()
-            with watched_by(mocks := MockVisits(self._mocked, self._calls)):
+            with watched_by(mocks):
                 test.held.append(outcome := self._call_first(test))
             test.call_s = outcome.seconds
             self._leaks.end_call()
-            if mocks and not _reason_to_skip(test, outcome):
-                self._choose_mocked(test, mocks)
-            setattr(outcome.reports[-1], NOTE, dict(test.note) if outcome.failed else test.note)
+        visits, self._tap.visits = self._tap.visits or Visits(), None
+        reason = _reason_to_skip(test, outcome)
+        has_tables = is_called and test.sends and not (self._number is not None and test.kinds)
+        if has_tables and reason:
+            test.note["reason"] = reason
+            self._choose(test.item, visits, [], reason)
+        test.has_failed = outcome.failed
+        if is_called:
+            note = dict(test.note) if outcome.failed else test.note
+            setattr(outcome.reports[-1], NOTE, note)
+        if outcome.failed or not (has_tables or mocks):
+            test.release()  # while the fixtures are alive, as --pdb needs
+
+        teardown = self._tear_down(test, nextitem)
+        if has_tables and not reason:
+            self._choose_calls(test, visits, outcome)
+        if mocks and not reason:
+            self._choose_mocked(test, mocks)
         has_findings = any(each.kind in test.kinds for each in own_findings(self._suite, test.item))
         is_wanted = bool(test.choice.sites or test.choice or test.mocked or has_findings)
-        test.is_open = is_wanted and not _is_urgent(outcome, test.item)
-        test.has_failed = any(each.failed for each in test.held)
-        if test.has_failed or not test.is_open:
-            test.release()  # while the fixtures are alive, as --pdb needs
-        test.held.append(teardown := attempts.tear_down(nextitem))
+        test.is_open = is_wanted and not (_is_urgent(outcome, test.item) or _is_urgent(teardown, test.item))
+        if not test.is_open:
+            test.choice, test.mocked = Choice(), []
+        if teardown.failed or outcome.failed or not test.is_open:
+            test.release()
+
+    def _tear_down(self, test: WatchedTest, nextitem: pytest.Item | None) -> Outcome:
+        test.held.append(teardown := test.attempts.tear_down(nextitem))
         self._leaks.end_test()
         test.fixtures_s = max(test.fixtures_s, teardown.seconds)
-        if _is_urgent(teardown, test.item):
-            test.choice, test.mocked, test.is_open = Choice(), [], False
-        if teardown.failed or test.has_failed or not test.is_open:
-            test.release()
+        return teardown
 
     def _call_first(self, test: WatchedTest) -> Outcome:
         if self._number is not None and test.kinds:
@@ -111,16 +127,13 @@ class FirstPass:
         assert test.blocks is not None
         in_block, fresh_blocks = test.blocks
         test.shares_data = in_block or fresh_blocks == self._tap.shared.fresh_blocks
-        if not test.sends:
-            return outcome
-        if reason := _reason_to_skip(test, outcome):
-            test.note["reason"] = reason
-            self._choose(test.item, [], reason)
-            return outcome
-        test.note["unknown"] = self._tap.visits.unknown if self._tap.visits else 0
-        test.hazards = Hazards(test.item.nodeid, test.watch.effects, repeatable(self._tap.visits or Visits()))
+        return outcome
+
+    def _choose_calls(self, test: WatchedTest, visits: Visits, outcome: Outcome) -> None:
+        test.note["unknown"] = visits.unknown
+        test.hazards = Hazards(test.item.nodeid, test.watch.effects, repeatable(visits))
         obstacle = None if test.can_repeat_calls else "environment"
-        choice = test.choice = self._choose(test.item, test.kinds, obstacle, test.hazards)
+        choice = test.choice = self._choose(test.item, visits, test.kinds, obstacle, test.hazards)
         if test.has_trigger_under_test and test.hazards.forbidden:
             test.hazards.list_effect(test.hazards.forbidden[0], (), self._suite.coverage)
             test.note["reason"] = "effects"
@@ -128,9 +141,8 @@ class FirstPass:
             choice.needs_whole_runs = True
         choice.needs_whole_runs &= outcome.passed
         if not choice.sites and not choice:
-            reason = "no lines" if test.note["unknown"] else "no requests"
+            reason = "no lines" if visits.unknown else "no requests"
             test.note.setdefault("reason", "failed" if outcome.failed else reason)
-        return outcome
 
     def _choose_mocked(self, test: WatchedTest, mocks: MockVisits) -> None:
         hazards = Hazards(test.item.nodeid, test.watch.effects, mocks.calls)
@@ -142,9 +154,13 @@ class FirstPass:
             test.note |= {"examined": True, "reason": None, "only mocks": True}
 
     def _choose(
-        self, item: pytest.Item, kinds: list[str], obstacle: str | None, hazards: Hazards | None = None
+        self,
+        item: pytest.Item,
+        visits: Visits,
+        kinds: list[str],
+        obstacle: str | None,
+        hazards: Hazards | None = None,
     ) -> Choice:
-        visits, self._tap.visits = self._tap.visits or Visits(), None
         for visit in list(visits.by_entry.values()):
             (self._arranged if visit.stack.arranges else self._tested).update(visit.sites)
         return choose(self._suite, visits, kinds, obstacle, item.nodeid, hazards or Hazards(item.nodeid, ()))

@@ -1,9 +1,12 @@
 """Decides from the side effects of a test's ordinary run which of its calls may be repeated.
 
+A repeat may leave something in the buffer of a library. An effect that could send it on is a *carrier*: any effect of a call,
+and the use of a socket or a database by the test or its own fixtures.
+
 1. A call with a side effect is never repeated.
-2. After a repeat, no call has a side effect, because the repeat may have left something in a buffer for it to send.
-3. So the calls before the first effect are examined in a run that is stopped at that effect. If there are none, the calls after
-   the last effect are examined, and the earlier calls run once more.
+2. No carrier happens after a repeat.
+3. So the calls before the first effect are examined in a run that is stopped at that effect, and which has no effect at all.
+4. If there are no such calls, those after the last carrier are examined. The test's effects then happen once more.
 """
 
 from collections.abc import Iterable, Sequence
@@ -18,50 +21,48 @@ class Hazards:
     """A call is given by its first request. `calls` are those of the test that chaos could repeat."""
 
     def __init__(self, test: str, effects: Sequence[SideEffect], calls: Iterable[Call] = ()) -> None:
-        self.effects = effects
+        self.forbidden = [each for each in effects if not each.is_allowed]
+        """The effects that keep the whole test from being rerun."""
         self._test = test
-        lasting = [each for each in effects if not each.is_replayed]
-        self._allowed = [each for each in lasting if each.is_allowed and each.in_call]
-        self._of_calls = [each for each in lasting if not each.is_allowed and each.in_call]
-        # A run that is stopped early could leave behind what the test's own code has written.
-        may_stop = all(each.is_allowed or each.in_call or each.in_fixture for each in lasting)
+        self._lasting = [each for each in self.forbidden if not each.is_replayed]
+        self._carriers = [each for each in self._lasting if each.is_carrier]
+        self._allowed = [
+            each for each in effects if each.is_allowed and each.is_carrier and not each.is_replayed
+        ]
         harmless = [each for each in calls if not self._effect_of(each)]
-        self._stops_early = may_stop and any(map(self._is_before_effects, harmless))
+        self._stops_early = bool(self._carriers) and any(map(self._is_before_effects, harmless))
 
     @property
     def repeats_effects(self) -> bool:
-        """Whether running the test again makes calls with side effects once more."""
-        return bool(self._of_calls) and not self._stops_early
-
-    @property
-    def forbidden(self) -> list[SideEffect]:
-        """The effects that keep the whole test from being rerun."""
-        return [each for each in self.effects if not each.is_allowed]
+        """Whether the test has its side effects once more when it runs again."""
+        return bool(self._lasting) and not self._stops_early
 
     def skips(self, call: Call, sites: Iterable[Site], coverage: Coverage) -> bool:
         """Return whether a call must not be repeated, and list it in that case."""
         if effect := self._effect_of(call):
             self.list_effect(effect, sites, coverage)
             return True
-        if self._is_before_effects(call) if self._stops_early else self._is_after_effects(call):
+        if self._is_before_effects(call) if self._stops_early else self._is_after_carriers(call):
             return False
-        self.list_effect(self._of_calls[0], (), coverage)
+        self.list_effect(self._carriers[-1], (), coverage)
         coverage.skip(sites, "beside effects")
         return True
 
     def has_allowed_effects(self, call: Call) -> bool:
-        """Whether made-up input of a call could reach an allowed effect, also that of a later call."""
+        """Whether made-up input of a call could reach an allowed effect, also a later one."""
         return any(each.is_of(call) or each.last > call.moment for each in self._allowed)
 
     def list_effect(self, effect: SideEffect, sites: Iterable[Site], coverage: Coverage) -> None:
+        """An effect of the ordinary run is listed as such, also if a later run was stopped there."""
+        effect = next((each for each in self.forbidden if each.lines == effect.lines), effect)
         text = f"{effect}, which chaos stopped" if effect.was_stopped else str(effect)
         coverage.skip_for_effect(effect.subject(self._test), text, sites)
 
     def _effect_of(self, call: Call) -> SideEffect | None:
-        return next((each for each in self._of_calls if each.is_of(call)), None)
+        return next((each for each in self._carriers if each.is_of(call)), None)
 
     def _is_before_effects(self, call: Call) -> bool:
-        return all(call.moment < each.first for each in self._of_calls)
+        return all(call.moment < each.first for each in self._lasting)
 
-    def _is_after_effects(self, call: Call) -> bool:
-        return all(call.moment > each.last for each in self._of_calls)
+    def _is_after_carriers(self, call: Call) -> bool:
+        return all(call.moment > each.last for each in self._carriers)

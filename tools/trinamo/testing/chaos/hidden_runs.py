@@ -19,6 +19,7 @@ from trinamo.testing.chaos.attempts import Outcome
 from trinamo.testing.chaos.examination import Examination, Process
 from trinamo.testing.chaos.files import temporary_folder
 from trinamo.testing.chaos.invocations import Tracer
+from trinamo.testing.chaos.leftovers import daemon_threads
 from trinamo.testing.chaos.mock_repeats import MockRepeats
 from trinamo.testing.chaos.reruns import Rerun
 from trinamo.testing.chaos.tap import Tap
@@ -49,7 +50,8 @@ class HiddenRuns:
                 self._process.watchdog.running(),
                 self._process.leaks.restored_afterward(),
                 self._tracer.in_new_threads(),
-                self._process.effects.watching(Watch(guard=Guard.CODE)),
+                self._process.effects.watching(Watch(guard=Guard.CALLS)),
+                daemon_threads(),
             ):
                 yield
         finally:
@@ -77,7 +79,6 @@ class HiddenRuns:
                 ):
                     test.note["reason"] = reason
             finally:
-                watch.guard = Guard.NOBODY if test.watch.forbidden else Guard.CODE
                 with self._limited_fixtures():
                     test.attempts.tear_down(None if self._suite.is_out_of_time() else following)
         self._list_effects(test, watch)
@@ -85,8 +86,7 @@ class HiddenRuns:
     def _list_effects(self, test: WatchedTest, watch: Watch) -> None:
         for effect in watch.forbidden:
             if effect.was_stopped:
-                known = (each for each in test.watch.forbidden if each.lines == effect.lines)
-                test.hazards.list_effect(next(known, effect), (), self._suite.coverage)
+                test.hazards.list_effect(effect, (), self._suite.coverage)
             elif not effect.is_replayed:
                 test.note["ran again"] = True
 
@@ -110,7 +110,7 @@ class HiddenRuns:
         @contextmanager
         def guarded(context: AbstractContextManager[object]) -> Iterator[None]:
             if not test.hazards.repeats_effects:  # otherwise the guard begins with the first repeat
-                watch.guard = Guard.CODE if test.watch.forbidden else Guard.EVERYBODY
+                watch.guard = Guard.EVERYBODY
             with context:
                 yield
 
@@ -172,6 +172,8 @@ class HiddenRuns:
             return None if outcome.passed else "not repeatable"
         if reason := self._why_not_rerun(test, outcome, sites):
             return reason
+        with self._limited_fixtures():
+            test.attempts.end_run()
         usual, calls = self._rerun(test), coverage.calls
         if not usual.passed:
             return "effects" if usual.flaw == "effects" else "not repeatable"
@@ -191,13 +193,8 @@ class HiddenRuns:
     def _why_not_rerun(self, test: WatchedTest, outcome: Outcome, sites: Collection[Site]) -> str | None:
         coverage, watch = self._suite.coverage, self._process.effects.watch
         assert watch is not None
-        if outcome.passed and not (test.shares_data or test.counts_requests or watch.forbidden):
-            watch.guard = Guard.NOBODY
-            with self._limited_fixtures():
-                test.attempts.end_run()  # this shows the side effects of the test's own teardown
-        if effects := watch.forbidden:
-            known = (each for each in test.watch.forbidden if each.lines == effects[0].lines)
-            test.hazards.list_effect(next(known, effects[0]), (), coverage)
+        if effects := watch.forbidden + test.hazards.forbidden:
+            test.hazards.list_effect(effects[0], (), coverage)
             return "effects"
         if not outcome.passed:
             return "not repeatable"

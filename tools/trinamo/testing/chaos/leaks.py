@@ -1,9 +1,8 @@
 """Gives a test its own environment when it runs again, although later tests have changed variables and not restored them."""
 
-import os
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
-from os import chdir, getcwd
+from os import chdir, environ, getcwd  # a test may replace those of `os`
 from typing import Final
 
 _FOLDER: Final = "="  # stands for the working directory; no variable has this name
@@ -49,9 +48,9 @@ class Leaks:
                 with suppress(OSError):  # a test has deleted it
                     chdir(value or "")
             elif value is None:
-                os.environ.pop(name, None)
+                environ.pop(name, None)
             else:
-                os.environ[name] = value
+                environ[name] = value
 
     @contextmanager
     def restored_afterward(self) -> Iterator[None]:
@@ -62,7 +61,7 @@ class Leaks:
 
 
 def _environment() -> dict[str, str]:
-    found = dict(os.environ)
+    found = dict(environ)
     with suppress(OSError):
         found[_FOLDER] = getcwd()
     return found

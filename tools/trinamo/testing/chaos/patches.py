@@ -1,10 +1,9 @@
 """Tells whether the patches and the environment of a test are still those under which it has made a call."""
 
 import functools
-import os
 from collections.abc import Hashable
 from contextlib import suppress
-from os import getcwd
+from os import environ, getcwd
 from typing import Any
 
 import pytest
@@ -22,7 +21,7 @@ def active_patches() -> Hashable:
     folder = None
     with suppress(OSError):  # the test has deleted it
         folder = getcwd()
-    return tuple(_started), _changes, folder, hash(tuple(os.environ.items()))
+    return tuple(_started), _changes, folder, hash(tuple(environ.items()))
 
 
 @functools.cache

@@ -2,6 +2,8 @@
 
     contacts                                what a sensor reports, before it happens
     files, sockets, processes, drivers      the sensors
+    workers                                 the sensor of queues that a library's thread sends
+    paths                                   real paths, without the functions that a test may have mocked
     origins                                 whose code makes a contact: the project's, or that of a log or a tool
     watch                                   records the side effects of a test, and decides which ones to stop
 

@@ -1,10 +1,11 @@
 """What a sensor reports: a contact with something outside Python's objects. The listener stops it by raising an error."""
 
 import functools
+import inspect
 import sys
 import threading
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from enum import Enum, auto
 from typing import Any, NamedTuple
 
@@ -30,6 +31,8 @@ class Contact(NamedTuple):
     text: str
     reach: Reach = Reach.OUTSIDE
     may_lock: bool = False
+    """True for sockets, databases and file locks."""
+    is_file: bool = False
 
 
 listeners: list[Callable[[Contact], None]] = []
@@ -48,7 +51,7 @@ def sense(read: Callable[..., Contact | None], *arguments: Any) -> None:
             contact = read(*arguments)
         except Exception as error:  # noqa: BLE001  # a test may have mocked what a sensor uses, and that must not fail it
             contact = Contact(f"does something that chaos could not identify ({type(error).__name__})")
-        if contact is not None and not is_housekeeping():
+        if contact is not None and not is_housekeeping(is_file=contact.is_file):
             for listener in listeners:
                 listener(contact)
 
@@ -76,21 +79,33 @@ def _audit(name: str, arguments: tuple[Any, ...]) -> None:
         sense(_sensors[name], *arguments)
 
 
-def before_call(owner: Any, name: str, read: Callable[..., Contact | None]) -> None:
-    """Call `read` with the positional arguments of each call of a function or method, if the owner has it."""
-    if (original := getattr(owner, name, None)) is None:
+def before_call(owner: Any, name: str, read: Callable[..., Contact | None], *named: str) -> None:
+    """Call `read` before each call of a function or method, if the owner has it.
+
+    It gets the positional arguments, followed by those of the `named` ones that the caller gives as keywords.
+    """
+    if (found := inspect.getattr_static(owner, name, None)) is None:
         return
+    kind = type(found) if isinstance(found, classmethod | staticmethod) else None
+    original = found if kind is None else found.__func__
 
-    @functools.wraps(original)
-    def sensed(*arguments: Any, **named: Any) -> Any:
+    def sensed(*arguments: Any, **keywords: Any) -> Any:
         __tracebackhide__ = True
-        sense(read, *arguments)
-        return original(*arguments, **named)
+        sense(read, *arguments, *(keywords[each] for each in named if each in keywords))
+        return original(*arguments, **keywords)
 
-    setattr(owner, name, sensed)
+    async def sensed_async(*arguments: Any, **keywords: Any) -> Any:
+        __tracebackhide__ = True
+        return await sensed(*arguments, **keywords)
+
+    wrapper = functools.wraps(original)(sensed_async if inspect.iscoroutinefunction(original) else sensed)
+    if inspect.ismodule(owner):
+        wrapper.__module__ = owner.__name__  # pickle finds it there
+    with suppress(TypeError):  # some classes of C cannot be changed
+        setattr(owner, name, wrapper if kind is None else kind(wrapper))
 
 
-def before_library_call(path: str, read: Callable[..., Contact | None]) -> None:
+def before_library_call(path: str, read: Callable[..., Contact | None], *named: str) -> None:
     """Do the same for `module:Class.first,second` when its module is imported."""
     module_name, _, members = path.partition(":")
     class_name, _, names = members.rpartition(".")
@@ -98,6 +113,6 @@ def before_library_call(path: str, read: Callable[..., Contact | None]) -> None:
     def patch(module: Any) -> None:
         owner = getattr(module, class_name, None) if class_name else module
         for name in names.split(",") if owner is not None else ():
-            before_call(owner, name, read)
+            before_call(owner, name, read, *named)
 
     when_imported(module_name, patch)

@@ -10,7 +10,6 @@ import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
 from os import fsdecode
-from os.path import realpath
 from types import FrameType
 from typing import Any, Final
 from urllib.parse import parse_qs, unquote, urlsplit
@@ -18,6 +17,7 @@ from urllib.parse import parse_qs, unquote, urlsplit
 from trinamo.testing.side_effects.contacts import Contact, Reach, before_library_call, on_audit_event, sense
 from trinamo.testing.side_effects.files import Files, shown
 from trinamo.testing.side_effects.origins import is_housekeeping
+from trinamo.testing.side_effects.paths import realpath
 
 CONNECTIONS_MAX: Final = 10_000
 
@@ -25,6 +25,8 @@ _PATCHED: Final = (
     "psycopg:Connection.wait,_connect_gen",
     "psycopg:AsyncConnection.wait",
     "asyncpg.connection:Connection._check_open",
+    "duckdb:connect,execute,executemany,sql,query",
+    "duckdb:DuckDBPyConnection.execute,executemany,sql,query,append,commit",
     "oracledb:Cursor.execute,executemany,callproc",
     "cassandra.connection:Connection.send_msg",
     "grpc._channel:_UnaryUnaryMultiCallable.__call__,with_call,future",
@@ -37,7 +39,7 @@ _PATCHED: Final = (
     "curl_cffi.curl:Curl.perform",
 )
 _IN_C: Final = frozenset(
-    {"psycopg2", "MySQLdb", "mariadb", "_mysql_connector", "pyodbc", "duckdb", "_duckdb", "apsw", "lmdb", "_dbm", "_gdbm", "confluent_kafka", "cimpl", "_pylibmc", "pycurl"}
+    {"psycopg2", "MySQLdb", "mariadb", "_mysql_connector", "pyodbc", "apsw", "lmdb", "_dbm", "_gdbm", "confluent_kafka", "cimpl", "_pylibmc", "pycurl"}
 )  # fmt: skip
 _COMMANDS: Final = (
     *("execute", "commit", "connect", "_connect", "query", "cmd_query", "sql", "copy_", "callproc", "blobopen", "backup"),
@@ -59,6 +61,10 @@ class Drivers:
         self.profile = self._profile
 
     def install(self) -> None:
+        self._begin_if_needed()
+        before_library_call(
+            "psycopg2:connect", lambda *_: self._begin_if_needed()
+        )  # in the thread that connects
         on_audit_event("import", self._on_import)
         on_audit_event("sqlite3.connect", self._on_connect)
         on_audit_event("sqlite3.connect/handle", self._on_connected)
@@ -75,22 +81,28 @@ class Drivers:
     def profiling(self, *, senses_locks: bool) -> Iterator[None]:
         """See the drivers in C, in this thread and in new ones. With `senses_locks`, also the test's own SQLite databases."""
         previous, self._senses = self._senses, Reach.TEST if senses_locks else Reach.OUTSIDE
-        was_profiling = sys.getprofile() is self.profile
+        other = sys.getprofile()
+        if senses_locks and other is not self.profile:
+            sys.setprofile(None)  # the guard comes before the user's own profiler
         self._begin_if_needed()
         try:
             yield
         finally:
             self._senses = previous
-            if not was_profiling and sys.getprofile() is self.profile:
+            if other is not self.profile and (senses_locks or sys.getprofile() is self.profile):
                 sys.setprofile(None)
+                getattr(other, "enable", lambda: sys.setprofile(other))()  # cProfile cannot be set
 
     def _begin_if_needed(self) -> None:
+        """Other threads are always profiled, because a worker may have started long before the test."""
         may_lock = self._senses is Reach.TEST and bool(self._connections)
-        if self._senses is not None and (self._is_needed or may_lock):
-            if threading.getprofile() is None:
-                threading.setprofile(self._begin_thread)
-            if sys.getprofile() is None:  # the user's own profiler stays
-                sys.setprofile(self.profile)
+        if not (self._is_needed or may_lock):
+            return
+        if threading.getprofile() is None:
+            threading.setprofile(self._begin_thread)
+        is_main = threading.current_thread() is threading.main_thread()
+        if sys.getprofile() is None and (self._senses is not None or not is_main):
+            sys.setprofile(self.profile)
 
     def _begin_thread(self, frame: FrameType, event: str, argument: Any) -> None:
         is_cluster = threading.current_thread().name in ("trinamo", "trinamo-progress")
@@ -107,7 +119,7 @@ class Drivers:
         contact = (
             _OWN_DATABASE if is_own else Contact(f"uses the database {shown(path or '')}", may_lock=True)
         )
-        self._connecting.contact = None if is_housekeeping() else contact
+        self._connecting.contact = None if is_housekeeping(is_file=False) else contact
         return contact
 
     def _on_connected(self, connection: Any) -> None:
@@ -121,7 +133,10 @@ class Drivers:
             self._begin_if_needed()
 
     def _on_session(self, session: Any, *_: Any) -> Contact | None:
-        url = getattr(getattr(session.bind, "engine", None), "url", None)
+        try:
+            url = session.get_bind().engine.url
+        except Exception:  # noqa: BLE001  # it has several databases, or none yet
+            url = None
         if url is not None and url.get_backend_name() == "sqlite":
             path = _path_of(url.database or "")
             if path is None or self._files.is_temporary(path):

@@ -14,13 +14,13 @@ from collections.abc import Collection, Iterator
 from contextlib import suppress
 from functools import partial
 from os import fsdecode, fstat, getcwd, listdir, lstat, readlink, stat
-from os.path import basename, dirname, join, realpath
 from stat import S_ISFIFO
 from typing import Any, Final
 
 from trinamo.testing.causes import current_caller
-from trinamo.testing.side_effects.contacts import Contact, Reach, on_audit_event, sense, unsensed
+from trinamo.testing.side_effects.contacts import Contact, Reach, before_call, on_audit_event, sense, unsensed
 from trinamo.testing.side_effects.origins import is_called_by, is_housekeeping, outer_frames
+from trinamo.testing.side_effects.paths import basename, dirname, isabs, join, realpath
 
 PATHS_MAX: Final = 10_000  # of temporary files, and of files that may still be open
 DESCRIPTORS_MAX: Final = 512
@@ -40,9 +40,12 @@ class Files:
         self._temporary: dict[str, None] = {}
         self._opened: dict[str | Identity, Contact] = {}
         """The files and pipes that were opened for writing since `follow_open_files`."""
+        self._followed: dict[Identity, Contact] = {}
 
     def install(self) -> None:
         on_audit_event("open", self._on_open)
+        for name in "write", "pwrite", "writev":
+            before_call(os, name, self._on_write)
         on_audit_event("os.mkdir", self._on_mkdir)
         for name in "os.remove", "os.rmdir", "shutil.rmtree":
             on_audit_event(name, partial(self._on_change, "deletes"))
@@ -59,6 +62,8 @@ class Files:
 
     def is_temporary(self, path: str) -> bool:
         """Whether a real path is in pytest's temporary folder, or in what this process has made with `tempfile`."""
+        if path.rpartition(".")[0] in self._temporary:  # a download goes to a name with a suffix first
+            return True
         while path not in self._folders and path not in self._temporary:
             if path == (path := dirname(path)):
                 return False
@@ -67,6 +72,8 @@ class Files:
     def follow_open_files(self) -> None:
         """Sense the writes to files that are still open. Python has no audit event for them."""
         contacts, self._opened = self.unfollowed(), {}
+        if contacts:
+            self._followed = {each: self._followed[each] for each in _open_among(self._followed)} | contacts
         for each in gc.get_objects() if contacts else ():  # this is slow, but rare
             if type(each) in _FILE_TYPES:
                 with suppress(OSError, ValueError):
@@ -102,8 +109,13 @@ class Files:
             return Contact("creates a lock file", Reach.TEST, may_lock=True)
         return contact
 
+    def _on_write(self, descriptor: int, *_: Any) -> Contact | None:
+        with suppress(OSError, TypeError):
+            return self._followed.get(_identity(fstat(descriptor))) if self._followed else None
+        return None
+
     def _remember(self, file: str | Identity, contact: Contact) -> None:
-        if len(self._opened) < PATHS_MAX and not is_housekeeping():
+        if len(self._opened) < PATHS_MAX and not is_housekeeping(is_file=True):
             self._opened[file] = contact
 
     def _on_mkdir(self, path: Any, mode: int, folder: int) -> Contact | None:
@@ -134,7 +146,7 @@ class Files:
                 caller.services.temporary.append(entry)
 
     def _contact(self, verb: str, path: str) -> Contact | None:
-        return None if self.is_temporary(path) else Contact(f"{verb} {shown(path)}")
+        return None if self.is_temporary(path) else Contact(f"{verb} {shown(path)}", is_file=True)
 
 
 def shown(path: str) -> str:
@@ -162,7 +174,7 @@ def _exists(path: str) -> bool:
     try:
         lstat(path)
     except OSError:
-        return not os.path.isabs(path)
+        return not isabs(path)
     return True
 
 

@@ -6,9 +6,7 @@ from types import FrameType
 from typing import Final
 
 _SENSORS: Final = __name__.rpartition(".")[0]
-_LOGS: Final = ("logging", "loguru", "structlog", "logbook", "warnings", "traceback")
-_DELIVERIES: Final = ("smtplib", "http", "urllib3", "subprocess")
-"""A handler that sends a mail or an alert does more than keep a log."""
+_LOGS: Final = ("logging", "loguru", "structlog", "logbook", "warnings", "traceback", "aws_xray_sdk")
 _TOOLS: Final = frozenset(
     {"coverage", "pytest_cov", "execnet", "xdist", "pytest_timeout", "hypothesis", "debugpy", "pydevd", "_pydevd_bundle", "_pydev_bundle", "pytest_rerunfailures"}
 )  # fmt: skip
@@ -20,6 +18,7 @@ _CACHES_OF_IMPORTS: Final = (
     "_pytest.assertion.rewrite",
 )
 _OF_PYTEST: Final = ("_pytest.tmpdir", "_pytest.pathlib", "_pytest.cacheprovider", "_pytest.capture")
+_OF_FIXTURES: Final = ("_pytest.runner", "_pytest.fixtures")
 _FORWARDERS: Final = ("trinamo.client", "trinamo.testing.causes", "trinamo.testing.chaos.mock_patches")
 """Modules of Trinamo that act for the project."""
 
@@ -38,14 +37,17 @@ def is_called_by(module: str) -> bool:
     return next(outer_frames())[1] == module
 
 
-def is_housekeeping() -> bool:
-    """Whether the present contact is for a log, or is the work of Python, a test tool or Trinamo."""
-    is_innermost, delivers = True, False
+def is_housekeeping(*, is_file: bool) -> bool:
+    """Whether the present contact is for a log, or is the work of Python, a test tool or Trinamo.
+
+    A log goes to a file, or straight to a socket such as syslog's. A handler that sends mail or a request does more.
+    """
+    is_innermost = is_direct = True
     for frame, module in outer_frames():
         package = module.partition(".")[0]
-        delivers |= package in _DELIVERIES
-        if package in _LOGS and not delivers:
+        if package in _LOGS and (is_file or is_direct):
             return True
+        is_direct &= package in ("socket", "ssl", "queue")
         if is_innermost and (module in _QUERIES or module in _CACHES_OF_IMPORTS):
             return True
         if is_innermost and not _is_standard(package, frame):
@@ -53,15 +55,25 @@ def is_housekeeping() -> bool:
             is_trinamo = package == "trinamo" and not module.startswith(_FORWARDERS)
             if is_trinamo or package in _TOOLS or module in _OF_PYTEST:
                 return True
-        if module in ("_pytest.runner", "_pytest.fixtures"):  # what is further out has started the test
+        if module in _OF_FIXTURES:  # what is further out has started the test
             break
     return False
 
 
-def is_worker_of_library() -> bool:
-    """Whether a thread without lines of the project works for a library, and not for pytest, a tool or Trinamo."""
-    modules = (module for _, module in outer_frames() if not module.startswith(_FORWARDERS))
-    return {each.partition(".")[0] for each in modules}.isdisjoint({"_pytest", "trinamo", "trio", *_TOOLS})
+def calling_library() -> str | None:
+    """Return the installed package that makes the present contact, if the innermost code is not the project's."""
+    for frame, module in outer_frames():
+        if not _is_standard(package := module.partition(".")[0], frame):
+            return package if "-packages" in frame.f_code.co_filename else None
+    return None
+
+
+def is_in_shared_fixture() -> bool:
+    """Whether this thread sets up or tears down a fixture whose scope is wider than a test."""
+    for frame, module in outer_frames():
+        if module == "_pytest.fixtures" and frame.f_code.co_name in ("execute", "finish"):
+            return getattr(frame.f_locals.get("self"), "scope", "function") != "function"
+    return False
 
 
 def _is_standard(package: str, frame: FrameType) -> bool:

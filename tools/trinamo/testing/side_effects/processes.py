@@ -29,6 +29,9 @@ def install() -> None:
     for name in "os.fork", "os.forkpty", "os.spawn":
         on_audit_event(name, lambda *_: Contact("starts a process"))
     before_library_call("multiprocessing.process:BaseProcess.start", lambda *_: Contact("starts a process"))
+    before_library_call(
+        "uvloop:Loop.subprocess_exec,subprocess_shell", lambda *_: Contact("starts a process")
+    )
     for name in "os.kill", "os.killpg":
         on_audit_event(name, lambda _, signal: Contact(f"sends signal {int(signal)}") if signal else None)
     for path in _HANDOFFS:

@@ -9,7 +9,13 @@ from urllib.parse import urlsplit
 from weakref import WeakSet
 
 from trinamo.testing.senders import READS, other_aws_operation
-from trinamo.testing.side_effects.contacts import Contact, Reach, before_call, on_audit_event
+from trinamo.testing.side_effects.contacts import (
+    Contact,
+    Reach,
+    before_call,
+    before_library_call,
+    on_audit_event,
+)
 from trinamo.testing.side_effects.origins import outer_frames
 
 _TRAFFIC: Final = ("send", "sendall", "sendmsg", "sendfile", "recv", "recv_into")
@@ -39,6 +45,28 @@ class Sockets:
             before_call(socket.socket, name, self._on_traffic)
         for name in "send", "write", "read":
             before_call(ssl.SSLSocket, name, self._on_traffic)
+        # uvloop does not use Python's sockets.
+        before_library_call("uvloop:Loop.create_connection", self._on_connection, "host", "port")
+        before_library_call("uvloop:Loop.create_unix_connection,create_datagram_endpoint", _on_other_endpoint)
+        before_library_call(
+            "asyncio.streams:StreamWriter.write,writelines", lambda own, *_: self._on_transport(own.transport)
+        )
+        before_library_call(
+            "anyio._backends._asyncio:SocketStream.send", lambda own, *_: self._on_transport(own._transport)
+        )
+
+    def _on_connection(self, loop: Any, *more: Any) -> Contact | None:
+        """Without a host and a port, it takes over a socket whose connection was sensed."""
+        address = more[-2:]
+        return (
+            self._contact("connects to", None, address)
+            if len(address) == 2 and type(address[1]) is int
+            else None
+        )
+
+    def _on_transport(self, transport: Any) -> Contact | None:
+        is_hidden = type(transport).__module__.startswith("uvloop")
+        return self._on_traffic(sock) if is_hidden and (sock := transport.get_extra_info("socket")) else None
 
     def _on_lookup(self, host: Any, port: Any, *_: Any) -> Contact | None:
         """A lookup comes before a connection, and has the name that the user knows."""
@@ -56,7 +84,7 @@ class Sockets:
             return None  # one of a pair of sockets, or a server's side of a connection
         return self._contact("uses a connection to", sock, peer)
 
-    def _contact(self, verb: str, sock: socket.socket, address: Any) -> Contact | None:
+    def _contact(self, verb: str, sock: Any, address: Any) -> Contact | None:
         if not isinstance(address, tuple):  # a Unix socket
             name = address.decode(errors="replace") if isinstance(address, bytes) else str(address)
             return Contact(f"{verb} {name}", self._reach_of(address), may_lock=True)
@@ -88,6 +116,10 @@ class Sockets:
                 ):
                     return True
         return False
+
+
+def _on_other_endpoint(*_: Any) -> Contact:
+    return Contact("opens a socket of uvloop", may_lock=True)
 
 
 def _is_local(host: str | None) -> bool:

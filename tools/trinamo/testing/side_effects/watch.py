@@ -4,7 +4,7 @@ import functools
 import linecache
 import sys
 import threading
-from collections.abc import Generator, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from enum import Enum, auto
 from types import CodeType
@@ -18,11 +18,11 @@ from trinamo.chaos.runs import Abandoned
 from trinamo.server.layers.accepts import lines_that_allow_effects
 from trinamo.testing.causes import current_caller
 from trinamo.testing.senders import Call, Calls, next_moment
-from trinamo.testing.side_effects import processes
+from trinamo.testing.side_effects import processes, workers
 from trinamo.testing.side_effects.contacts import Contact, Reach, listeners, unsensed
 from trinamo.testing.side_effects.drivers import Drivers
 from trinamo.testing.side_effects.files import Files
-from trinamo.testing.side_effects.origins import is_worker_of_library
+from trinamo.testing.side_effects.origins import is_in_shared_fixture
 from trinamo.testing.side_effects.sockets import Sockets
 from trinamo.testing.stacks import Line, Sources
 
@@ -40,6 +40,8 @@ class SideEffect:
     is_replayed: bool
     """Whether a repeat gets a recorded response instead, so that it counts only for reruns of the whole test."""
     in_fixture: bool
+    can_flush: bool
+    """Whether it uses a socket or a database."""
     in_background: bool
     """Whether code under test has it in a thread that no call leads to, so that any call may have caused it."""
     first: int = attrs.Factory(next_moment)
@@ -63,6 +65,11 @@ class SideEffect:
     def in_call(self) -> bool:
         return self.entry is not None and not self.in_fixture
 
+    @property
+    def is_carrier(self) -> bool:
+        """Whether it could send on what a repeat has left in a buffer."""
+        return self.in_call or self.can_flush
+
     def subject(self, test: str) -> str:
         """Name the call that has the effect, or else its test."""
         if self.entry is None:
@@ -85,10 +92,10 @@ class Guard(Enum):
     """Whose side effects are stopped, besides those of repeats."""
 
     NOBODY = auto()
-    CODE = auto()
-    """The code under test, and the workers of libraries. A repeat may have left work for them."""
+    CALLS = auto()
+    CARRIERS = auto()
+    """Also the sockets and databases of the test and its fixtures."""
     EVERYBODY = auto()
-    """Also the test and its fixtures."""
 
 
 @attrs.define(eq=False)
@@ -107,7 +114,6 @@ class Watch:
     """Whether the code under test has used something that has locks."""
     ignores_shared_fixtures: bool = True
     """Whether the fixtures with a wider scope are left out. A rerun of the test in this process does not run them again."""
-    in_shared_fixture: bool = False
     _effects: dict[object, SideEffect] = attrs.Factory(dict)
 
     @property
@@ -119,17 +125,19 @@ class Watch:
         return [each for each in self.effects if not each.is_allowed]
 
     def add(self, effect: SideEffect) -> SideEffect:
-        place = (effect.lines, effect.is_replayed) if len(self._effects) < EFFECTS_MAX else None
+        place = (
+            (effect.lines, effect.is_replayed, effect.can_flush) if len(self._effects) < EFFECTS_MAX else None
+        )
         known = self._effects.setdefault((place, effect.is_allowed), effect)
         known.last = next_moment()
         return known
 
     def stops(self, effect: SideEffect) -> bool:
-        """Whether the guard stops an effect outside a repeat. One without lines is that of a library's worker."""
+        """Whether the guard stops an effect outside a repeat."""
         if (effect.is_allowed and not self.is_made_up) or (effect.is_replayed and not self.is_rerun):
             return False
-        is_of_code = effect.in_call or not (effect.lines or effect.in_fixture)
-        return self.guard is Guard.EVERYBODY or (self.guard is Guard.CODE and is_of_code)
+        stopped = {Guard.CALLS: effect.in_call, Guard.CARRIERS: effect.is_carrier, Guard.EVERYBODY: True}
+        return stopped.get(self.guard, False)
 
 
 class SideEffects:
@@ -163,17 +171,6 @@ class SideEffects:
         with unsensed():
             self._files.follow_open_files()
 
-    @pytest.hookimpl(wrapper=True)
-    def pytest_fixture_setup(self, fixturedef: Any) -> Generator[None, object, object]:
-        __tracebackhide__ = True
-        watch = self.watch or Watch()
-        was_shared = watch.in_shared_fixture
-        watch.in_shared_fixture = fixturedef.scope != "function" and watch.ignores_shared_fixtures
-        try:
-            return (yield)
-        finally:
-            watch.in_shared_fixture = was_shared
-
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtest_call(self) -> None:
         self.follow_open_files()
@@ -200,10 +197,9 @@ class SideEffects:
             return
         if caller is not None:
             _in_repeat(effect, watch, caller)
-        elif not effect.lines and not effect.in_fixture:
-            if watch.stops(effect) and is_worker_of_library():
-                raise _stopped(effect)
-        elif not watch.in_shared_fixture:
+        elif (effect.lines or effect.in_fixture) and not (
+            watch.ignores_shared_fixtures and is_in_shared_fixture()
+        ):
             known = watch.add(effect)
             if watch.stops(effect):
                 known.was_stopped = True
@@ -242,6 +238,7 @@ def _effect_of(contact: Contact, sources: Sources, watch: Watch, caller: Any) ->
         is_allowed=watch.allows_all or any(map(_allows, lines)),
         is_replayed=contact.reach is Reach.EMULATOR,
         in_fixture=stack.arranges,
+        can_flush=contact.may_lock,
         in_background=bool(lines) and not is_called and not stack.arranges,
     )
 
@@ -263,4 +260,5 @@ def _sensors() -> tuple[Files, Sockets, Drivers]:
     for each in sensors:
         each.install()
     processes.install()
+    workers.install()
     return sensors
