@@ -177,6 +177,7 @@ def test_a_later_allowed_effect_gets_no_made_up_input_and_a_warning_is_shown_onc
     mailed = {f"mailed-{each}" for each in ("e1", "e2", "s1", "s2")}
     assert marks.keys() - {"mailed-a"} == {*mailed, "uploads/keep.txt"}, output
     assert marks["mailed-s1"] > 2, "the allowed effect is not stopped"
+    assert "no findings" in output, "only made-up input reveals the unlimited batch"
     assert "chaos execution 2: repeating" in output
     assert output.count("chaos cannot parse src/unparsed.js") == 1, output
 

@@ -18,6 +18,12 @@ export function createMailer() {
         throw error;
       });
     },
+    async purge() {
+      for (const id of queued) await release(id);
+    },
+    async flushIfFull() {
+      if (queued.length >= 25) await this.flush();
+    },
     async flush() {
       for (const id of drain()) ways.sync(`mailed-${id}`);
     },
@@ -30,6 +36,10 @@ export async function rent(name) {
 
 export async function release(name) {
   fs.rmSync(`uploads/${name}`, { recursive: true });
+}
+
+export async function toggle(name) {
+  await (fs.existsSync(`uploads/${name}`) ? release : rent)(name);
 }
 
 export async function visit(id) {

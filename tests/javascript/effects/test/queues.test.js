@@ -1,6 +1,6 @@
 // The order matters, because a repeat stops later effects. Mocha runs the tests of a file before its suites.
 import fs from "node:fs";
-import { createMailer, release, rent, visit, visitAgain, visitInSuite } from "../src/mailer.js";
+import { createMailer, release, rent, toggle, visit, visitAgain, visitInSuite } from "../src/mailer.js";
 
 it("has a call only between its effects", async () => {
   await rent("between");
@@ -8,12 +8,11 @@ it("has a call only between its effects", async () => {
   await release("between");
 });
 
-it("would be cut after an effect of its own code", async () => {
-  fs.writeFileSync("uploads/own", "");
-  await visit("a");
-  await rent("cut");
-  await release("cut");
-  fs.rmSync("uploads/own");
+it("has its effects in a loop", async () => {
+  for (const id of ["a", "b"]) {
+    await toggle("loop");
+    await visit(id);
+  }
 });
 
 describe("with hooks that clean up", () => {
@@ -24,6 +23,7 @@ describe("with hooks that clean up", () => {
     await rent("around");
     await visit("a");
     await release("around");
+    await visit("a");
     await visitAgain("a");
   });
 
@@ -34,6 +34,20 @@ describe("with hooks that clean up", () => {
 
 describe("without hooks", () => {
   const shared = createMailer();
+
+  it("would be cut after an effect of its own code", async () => {
+    fs.writeFileSync("uploads/own", "");
+    await rent("cut");
+    await release("cut");
+    fs.rmSync("uploads/own");
+    await visit("a");
+  });
+
+  it("has an allowed effect only after made-up input", async () => {
+    const mailer = createMailer();
+    await mailer.register(["full"]);
+    await mailer.flushIfFull(); // chaos: allow effects
+  });
 
   it("queues for a later test", async () => {
     await shared.queueOnError("later-test");
@@ -48,6 +62,16 @@ describe("without hooks", () => {
     const mailer = createMailer();
     await mailer.register(["same-test"]);
     await mailer.flush();
+  });
+});
+
+describe("with more effects than the watcher looks at", () => {
+  afterEach(() => release("busy"));
+
+  it("is busy", async () => {
+    fs.mkdirSync("uploads/busy");
+    for (let count = 0; count < 2_000; count++) fs.utimesSync("uploads/busy", 0, 0);
+    await visit("a");
   });
 });
 
@@ -86,11 +110,12 @@ describe("with a hook that flushes only after an error", () => {
   const tidy = () => fs.rmSync("uploads/draft", { force: true });
   beforeAll(() => fs.writeFileSync("uploads/draft", ""));
   if (process.env.RUNNER === "vitest") afterAll(tidy); // it runs the last hook first
+  afterEach(() => mailer.purge());
   afterAll(() => mailer.flush());
   if (process.env.RUNNER !== "vitest") afterAll(tidy);
 
   it("queues", async () => {
-    await mailer.queueOnError("new-hook");
-    await mailer.queueOnError("new-hook");
+    await mailer.queueOnError("keep.txt");
+    await mailer.queueOnError("keep.txt");
   });
 });
