@@ -1,10 +1,13 @@
 """The summary lists a check until that same check has been finished."""
 
+from contextlib import suppress
+
 import pytest
 
 from trinamo.chaos.experiments import Call, Check, Subject, Verdict
-from trinamo.chaos.runs import Abandoned, Address, Request, Sender, Site
-from trinamo.chaos.schedule import make
+from trinamo.chaos.results import Result
+from trinamo.chaos.runs import Abandoned, Address, Request, Run, Sender, Site
+from trinamo.chaos.schedule import control, make
 from trinamo.chaos.suite import Suite
 
 PUT = Request(Address(Site((), "PutItem", "rooms")), Sender(), {}, ())
@@ -45,3 +48,20 @@ def test_only_a_confirmed_bug_makes_the_other_checks_at_its_site_needless(is_con
         list(make(Call(suite, Subject("test", "book", ["race"])), Check("race", PUT, experiment, rival)))
     assert [each.confirmed for each in suite.findings()] == [is_confirmed]
     assert ("    race for PutItem rooms" in suite.coverage.lines()) != is_confirmed
+
+
+@pytest.mark.parametrize(
+    ("original", "is_examined"),
+    [(Result(1), True), (Result({"statusCode": 404}), False), (Result(error="KeyError"), False)],
+)
+def test_a_control_run_that_ends_differently_is_listed_and_does_not_fail_the_run(original, is_examined):
+    suite = Suite()
+    steps = control(Call(suite, Subject("test", "book", [], original=[PUT], ending=original)))
+    with suppress(StopIteration):
+        next(steps)
+        while True:
+            steps.send(Run([PUT], {"A": Result(2)}))
+    assert (suite.coverage.has_examined(PUT.site), suite.coverage.was_held_back) == (
+        is_examined,
+        not is_examined,
+    )

@@ -64,6 +64,7 @@ def test_a_call_whose_control_run_ends_differently_is_listed(bank):
     output = pytest_run(bank, "--dynamodb-chaos-only=empty_pages", "-k", "test_page")
     assert "did not examine 3 request sites: the call ends differently when it is repeated" in output, output
     assert "no findings" in output
+    assert "so this run fails" not in output
 
 
 def test_the_error_of_a_test_that_fails_only_when_it_runs_again_is_shown(verdicts):

@@ -88,7 +88,7 @@ class Coverage:
     @property
     def was_held_back(self) -> bool:
         """Whether safety or the budget has left work undone. Such a run does not fail for examining nothing."""
-        return bool(self.effects or self.untried)
+        return bool(self.effects or self.untried) or "ending" in self.skipped.values()
 
     def is_skipped_for_safety(self, site: Site) -> bool:
         return self.skipped.get(name_of(site)) in ("effects", "beside effects")
