@@ -8,7 +8,7 @@ from contextlib import contextmanager
 import pytest
 
 from javascript.test_repeats import confirmed
-from javascript.workspace import PROJECT, Project
+from javascript.workspace import PROJECT, SECONDS_MAX, Project
 from toolchains import needs
 
 pytestmark = [pytest.mark.slow, needs("node")]
@@ -180,6 +180,16 @@ def test_a_later_allowed_effect_gets_no_made_up_input_and_a_warning_is_shown_onc
     assert "no findings" in output, "only made-up input reveals the unlimited batch"
     assert "chaos execution 2: repeating" in output
     assert output.count("chaos cannot parse src/unparsed.js") == 1, output
+
+
+@pytest.mark.parametrize("runner", ["jest", pytest.param("vitest", marks=pytest.mark.soak)])
+def test_a_disturbed_rerun_updates_no_snapshot(workspace, runner):
+    project = Project(workspace, APPLICATION)
+    flags = "--chaos-only=lost_answer", "--chaos-runs=3"
+    with project.start("trinamo", "run", *flags, "--", *RUNNERS[runner], "snapshots.test", "-u") as process:
+        output, _ = process.communicate(timeout=SECONDS_MAX)
+    assert "chaos execution 3: running 1 test" in output
+    assert "= `1`;" in (project.folder / "test/__snapshots__/snapshots.test.js.snap").read_text()
 
 
 def test_a_request_says_whether_its_call_may_hold_a_lock(workspace, recorder):

@@ -5,7 +5,7 @@
  * jest-circus, the runner of Jest 27 and later.
  */
 
-import { checkRunner, extendJestTimeout } from "./chaos/runners.js";
+import { checkRunner, extendJestTimeout, keepSnapshots } from "./chaos/runners.js";
 import type { Suite, Test } from "./plan.js";
 import { TIMEOUT_MS } from "./server/control.js";
 import { TestFile } from "./test-file.js";
@@ -49,6 +49,7 @@ let isInBody = false;
 root.hooks.unshift(
   hook(root, "beforeAll", async () => {
     if (file.skipsHooks()) dropHooks();
+    keepSnapshots(file, expect.getState());
     plan(root, file.suite);
     root.hooks.unshift(hook(root, "beforeEach", () => file.begin(runningTest(), () => isInBody)));
     root.hooks.push(hook(root, "afterEach", endTest));

@@ -3,7 +3,7 @@
 import { isMainThread } from "node:worker_threads";
 import type { GetHooks, Hook, Task } from "vitest";
 import * as vitest from "vitest";
-import { prepareVitest } from "./chaos/runners.js";
+import { keepSnapshots, prepareVitest } from "./chaos/runners.js";
 import { isStoppedError } from "./effects/uses.js";
 import type { Suite, Test } from "./plan.js";
 import type { Outcome } from "./sandbox.js";
@@ -57,6 +57,7 @@ function surroundTests(root: Task): void {
       onTestFinished(() => end(task), TIMEOUT_MS);
       await begin(task);
     }
+    keepSnapshots(file, vitest.expect.getState());
     hasReachedBeforeEach = true;
   });
 }

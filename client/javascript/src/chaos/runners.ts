@@ -1,4 +1,4 @@
-/** What repeats need from the private parts of Vitest and Jest: longer timeouts, and modules that have already loaded. */
+/** What chaos needs from the private parts of Vitest and Jest: longer timeouts, snapshots, and modules that have already loaded. */
 
 import { createRequire } from "node:module";
 import { types } from "node:util";
@@ -40,6 +40,12 @@ export function checkRunner(file: TestFile, path: string, runner: "vitest" | "je
   } else if (missing) {
     file.warning = `chaos cannot find the ${missing} of this version of ${runner}, ${effect}`;
   }
+}
+
+/** With `--update`, Vitest and Jest would save what a disturbed test has seen. `state` is that of `expect`. */
+export function keepSnapshots(file: TestFile, state: object): void {
+  const { snapshotState } = state as { snapshotState?: object };
+  if (snapshotState && file.watcher?.stopsEffects) Reflect.set(snapshotState, "_updateSnapshot", "none");
 }
 
 export function prepareVitest(file: TestFile, path: string): void {

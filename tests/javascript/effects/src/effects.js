@@ -55,6 +55,10 @@ export function alertOnError(done) {
   );
 }
 
+export function countHit(done) {
+  db.update({ ...increment("a"), ReturnValues: "ALL_NEW" }).then(({ Attributes }) => done(Attributes.hits), done);
+}
+
 export async function announce(ids) {
   // chaos: allow effects
   await Promise.all(
