@@ -336,3 +336,13 @@ def test_a_driver_in_c_is_stopped_also_in_a_thread_that_was_started_earlier(watc
         go.set()
         worker.join()
     assert not cursor
+
+
+def test_a_function_with_a_name_from_an_event_loop_is_guarded(watching):
+    def drain(sender, address):
+        sender.sendto(b"x", address)
+
+    with socket.socket(type=socket.SOCK_DGRAM) as receiver, socket.socket(type=socket.SOCK_DGRAM) as sender:
+        receiver.bind(("127.0.0.1", 0))
+        with watching(Watch(guard=Guard.EVERYBODY)), pytest.raises(pytest.fail.Exception):
+            drain(sender, receiver.getsockname())

@@ -94,7 +94,7 @@ class Sockets:
             return None
         if not _is_local(host):
             return Contact(text, may_lock=True)
-        if next(outer_frames())[0].f_code.co_name in _WAKE_UPS:
+        if _wakes_an_event_loop():
             return None
         reach = self._reach_of(address)
         if (operation := other_aws_operation.get()) is not None:
@@ -116,6 +116,11 @@ class Sockets:
                 ):
                     return True
         return False
+
+
+def _wakes_an_event_loop() -> bool:
+    frame, module = next(outer_frames())
+    return module.partition(".")[0] in ("socket", "asyncio", "trio") and frame.f_code.co_name in _WAKE_UPS
 
 
 def _on_other_endpoint(*_: Any) -> Contact:
