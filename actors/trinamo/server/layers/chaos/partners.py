@@ -10,10 +10,11 @@ from typing import Final
 import attrs
 
 from trinamo.access.accesses import Action
-from trinamo.chaos.runs import UNFIT, Request, Run, items_written
+from trinamo.chaos.runs import UNFIT, Request
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.values.items import Item
 from trinamo.server.layers.chaos.engine import Tree, copied
+from trinamo.server.layers.chaos.replay import has_other_outcome, sees_writes_of_a
 from trinamo.server.layers.chaos.stage import Stage
 
 _GENERATED: Final = re.compile(
@@ -39,7 +40,7 @@ class ReplayedPartner:
         for recorded in (each for each in self._requests if each.accesses):
             await stage.answer(self._handle, self._request(recorded), recorded.sender._replace(caller="B"))
             request = run.requests[-1]
-            if _has_other_outcome(request, recorded) or (not is_after_a and _meets_a(request, run)):
+            if has_other_outcome(request, recorded) or (not is_after_a and sees_writes_of_a(request, run)):
                 run.abandoned = run.abandoned or ("" if is_after_a else UNFIT)
                 return
             for old, new in zip(recorded.found, request.found, strict=True):
@@ -70,16 +71,6 @@ class ReplayedPartner:
                     del item[each]
                 item.update({each: new[each] for each in new if each in kept or each not in {*old, *item}})
                 return
-
-
-def _has_other_outcome(request: Request, recorded: Request) -> bool:
-    return bool(request.error) != bool(recorded.error) or len(request.found) != len(recorded.found)
-
-
-def _meets_a(request: Request, run: Run) -> bool:
-    """Whether B reads what A has written so far, such as a lock."""
-    sees_items = request.is_read or "Attributes" in request.response
-    return sees_items and not request.items.isdisjoint(items_written(run.of("A")))
 
 
 def _steady(item: Item) -> dict[str, str]:

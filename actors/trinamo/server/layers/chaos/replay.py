@@ -62,10 +62,11 @@ class Replay:
                 background=True,
             )
             await stage.answer(self._handle, sent, recorded.sender._replace(caller="B"))
-            if _departs(run, recorded):
+            request = run.requests[-1]
+            if has_other_outcome(request, recorded) or sees_writes_of_a(request, run):
                 run.abandoned = "blocked" if items_written(run.of("A")) else "different"
                 return
-            self.learn(recorded.response, run.requests[-1].response, _UNIQUE_LENGTH_MIN)
+            self.learn(recorded.response, request.response, _UNIQUE_LENGTH_MIN)
 
     def _translated(self, tree: Any) -> Any:
         names = self._names
@@ -78,10 +79,12 @@ class Replay:
         return names.get(tree) or "".join(names.get(each, each) for each in _SEPARATOR.split(tree))
 
 
-def _departs(run: Run, recorded: Request) -> bool:
-    """Whether B's latest response may tell it something else than the recorded one."""
-    request = run.requests[-1]
-    sees_items = request.is_read or "Attributes" in request.response
-    if sees_items and request.items & items_written(run.of("A")):
-        return True
+def has_other_outcome(request: Request, recorded: Request) -> bool:
+    """Whether a replayed request has failed, succeeded or found items unlike the recorded request."""
     return bool(request.error) != bool(recorded.error) or len(request.found) != len(recorded.found)
+
+
+def sees_writes_of_a(request: Request, run: Run) -> bool:
+    """Whether a request of B returns an item that A has written so far, such as a lock."""
+    sees_items = request.is_read or "Attributes" in request.response
+    return sees_items and not request.items.isdisjoint(items_written(run.of("A")))
