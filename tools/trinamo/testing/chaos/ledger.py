@@ -48,7 +48,7 @@ class Ledger:
     def hold(self, test: str, reports: list[Any]) -> None:
         """Note the serialized reports of a test. An empty list says that they have been published."""
         if "held" in self._files:
-            with suppress(TypeError):  # the controller then only says that a result is missing
+            with suppress(TypeError):  # if the worker dies, the run then fails without this result
                 self._write("held", orjson.dumps([test, reports], default=str) + b"\n")
 
     def _write(self, kind: str, content: bytes) -> None:

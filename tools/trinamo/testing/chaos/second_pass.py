@@ -89,18 +89,11 @@ class SecondPass:
                 self._list_untried(steps[index:])
                 break
             self._ledger.set_status(Status(index, len(steps), test.item.nodeid))
-            following = next(
-                (
-                    each.item if later == number else session
-                    for later, each, _ in steps[index + 1 : index + 2]
-                ),
-                None,
-            )
+            following = _kept_after(number, steps[index + 1 : index + 2], session)
             later = {site for site in test.choice.sites if last_choices.get((number, site), 0) > index}
             self._next = partial(self._runs.run, test, kinds, following, later)
-            test.item.ihook.pytest_runtest_protocol(
-                item=test.item, nextitem=None if following is session else following
-            )
+            nextitem = following if isinstance(following, pytest.Item) else None
+            test.item.ihook.pytest_runtest_protocol(item=test.item, nextitem=nextitem)
             if session.config.getoption("maxfail") and self._has_bug(test):
                 self._publish(test)
         self._ledger.set_status(Status(len(steps), len(steps)))
@@ -151,6 +144,15 @@ class SecondPass:
         test.release()
         item.ihook.pytest_runtest_logfinish(nodeid=item.nodeid, location=item.location)
         self._ledger.hold(item.nodeid, [])
+
+
+def _kept_after(
+    stage: int, next_steps: Sequence[tuple[int, WatchedTest, frozenset[str]]], session: pytest.Session
+) -> pytest.Item | pytest.Session | None:
+    """Return the node whose fixtures outlast a step. Between two stages, only the session's fixtures stay."""
+    for next_stage, test, _ in next_steps:
+        return test.item if next_stage == stage else session
+    return None
 
 
 def _to_run_again(tests: list[WatchedTest]) -> list[WatchedTest]:
