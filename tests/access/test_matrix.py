@@ -14,7 +14,7 @@ import orjson
 import trinamo.testing
 from access.samples import ARN, ENTRIES, KEY, Does, definition, models, samples
 from trinamo.access.operations import ROWS
-from trinamo.chaos.behaviours import Behaviour, fitting
+from trinamo.faults.behaviours import Behaviour, fitting
 from trinamo.gateway.http.protocol import ApiRequest
 from trinamo.gateway.http.request_log import subject_of
 from trinamo.model.requests.operations import SERVICES, service_of

@@ -4,9 +4,9 @@ import pytest
 
 from testing.chaos_runs import run
 from testing.fresh_project import write
-from trinamo.chaos.behaviours import Explanation
 from trinamo.chaos.evidence import finding_of
 from trinamo.chaos.experiments import Call, Subject, Verdict
+from trinamo.chaos.kinds import Explanation
 from trinamo.chaos.results import Result
 from trinamo.chaos.runs import Address, Request, Run, Sender, Site
 from trinamo.chaos.suite import Suite

@@ -2,7 +2,7 @@
 
 import pytest
 
-from trinamo.chaos.behaviours import Behaviour
+from trinamo.faults.behaviours import Behaviour
 from trinamo.faults.verbs import read_verb
 from trinamo.findings.names import event_names
 

@@ -9,7 +9,7 @@ import orjson
 import pytest
 
 import trinamo.testing
-from trinamo.chaos.behaviours import Behaviour, fitting
+from trinamo.faults.behaviours import Behaviour, fitting
 from trinamo.gateway.http.protocol import DYNAMODB, ApiRequest
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.advice.watcher import Watcher

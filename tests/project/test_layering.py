@@ -25,7 +25,7 @@ SOURCE_ROOTS = ("runtime", "actors", "client", "tools")
 
 RUNTIME = {"base", "wire", "world", "lsm", "raft", "actor"}
 PURE_ACTORS = {"model", "expressions", "partiql", "access", "ring", "faults", "triggers"}
-TOOLS = {"cli", "sim", "bench", "testing", "copying", "templates"}
+TOOLS = {"cli", "sim", "bench", "testing", "copying", "templates", "repeats", "reporting"}
 MAY_IMPORT: dict[str, set[str]] = {
     "base": set(),
     "wire": {"base"},
@@ -43,7 +43,17 @@ MAY_IMPORT: dict[str, set[str]] = {
     "triggers": {"base"},
     "usage": {"base", "wire", "model", "access"},
     "findings": {"base"},
-    "chaos": {"base", "wire", "model", "expressions", "partiql", "access", "findings", "permissions"},
+    "chaos": {
+        "base",
+        "wire",
+        "model",
+        "expressions",
+        "partiql",
+        "access",
+        "faults",
+        "findings",
+        "permissions",
+    },
     "advice": {"base", "wire", "model", "expressions", "access", "usage", "findings"},
     "formats": {"base", "wire", "model"},
     "s3": {"base", "wire", "world"},
@@ -80,7 +90,6 @@ MAY_IMPORT: dict[str, set[str]] = {
         "gateway",
         "usage",
         "advice",
-        "chaos",
         "findings",
         "permissions",
         "console",

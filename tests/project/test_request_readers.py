@@ -9,7 +9,7 @@ MAY_READ = {
     "actors/trinamo/access/": "the one reader",
     "actors/trinamo/gateway/operations/": "the operations",
     "actors/trinamo/server/init/loader.py": "copies a batch that it has built, to send it again",
-    "actors/trinamo/server/layers/chaos/mocked/validation.py": "renames tables",
+    "tools/trinamo/repeats/mocked/validation.py": "renames tables",
     "actors/trinamo/server/upstream/names.py": "renames tables",
     "client/trinamo/client/": "builds requests, and imports nothing of the server",
     "tools/trinamo/cli/data/transact.py": "builds a request from a user's file",

@@ -11,13 +11,13 @@ from server.test_callers import send
 from server.test_sandboxes import item, outside
 from trinamo.chaos.suite import Suite
 from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.repeats.effects import SAME_KIND_MAX, Effect, EffectLog
+from trinamo.repeats.mocked.offers import MockedOffers
+from trinamo.repeats.mocked.suite import MockedSuite
+from trinamo.repeats.subjects import Subjects, sender_of
+from trinamo.reporting.sources import Sources
 from trinamo.server.layers.callers import Caller, read_caller
 from trinamo.server.layers.chain import Place
-from trinamo.server.layers.chaos.effects import SAME_KIND_MAX, Effect, EffectLog
-from trinamo.server.layers.chaos.mocked.offers import MockedOffers
-from trinamo.server.layers.chaos.mocked.suite import MockedSuite
-from trinamo.server.layers.chaos.subjects import Subjects, sender_of
-from trinamo.server.layers.sources import Sources
 
 
 @asynccontextmanager

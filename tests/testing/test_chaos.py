@@ -10,8 +10,9 @@ import pytest
 from testing.chaos_project import FILES
 from testing.chaos_runs import run
 from testing.fresh_project import pytest_run, write
-from trinamo.chaos.behaviours import RACE, Behaviour
+from trinamo.chaos.kinds import RACE
 from trinamo.chaos.rules import KINDS
+from trinamo.faults.behaviours import Behaviour
 
 pytestmark = pytest.mark.slow
 

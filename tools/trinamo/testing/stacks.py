@@ -22,7 +22,7 @@ import attrs
 import pytest
 
 from trinamo.findings.testcode import VARIABLE, TestCode
-from trinamo.server.layers.accepts import accepted_by_line
+from trinamo.reporting.accepts import accepted_by_line
 
 _SDKS: Final = frozenset({"aioboto3", "aiobotocore", "boto3", "botocore", "pynamodb", "trinamo"})
 _INSTALLED: Final = frozenset({"site-packages", "dist-packages"})

@@ -18,7 +18,7 @@ from trinamo.findings.details import tree_of
 from trinamo.findings.model import Finding, Location
 from trinamo.findings.report import Report
 from trinamo.findings.text import counted, report_lines, totals, verdict_on_advice
-from trinamo.server.layers.report_files import html_text, roots_of, sarif_text
+from trinamo.reporting.report_files import html_text, roots_of, sarif_text
 
 if TYPE_CHECKING:
     from trinamo.server.service.cluster import Cluster
@@ -73,7 +73,7 @@ class Summary:
     def _take_advice(self, execution: Execution) -> None:
         from trinamo.advice.findings import accepted_rules
         from trinamo.advice.text import findings_of
-        from trinamo.server.layers.sources import Sources
+        from trinamo.reporting.sources import Sources
 
         if (advice := self._cluster.advising.final_advice()) is None:
             self.problems.append("there is no advice, because the command has stopped the adviser")

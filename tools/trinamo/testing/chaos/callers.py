@@ -14,7 +14,7 @@ import attrs
 
 from trinamo.chaos.results import Result
 from trinamo.chaos.runs import Abandoned
-from trinamo.server.layers.chaos.sessions import Order
+from trinamo.repeats.sessions import Order
 from trinamo.testing.causes import Work, current_caller
 from trinamo.testing.chaos.invocations import Invocation
 from trinamo.testing.chaos.outcomes import result_of, result_of_error

@@ -14,7 +14,7 @@ from trinamo.chaos.deployment.audit import EXPLANATIONS, Audit
 from trinamo.chaos.suite import Suite
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
-from trinamo.server.layers.chaos.journal import Journal
+from trinamo.repeats.journal import Journal
 from trinamo.templates.deployment import read_deployment
 
 

@@ -23,8 +23,8 @@ from trinamo.chaos.runs import Abandoned, Request, Run, path_of
 from trinamo.chaos.suite import Suite
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
-from trinamo.server.layers.chaos.journal import Journal
-from trinamo.server.layers.chaos.sessions import Order, Session
+from trinamo.repeats.journal import Journal
+from trinamo.repeats.sessions import Order, Session
 from trinamo.testing.chaos.arguments import as_json
 from trinamo.testing.chaos.callers import Caller
 from trinamo.testing.chaos.endings import Endings

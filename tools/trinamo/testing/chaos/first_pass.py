@@ -8,10 +8,10 @@ from typing import Any
 import pytest
 
 from trinamo.chaos import evidence, rules
-from trinamo.chaos.behaviours import Behaviour
 from trinamo.chaos.experiments import Call, Subject
 from trinamo.chaos.runs import Site
-from trinamo.server.layers.chaos.mocked.suite import MockedSuite
+from trinamo.faults.behaviours import Behaviour
+from trinamo.repeats.mocked.suite import MockedSuite
 from trinamo.testing.chaos.attempts import Attempts, Outcome
 from trinamo.testing.chaos.examination import Process
 from trinamo.testing.chaos.hazards import Hazards

@@ -11,10 +11,10 @@ from typing import Any
 
 from trinamo.chaos.experiments import Subject
 from trinamo.chaos.runs import DELIVERY, Site
-from trinamo.server.layers.chaos import reruns
-from trinamo.server.layers.chaos.journal import Journal
-from trinamo.server.layers.chaos.mocked.suite import MockedSuite
-from trinamo.server.layers.chaos.traces import Target, Trace
+from trinamo.repeats import reruns
+from trinamo.repeats.journal import Journal
+from trinamo.repeats.mocked.suite import MockedSuite
+from trinamo.repeats.traces import Target, Trace
 from trinamo.testing.chaos.attempts import Outcome
 from trinamo.testing.chaos.examination import Examination, Process
 from trinamo.testing.chaos.files import temporary_folder

@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 from trinamo.chaos.suite import Suite
-from trinamo.server.layers.chaos.mocked.suite import MockedSuite
+from trinamo.repeats.mocked.suite import MockedSuite
 from trinamo.testing.chaos.attempts import check_pytest
 from trinamo.testing.chaos.deployed import deploy
 from trinamo.testing.chaos.examination import Process

@@ -6,7 +6,7 @@ from typing import Any, Final
 import pytest
 
 from trinamo.chaos import rules
-from trinamo.chaos.behaviours import Behaviour
+from trinamo.faults.behaviours import Behaviour
 from trinamo.findings.names import event_names
 
 KINDS: Final = tuple(dict.fromkeys([*map(str, Behaviour), *rules.KINDS]))

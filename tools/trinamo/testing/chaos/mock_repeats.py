@@ -13,10 +13,10 @@ import trio
 
 from trinamo.chaos.results import Result
 from trinamo.chaos.runs import Abandoned
-from trinamo.server.layers.chaos.mocked.exchanges import Exchange
-from trinamo.server.layers.chaos.mocked.replay import Replay
-from trinamo.server.layers.chaos.mocked.suite import MockedSuite
-from trinamo.server.layers.chaos.sessions import Order
+from trinamo.repeats.mocked.exchanges import Exchange
+from trinamo.repeats.mocked.replay import Replay
+from trinamo.repeats.mocked.suite import MockedSuite
+from trinamo.repeats.sessions import Order
 from trinamo.testing.causes import current_caller
 from trinamo.testing.chaos.callers import Caller
 from trinamo.testing.chaos.endings import Endings

@@ -5,7 +5,7 @@ import sys
 from decimal import Decimal
 from typing import Any, Final
 
-from trinamo.server.layers.chaos.mocked.exchanges import EMPTY_SET, PLACEHOLDER
+from trinamo.repeats.mocked.exchanges import EMPTY_SET, PLACEHOLDER
 
 DEPTH_MAX: Final = 24
 

@@ -9,8 +9,8 @@ from typing import Any, NamedTuple
 import attrs
 
 from trinamo.chaos.experiments import Subject
-from trinamo.server.layers.chaos.mocked.exchanges import Exchange
-from trinamo.server.layers.chaos.mocked.suite import EXCHANGES_MAX, MockedSuite, needs_repeats
+from trinamo.repeats.mocked.exchanges import Exchange
+from trinamo.repeats.mocked.suite import EXCHANGES_MAX, MockedSuite, needs_repeats
 from trinamo.testing.chaos.hazards import Hazards
 from trinamo.testing.chaos.invocations import can_be_invoked
 from trinamo.testing.chaos.mock_patches import MockCall, Watcher, watchers

@@ -7,14 +7,14 @@ from typing import Any, Final
 import orjson
 
 from trinamo.access.pages import start_of
-from trinamo.chaos.behaviours import BATCHES, LAGS, PAGES, Behaviour, fitting
 from trinamo.chaos.experiments import Verdict
 from trinamo.chaos.runs import Request
 from trinamo.chaos.writes import claims_keys, is_relative
+from trinamo.faults.behaviours import BATCHES, LAGS, PAGES, Behaviour, fitting
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
+from trinamo.repeats.stage import request_of
 from trinamo.server.layers.chaos.chaos import Chaos
-from trinamo.server.layers.chaos.stage import request_of
 from trinamo.server.triggers.functions import reports_failures
 from trinamo.testing.chaos.reruns import delivery_to
 from trinamo.testing.chaos.visits import sender_of

@@ -9,11 +9,11 @@ from collections.abc import Awaitable, Callable, Hashable
 from types import CodeType
 from typing import Any
 
-from trinamo.chaos.behaviours import RACE
+from trinamo.chaos.kinds import RACE
 from trinamo.chaos.runs import DELIVERY, Address, Request, Sender, Site
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
-from trinamo.server.layers.chaos.traces import Trace
+from trinamo.repeats.traces import Trace
 from trinamo.server.triggers.functions import reports_failures
 from trinamo.testing.chaos.visits import sender_of
 from trinamo.testing.locations import locations

@@ -12,8 +12,8 @@ from trinamo.access.operations import Trait, row_of
 from trinamo.chaos.runs import Request, Sender, Site
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
-from trinamo.server.layers.chaos.journal import Journal
-from trinamo.server.layers.chaos.stage import Stage, parsed, request_of
+from trinamo.repeats.journal import Journal
+from trinamo.repeats.stage import Stage, parsed, request_of
 from trinamo.testing.locations import locations
 from trinamo.testing.senders import Call
 from trinamo.testing.stacks import Stack

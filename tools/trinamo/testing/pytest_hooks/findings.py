@@ -17,7 +17,7 @@ from trinamo.findings.bugs import Group
 from trinamo.findings.model import Finding
 from trinamo.findings.report import Report
 from trinamo.findings.text import counted, label_of, lines_of, report_lines, totals, verdict_on_advice
-from trinamo.server.layers.report_files import html_text, roots_of, sarif_text
+from trinamo.reporting.report_files import html_text, roots_of, sarif_text
 
 
 class Finder(Protocol):

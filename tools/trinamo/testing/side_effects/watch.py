@@ -15,7 +15,7 @@ import attrs
 import pytest
 
 from trinamo.chaos.runs import Abandoned
-from trinamo.server.layers.accepts import lines_that_allow_effects
+from trinamo.reporting.accepts import lines_that_allow_effects
 from trinamo.testing.causes import current_caller
 from trinamo.testing.senders import Call, Calls, next_moment
 from trinamo.testing.side_effects import processes, workers

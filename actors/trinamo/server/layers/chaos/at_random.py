@@ -10,7 +10,7 @@ import orjson
 
 from trinamo.access.accesses import writes_items
 from trinamo.base.log import Logger
-from trinamo.chaos.behaviours import LAGS, Behaviour, fitting
+from trinamo.faults.behaviours import LAGS, Behaviour, fitting
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.chaos.chaos import Chaos

@@ -15,7 +15,7 @@ import orjson
 from trinamo.access.accesses import Access, Action, table_of, writes_items
 from trinamo.access.operations import changes_tables
 from trinamo.access.schemas import TableSchema
-from trinamo.chaos.behaviours import LAGS, PAGES, Behaviour
+from trinamo.faults.behaviours import LAGS, PAGES, Behaviour
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.gateway.large_requests import run_in_turn
 from trinamo.gateway.request_faults import Billing, throttling_error

@@ -21,12 +21,12 @@ from trinamo.cli.run.chaos.recorder import has_faults
 from trinamo.cli.run.chaos.safety import Safety
 from trinamo.cli.run.execution import Execution
 from trinamo.findings.text import counted
-from trinamo.server.layers.chaos.effects import Effect
-from trinamo.server.layers.chaos.mocked.offers import MockedOffers
-from trinamo.server.layers.chaos.mocked.suite import MockedSuite
-from trinamo.server.layers.chaos.subjects import Subjects, sender_of
-from trinamo.server.layers.chaos.traces import Trace
-from trinamo.server.layers.sources import Sources
+from trinamo.repeats.effects import Effect
+from trinamo.repeats.mocked.offers import MockedOffers
+from trinamo.repeats.mocked.suite import MockedSuite
+from trinamo.repeats.subjects import Subjects, sender_of
+from trinamo.repeats.traces import Trace
+from trinamo.reporting.sources import Sources
 from trinamo.testing.chaos.progress import Status
 
 TICK_S: Final = 0.25

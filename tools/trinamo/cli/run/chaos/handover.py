@@ -23,7 +23,7 @@ from trinamo.cli.run.execution import Command, Execution
 from trinamo.cli.run.wishes import Wishes
 from trinamo.findings.model import Finding
 from trinamo.findings.text import counted
-from trinamo.server.layers.chaos.effects import OnlyEffects
+from trinamo.repeats.effects import OnlyEffects
 from trinamo.testing.chaos.ledger import status_in
 
 _NO_TESTS: Final = 5  # pytest's exit status if all tests are deselected

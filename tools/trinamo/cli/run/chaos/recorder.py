@@ -12,14 +12,14 @@ from trinamo.base.text import printable
 from trinamo.chaos.runs import Tree
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
+from trinamo.repeats.effects import EffectLog
+from trinamo.repeats.journal import Entry, Journal
+from trinamo.repeats.subjects import only_creates, sender_of
+from trinamo.repeats.traces import Target, Trace
+from trinamo.reporting.sources import Sources
 from trinamo.server.layers.callers import Caller, declared_caller
-from trinamo.server.layers.chaos.effects import EffectLog
 from trinamo.server.layers.chaos.engine import can_be_copied
-from trinamo.server.layers.chaos.journal import Entry, Journal
 from trinamo.server.layers.chaos.recent_writes import LAG_S, WRITES_MAX
-from trinamo.server.layers.chaos.subjects import only_creates, sender_of
-from trinamo.server.layers.chaos.traces import Target, Trace
-from trinamo.server.layers.sources import Sources
 
 if TYPE_CHECKING:
     from trinamo.server.service.cluster import Cluster

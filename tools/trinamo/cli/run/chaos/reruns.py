@@ -16,10 +16,10 @@ from trinamo.cli.run.chaos.recorder import Recorder, TestId
 from trinamo.cli.run.chaos.safety import Safety
 from trinamo.cli.run.execution import Execution
 from trinamo.findings.text import counted
-from trinamo.server.layers.chaos import reruns
-from trinamo.server.layers.chaos.effects import EffectLog
-from trinamo.server.layers.chaos.traces import Target, Trace
-from trinamo.server.layers.sources import Sources
+from trinamo.repeats import reruns
+from trinamo.repeats.effects import EffectLog
+from trinamo.repeats.traces import Target, Trace
+from trinamo.reporting.sources import Sources
 from trinamo.testing.chaos.progress import Status
 
 MISSES_MAX: Final = 2  # executions in which a test does not make the call of its plan

@@ -12,8 +12,8 @@ from collections.abc import Collection, Hashable, Iterable
 
 from trinamo.chaos.coverage import Coverage, name_of
 from trinamo.cli.run.execution import Execution
-from trinamo.server.layers.chaos.effects import Effect, EffectLog
-from trinamo.server.layers.chaos.traces import Trace, TracedCall
+from trinamo.repeats.effects import Effect, EffectLog
+from trinamo.repeats.traces import Trace, TracedCall
 
 
 def is_of_pytest(test: str) -> bool:

@@ -29,9 +29,9 @@ from trinamo.cli.run.execution import SIGNALED, CannotExecute, Command
 from trinamo.cli.run.summary import Summary
 from trinamo.cli.run.wishes import Wishes
 from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.repeats.mocked.suite import MockedSuite
+from trinamo.reporting.sources import Sources
 from trinamo.server.layers.chain import Place
-from trinamo.server.layers.chaos.mocked.suite import MockedSuite
-from trinamo.server.layers.sources import Sources
 from trinamo.templates.deployment import read_deployment
 
 

@@ -8,8 +8,8 @@ from trinamo.base.text import printable
 from trinamo.chaos.coverage import REASONS, Coverage
 from trinamo.cli.run.chaos.recorder import TestId
 from trinamo.findings.text import LISTED_MAX, counted
+from trinamo.repeats.traces import Trace
 from trinamo.server.layers.callers import HEADER
-from trinamo.server.layers.chaos.traces import Trace
 
 MAY_BE_THE_TEST: Final = (
     f"This request has no {HEADER} header, so it may be the test's own assertion or cleanup."

@@ -1,0 +1,27 @@
+"""The order in which a run with a time budget tries the behaviors.
+
+The order follows the real bugs that each behavior has found in public projects (docs/real-projects.md).
+"""
+
+from collections.abc import Collection
+from typing import Final
+
+from trinamo.chaos.kinds import RACE
+from trinamo.faults.behaviours import BATCHES, PAGES, Behaviour
+
+_MOST_PRODUCTIVE: Final = (
+    frozenset({RACE}),
+    PAGES | BATCHES | {Behaviour.STALE_READS, Behaviour.INDEX_LAG, Behaviour.LOST_ANSWER},
+)
+
+
+def stages_of(kinds: Collection[str], *, has_budget: bool) -> list[frozenset[str]]:
+    """Divide the behaviors into stages. A run tries one stage on all calls before it begins the next.
+
+    Each stage runs the tests again, so a run without a budget has only one stage.
+    """
+    left, stages = frozenset(map(str, kinds)), []
+    for stage in _MOST_PRODUCTIVE if has_budget else ():
+        stages.append(left & stage)
+        left -= stage
+    return [each for each in (*stages, left) if each]

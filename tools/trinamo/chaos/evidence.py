@@ -1,0 +1,117 @@
+"""Turns a verdict into a finding, with the request, the steps of a race and the two outcomes."""
+
+import json
+import re
+from collections.abc import Iterator, Mapping
+from itertools import groupby
+from typing import Any, Final
+
+import attrs
+
+from trinamo.access.accesses import Access
+from trinamo.chaos.contrasts import contrasted
+from trinamo.chaos.experiments import Call, Verdict
+from trinamo.chaos.facts import shortened, untyped
+from trinamo.chaos.kinds import GROWING_ITEM, Explanation
+from trinamo.chaos.runs import Request, Run
+from trinamo.findings.model import Finding, Step, comment_sign
+
+REQUEST_LENGTH_MAX: Final = 260
+STEPS_MAX: Final = 8  # of one caller in a row
+
+_EARLIER_IDS: Final = {GROWING_ITEM: "growing-item"}  # baselines and SARIF know it by the adviser's id
+_NOISE: Final = ("ClientRequestToken", "ReturnConsumedCapacity")
+_CONSTANTS: Final = {"None": "null", "True": "true", "False": "false"}
+_UPDATE: Final = re.compile(r'"UpdateExpression": "([^"]*)"')
+_TOKEN: Final = re.compile(r"""'(?:[^'\\]|\\.)*'?|"(?:[^"\\]|\\.)*"?|raises .*|[\w.-]+""", re.DOTALL)
+"""A string, which may have been cut off, an error with its message, or a word."""
+
+
+def finding_of(call: Call, kind: str, explanation: Explanation, verdict: Verdict) -> Finding:
+    request, compared = verdict.request, verdict.compared
+    lines = request.sender.lines
+    origin = verdict.origin.sender.lines if verdict.origin else ()
+    related = dict.fromkeys((*origin, *(line for each in verdict.related for line in each.lines)))
+    expected, actual = contrasted(*compared, call.noise) if compared else ((), ())
+    steps = tuple(_steps(compared[1])) if compared and compared[1].of("B") else ()
+    if lines and not lines[0].path.endswith(".py"):
+        expected, actual = (tuple(map(_with_json_constants, each)) for each in (expected, actual))
+        steps = tuple(attrs.evolve(each, text=_with_json_constants(each.text)) for each in steps)
+    return Finding(
+        str(kind),
+        verdict.confirmed,
+        title=f"The outcome {'is' if verdict.confirmed else 'may be'} wrong when {explanation.event}",
+        evidence=verdict.text,
+        why=explanation.why,
+        fix=explanation.fix,
+        lines=lines,
+        origin=origin,
+        related=tuple(each for each in related if not each.in_test and each not in lines),
+        request=_shown(request) if request.parameters else "",
+        updates=_updates(request),
+        steps=steps,
+        expected=expected,
+        actual=actual,
+        table=request.accesses[0].name if request.accesses else "",
+        test=call.subject.test,
+        rule=_EARLIER_IDS.get(kind, ""),
+        accept=f"{comment_sign(lines[0].path)} chaos: accept {kind}" if lines else "",
+    )
+
+
+def _with_json_constants(text: str) -> str:
+    return _TOKEN.sub(lambda found: _CONSTANTS.get(found[0], found[0]), text)
+
+
+def _shown(request: Request) -> str:
+    members = {name: value for name, value in request.parameters.items() if name not in _NOISE}
+    text = json.dumps(members, ensure_ascii=False)
+    return f"{request.operation} {text[:REQUEST_LENGTH_MAX]}{'...' * (len(text) > REQUEST_LENGTH_MAX)}"
+
+
+def _updates(request: Request) -> tuple[str, ...]:
+    """The request may be invalid, so its structure is not relied on."""
+    return tuple(sorted(set(_UPDATE.findall(json.dumps(request.parameters, ensure_ascii=False)))))
+
+
+def _steps(run: Run) -> Iterator[Step]:
+    for caller, group in groupby(run.requests, lambda each: each.address.caller):
+        requests = list(group)
+        for each in requests[:STEPS_MAX]:
+            yield Step(
+                caller, f"{each.operation} {shortened(_summary(each))}", next(iter(each.sender.lines), None)
+            )
+        result = run.results.get(caller)
+        if result is not None and result.passed is None and requests[-1] is run.of(caller)[-1]:
+            yield Step(caller, shortened(result.text))
+
+
+def _summary(request: Request) -> str:
+    """Say in a few words what a request has read or written."""
+    if request.error:
+        return f"fails with {request.error.code}"
+    if writes := [part for part in request.accesses if part.writes]:
+        return "; ".join(_write_text(request, each) for each in writes)
+    if request.parameters.get("Select") == "COUNT":
+        return f"counts {len(request.found)} items"
+    return f"reads {', '.join(_item_text(request, item) for item in request.found) or 'no item'}"
+
+
+def _item_text(request: Request, item: Mapping[str, Any]) -> str:
+    """The key comes first, because the end of a long item is cut off."""
+    key = request.schema.key if request.schema else ()
+    return str(untyped({**{name: item[name] for name in key if name in item}, **item}))
+
+
+def _write_text(request: Request, part: Access) -> str:
+    """An update expression is shown with its names and values filled in."""
+    members = part.members
+    text = str(members.get("UpdateExpression") or members.get("Statement") or "")
+    values = {
+        name: repr(each) for name, each in untyped(members.get("ExpressionAttributeValues") or {}).items()
+    }
+    for name, value in sorted(
+        (values | (members.get("ExpressionAttributeNames") or {})).items(), reverse=True
+    ):
+        text = text.replace(name, value)
+    return f"{part.action.lower()}s {_item_text(request, part.attributes or {})} {text}".strip()

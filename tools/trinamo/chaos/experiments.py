@@ -1,0 +1,191 @@
+"""What a rule works with. An experiment is a generator that yields plans and gets runs, so it needs no server."""
+
+from collections.abc import Callable, Collection, Generator, Hashable, Iterator, Mapping, Sequence
+from typing import Any, Literal, NamedTuple, TypeVar
+
+import attrs
+
+from trinamo.chaos.compare import Difference, Noise
+from trinamo.chaos.kinds import Explanation
+from trinamo.chaos.plans import USUAL, Plan
+from trinamo.chaos.results import Result
+from trinamo.chaos.runs import Abandoned, Address, ItemId, Request, Run, Sender, path_of
+from trinamo.chaos.suite import Suite
+
+T = TypeVar("T")
+Trial = Generator[Plan, Run, T]
+"""A part of an experiment. It raises `Abandoned` if one of its runs was abandoned."""
+
+
+class Partner(NamedTuple):
+    """Another call that can be a caller of a race.
+
+    The adapter makes only calls of the same test. `position` is where such a call began in the history. Any other call
+    `is_replayed`: the server sends its recorded requests, so it can only be caller B.
+    """
+
+    id: int
+    entry: str
+    requests: Sequence[Request]
+    position: int | None = None
+    is_replayed: bool = False
+
+
+class EarlierWrite(NamedTuple):
+    items: Collection[ItemId]
+    sender: Sender
+
+
+@attrs.frozen(eq=False)
+class Subject:
+    """One call from a test into the code under test. `entry` names its function, and `unit` says what the adapter repeats."""
+
+    test: str
+    entry: str
+    kinds: Collection[str]
+    unit: Literal["call", "test", "command"] = "call"
+    original: Sequence[Request] | None = None
+    """Its requests in the ordinary run. The call counts as examined only if its control runs take the same path."""
+    arguments: Any = None
+    """Plain JSON, with null in place of other objects."""
+    partners: Sequence[Partner] = ()
+    """The latest first."""
+    history: Sequence[EarlierWrite] = ()
+    ending: Result | None = None
+    """How the original call has ended, if the adapter knows that already. The control runs must end likewise."""
+    has_effects: bool = False
+    """Whether it has side effects that the user has allowed. It then gets no made-up input."""
+
+
+@attrs.frozen(eq=False)
+class Verdict:
+    """A bug at `request`. `origin` is the read with which it began. `compared` has the expected run and the actual run."""
+
+    request: Request
+    text: str
+    confirmed: bool = True
+    compared: tuple[Run, Run] | None = None
+    origin: Request | None = None
+    related: Sequence[Sender] = ()
+
+
+Experiment = Trial[Verdict | None]
+
+
+class Check(NamedTuple):
+    """One experiment about one request. Of the checks with the same kind, site and `situation`, only the first ones are made."""
+
+    kind: str
+    request: Request
+    experiment: Callable[[], Experiment]
+    situation: Hashable = None
+
+    @property
+    def key(self) -> Hashable:
+        return self.kind, self.request.site, self.situation
+
+
+class Rule(NamedTuple):
+    """`kinds` explains the kinds of findings that the rule introduces. It may also report the kinds of other rules."""
+
+    checks: Callable[["Call"], Iterator[Check]]
+    kinds: Mapping[str, Explanation] = {}
+
+
+class Call:
+    """A subject with its runs. An experiment sees one run of each plan, and other runs in the next `round`."""
+
+    def __init__(self, suite: Suite, subject: Subject) -> None:
+        self.suite = suite
+        self.subject = subject
+        self.noise = Noise()
+        self.round = 0
+        self._runs: dict[Plan, list[Run]] = {}
+        self._order: dict[Run, int] = {}
+
+    @property
+    def usual(self) -> Run:
+        return self._runs[USUAL][0]
+
+    @property
+    def runs(self) -> int:
+        return len(self._order)
+
+    @property
+    def knows_results(self) -> bool:
+        """If not, a verdict that needs the result is at most advice."""
+        return self.subject.unit == "call"
+
+    def first_requests(self) -> list[Request]:
+        """Return the first request of each site that reads or writes items."""
+        return [each for each in self.usual.requests if each.schema and not each.address.ordinal]
+
+    def add(self, plan: Plan, run: Run) -> None:
+        if plan != USUAL:  # no caller may ever pass the arguments that a rule has made up
+            self.suite.check_deployment(run.requests, self.subject.test, can_confirm=not plan.arguments)
+        runs = self._runs.setdefault(plan, [])
+        if runs and not run.abandoned:
+            if runs[0].abandoned or path_of(runs[0].requests) != path_of(run.requests):
+                run.abandoned = "different"
+            elif runs[0].result.passed != run.result.passed:
+                run.abandoned = "flaky"
+            else:
+                self.noise.learn(runs[0], run)
+        runs.append(run)
+        self._order[run] = len(self._order)
+
+    def run(self, plan: Plan, number: int | None = None) -> Trial[Run]:
+        """Return the run of a plan in this round. It is made only once."""
+        number = self.round if number is None else number
+        if self.subject.has_effects and plan.is_made_up:
+            raise Abandoned("made up")
+        while len(self._runs.get(plan, ())) <= number:
+            if self.suite.is_out_of_time():
+                self.suite.coverage.untried.update(map(str, self.subject.kinds))
+                raise Abandoned("budget")
+            self.add(plan, (yield plan))
+            self.suite.coverage.runs += 1
+        run = self._runs[plan][number]
+        if run.abandoned:
+            raise Abandoned(run.abandoned)
+        return run
+
+    def run_if_it_ends(self, plan: Plan) -> Trial[Run | None]:
+        """Return None if the call waits for a lock, or keeps retrying a request that the plan always fails."""
+        try:
+            return (yield from self.run(plan))
+        except Abandoned as reason:
+            if str(reason) != "blocked":
+                raise
+            return None
+
+    def compare(self, one: Plan, other: Plan = USUAL, only: Address | None = None) -> Trial[Difference]:
+        """Return where the outcomes of two plans differ. With `only`, just the items of that request count.
+
+        If values differ, two runs of one plan must surround the run of the other. A clock that shows the same second before and
+        after has also shown it in between.
+        """
+        runs = {one: (yield from self.run(one)), other: (yield from self.run(other))}
+
+        def with_controls(plan: Plan) -> list[Run]:
+            return [
+                runs[plan],
+                *(each for each in self._runs[plan] if each is not runs[plan] and not each.abandoned),
+            ]
+
+        difference = self.noise.difference(with_controls(one), with_controls(other), only)
+        earlier, later = sorted((one, other), key=lambda plan: self._order[runs[plan]])
+        is_surrounded = any(self._order[each] > self._order[runs[later]] for each in with_controls(earlier))
+        if is_surrounded or not difference.may_be_time:
+            return difference
+        yield from self.run(earlier, len(self._runs[earlier]))
+        return self.noise.difference(with_controls(one), with_controls(other), only)
+
+    def is_unnoticed(self, one: Plan, other: Plan = USUAL) -> Trial[bool]:
+        """Whether two plans have the same outcome, and also change the program's objects equally."""
+        first, second = (yield from self.run(one)), (yield from self.run(other))
+        return first.result.kept == second.result.kept and not (yield from self.compare(one, other))
+
+    def crashes(self, run: Run) -> bool:
+        """Whether a run ends with an error that the code has not raised on purpose, and that the usual run lacks."""
+        return run.result.is_crash and run.result.error != self.usual.result.error

@@ -1,0 +1,17 @@
+"""The kinds of findings that are no behavior of one request, and the form of every kind's explanation."""
+
+from typing import Final, NamedTuple
+
+RACE: Final = "race"
+GROWING_ITEM: Final = "growing_item"
+REJECTED_REQUEST: Final = "rejected_request"
+"""These kinds of findings have several rules each, and are no `Behaviour` of one request."""
+MAY_HOLD_LOCK: Final = "Chaos only simulated B's requests, so a lock outside DynamoDB may prevent this"
+
+
+class Explanation(NamedTuple):
+    """`event` ends the sentence "The outcome is wrong when …"."""
+
+    event: str
+    why: str
+    fix: str

@@ -1,0 +1,237 @@
+"""Disturbances that change the pages of one read, and the experiments that the rules about pages share.
+
+A cursor is *ignored* if no request continues at it, and the call does the same without it. Code that returns the cursor, keeps it,
+or raises an error because of it does something else.
+"""
+
+from collections.abc import Generator, Iterator
+from typing import Final
+
+import attrs
+
+from trinamo.access.accesses import Action, table_of
+from trinamo.access.pages import CURSORS, count_of, fixed_attributes, has_cursor, limits_ending_at, start_of
+from trinamo.access.statements import attributes_of
+from trinamo.chaos.experiments import Call, Trial, Verdict
+from trinamo.chaos.fillers import Likeness, filler, varied
+from trinamo.chaos.plans import Ask, Genuine, Perform, Plan, Steps
+from trinamo.chaos.ranges import covers, cursor_attributes, made_up_item, reads_range
+from trinamo.chaos.runs import Abandoned, Address, Answer, Request, Run, Tree, written
+from trinamo.faults.behaviours import LIMIT_MAX, Behaviour
+from trinamo.model.requests.errors import ApiError
+from trinamo.model.values.sizes import item_size
+
+REAL: Final = 0
+"""Stands for the real items on a page of `Pages`. A number from 1 stands for a filler."""
+PAGE_SIZE: Final = 1 << 20  # DynamoDB
+SAME_PAGE_MAX: Final = 3  # a loop that forgets ExclusiveStartKey would otherwise never end
+IGNORED: Final = "the call neither read the next page nor passed the cursor on"
+
+
+def cursor_of(read: Request) -> object:
+    """Return what a request for the next page would start with."""
+    return read.response.get("NextToken") or read.response.get("LastEvaluatedKey")
+
+
+def pages_of(address: Address, run: Run) -> list[Request]:
+    """Return a read, the later requests of its site, and those from any line that continue at their cursors."""
+    found: list[Request] = []
+    for request in run.since(address):
+        start = start_of(request.parameters)
+        if request.site == address.site or (start and start in map(cursor_of, found)):
+            found.append(request)
+    return found
+
+
+def first_pages(call: Call) -> Iterator[Request]:
+    """Yield one read of a range for each site, if possible one that has found items."""
+    requests = call.usual.requests
+    cursors = list(filter(None, map(cursor_of, requests)))
+    for first in call.first_requests():
+        reads = [each for each in requests if each.site == first.site and reads_range(each)]
+        reads = [each for each in reads if start_of(each.parameters) not in cursors]
+        is_small = Behaviour.SHORT_PAGES in first.sender.accepted  # so it has no empty pages either
+        if reads and not is_small:
+            read = next((each for each in reads if each.found), reads[0])
+            if read.found or read.site not in call.suite.finding_items:
+                yield read
+
+
+@attrs.frozen
+class LastCursor(Genuine):
+    """Gives each last page the database's own cursor, so that the database checks the next request."""
+
+    address: Address
+
+    def respond(self, request: Request, run: Run) -> Steps:
+        page, pages = (yield Perform()), pages_of(self.address, run)
+        same = sum(each.parameters == request.parameters for each in pages)
+        if isinstance(page, ApiError) or request not in pages or same > SAME_PAGE_MAX:
+            return page
+        return page | (yield from _cursor_after(request, page))
+
+
+@attrs.frozen
+class Pages:
+    """Responds with made-up pages. Their cursors are the same in all layouts, so that only the items differ."""
+
+    address: Address
+    layout: tuple[tuple[int, ...], ...]
+    likeness: Likeness = Likeness.OTHER_KEY
+
+    def respond(self, request: Request, run: Run) -> Steps:
+        if request.address == self.address:
+            request.answer = real = yield Perform()
+            if isinstance(real, ApiError):
+                return real
+            cursor = yield from _cursor_after(request, real)
+            run.memory["pages"] = list(self._pages(request, cursor))
+        number = self._number(request, run)
+        return (yield Perform()) if number is None else dict(run.memory["pages"][number])
+
+    def served(self, run: Run) -> int | None:
+        """Count the pages that a run has read. None if it has continued at a cursor of its own."""
+        numbers = {each: self._number(each, run) for each in pages_of(self.address, run)}
+        if any(number is None and start_of(each.parameters) for each, number in numbers.items()):
+            return None
+        return len(set(numbers.values()) - {None}) or None
+
+    def _number(self, request: Request, run: Run) -> int | None:
+        pages, start = run.memory.get("pages", ()), start_of(request.parameters)
+        if pages and request.address == self.address:
+            return 0
+        return next(
+            (at for at, page in enumerate(pages, 1) if start and start in map(page.get, CURSORS)), None
+        )
+
+    def _pages(self, read: Request, cursor: Tree) -> Iterator[Tree]:
+        key, fixed = cursor_attributes(read), fixed_attributes(read.accesses[0])
+        model = read.found[-1] if read.found else made_up_item(read)
+        if not cursor:
+            cursor = (
+                {"NextToken": "page"}
+                if read.accesses[0].statement
+                else {"LastEvaluatedKey": made_up_item(read)}
+            )
+        for at, numbers in enumerate(self.layout, 1):
+            items: list[Tree] = []
+            for number in numbers:
+                items += read.found if number == REAL else [filler(model, number, self.likeness, key, fixed)]
+            members = {"Items": items, "Count": len(items), "ScannedCount": max(len(items), 1)}
+            page = {
+                name: members.get(name, value) for name, value in read.response.items() if name not in CURSORS
+            }
+            yield page | (_numbered(cursor, key[-1], at) if at < len(self.layout) else {})
+
+
+def _numbered(cursor: Tree, attribute: str, number: int) -> Tree:
+    key, token = map(cursor.get, CURSORS)
+    found: Tree = {"NextToken": f"{token}{number}"} if token else {}
+    if key:
+        found["LastEvaluatedKey"] = key | {attribute: varied(key[attribute], 1_000 + number)}
+    return found
+
+
+def _cursor_after(read: Request, page: Tree) -> Generator[Ask, Answer, Tree]:
+    """Return the members of the database's cursor after a page. There are none if the page has read no item."""
+    count = count_of(page)
+    for limit in () if has_cursor(page) else limits_ending_at(page):
+        limited = yield Ask(read.operation, read.parameters | {"Limit": limit})
+        if not isinstance(limited, ApiError) and count_of(limited) >= count:
+            page = limited
+            break
+    return {name: page[name] for name in CURSORS if page.get(name)}
+
+
+def ignores_cursor(call: Call, pages: Pages) -> Trial[bool]:
+    served = pages.served((yield from call.run(Plan(pages))))
+    if served is None or served == len(pages.layout):
+        return False
+    if not call.knows_results and served == 1 and pages.address.site in call.suite.resumed:
+        return False  # some test has got the cursor, and has come back with it
+    return (
+        yield from call.is_unnoticed(Plan(pages), Plan(attrs.evolve(pages, layout=pages.layout[:served])))
+    )
+
+
+def uses_later_items(call: Call, read: Request) -> Trial[bool]:
+    """Whether the call loses something if the first page has only fillers. The last filler is the largest.
+
+    So the first item, the top ten and an existence check are correct.
+    """
+    first, rest = tuple(range(1, LIMIT_MAX + 1)), (REAL, LIMIT_MAX + 1)
+    is_unclear = False
+    for likeness in Likeness:
+        split, whole = (
+            Plan(Pages(read.address, each, likeness)) for each in ((first, rest), (first + rest,))
+        )
+        try:
+            one, other = (yield from call.run(split)), (yield from call.run(whole))
+        except Abandoned:  # it sends too many requests
+            is_unclear = True
+            break
+        is_unclear |= one.result.failed and other.result.failed
+        if len(one.requests) > len(other.requests):  # it continues until it has found what it needs
+            return False
+        if (
+            _work(one) < _work(other)
+            or one.result.kept < other.result.kept
+            or (yield from call.compare(split, whole))
+        ):
+            return True
+    # Its requests may fail for items that do not exist. So it is enough that it sends them.
+    return is_unclear and (yield from acts_on_each_item(call, read))
+
+
+def acts_on_each_item(call: Call, read: Request) -> Trial[bool]:
+    first = REAL if read.found else 2
+    fewer = call.usual if read.found else (yield from call.run(Plan(Pages(read.address, ((first,),)))))
+    return _work((yield from call.run(Plan(Pages(read.address, ((first, 1),)))))) > _work(fewer)
+
+
+def _work(run: Run) -> int:
+    """Count the items and ranges that were asked for or written."""
+    return sum(len(each.accesses) for each in run.requests)
+
+
+def drains(run: Run, address: Address) -> bool:
+    """Whether a call changes the items that it has read, and then reads from the start again."""
+    requests = run.since(address)
+    again = [at for at, each in enumerate(requests) if at and each.parameters == requests[0].parameters]
+    return bool(again and written(requests[: again[0]]))
+
+
+def graded_by_growth(call: Call, verdict: Verdict) -> Verdict:
+    """A bug that needs more than 1 MB of items is confirmed only if the code under test adds items to the range."""
+    read = verdict.request
+    is_whole = not any(map(read.parameters.get, ("ProjectionExpression", "AttributesToGet"))) and all(
+        read.found
+    )
+    added = [each for each in _added_items(call, read) if _belongs_to(read, each, is_whole=is_whole)]
+    sizes = [item_size(each) for each in (read.found if is_whole else []) or added]
+    count = (
+        f"about {int(float(f'{PAGE_SIZE * len(sizes) / sum(sizes):.2g}')):,} items of this size"
+        if sizes
+        else "1 MB of items"
+    )
+    growth = ", and the code adds items to this range" if added else ""
+    text = f"{verdict.text}. This matters from {count}{growth}"
+    return attrs.evolve(verdict, text=text, confirmed=verdict.confirmed and bool(added))
+
+
+def _added_items(call: Call, read: Request) -> Iterator[Tree]:
+    for part in call.suite.writes_to(table_of(read.accesses[0]).name, Action.PUT):
+        condition = str(part.members.get("ConditionExpression") or "attribute_not_exists")
+        if (item := attributes_of(part)) and "attribute_not_exists" in condition:
+            yield dict(item)
+
+
+def _belongs_to(read: Request, item: Tree, *, is_whole: bool) -> bool:
+    """Another test may add to another partition. Its item then counts if it has mostly the same attributes."""
+    if covers(read, item):
+        return True
+    if not covers(read, item, in_any_partition=True):
+        return False
+    key = set(cursor_attributes(read))
+    own, others = item.keys() - key, [each.keys() - key for each in read.found]
+    return is_whole and any(len(own & each) * 2 > len(own | each) for each in others)

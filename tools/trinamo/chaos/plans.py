@@ -1,0 +1,165 @@
+"""What a run may meet, as values. Equal plans share their runs.
+
+A disturbance does no I/O. It is a generator that yields steps for the server, and returns the response for the client.
+"""
+
+from collections.abc import Generator
+from typing import Final, Literal, NamedTuple, Protocol
+
+import attrs
+
+from trinamo.access.operations import Trait, row_of
+from trinamo.chaos.runs import Address, Answer, Request, Run, Site, Tree
+from trinamo.faults.behaviours import Behaviour
+from trinamo.model.requests import errors
+from trinamo.model.requests.errors import ApiError
+
+Edits = tuple[tuple[tuple[str | int, ...], bytes], ...]
+"""Replacements in the arguments of a call. Each has a path in `Subject.arguments`, and the new value as JSON."""
+
+
+class Perform(NamedTuple):
+    """Perform the client's request, optionally with other parameters or under a behavior."""
+
+    parameters: Tree | None = None
+    behaviour: Behaviour | None = None
+
+
+class Ask(NamedTuple):
+    """Read something without the client's knowledge."""
+
+    operation: str
+    parameters: Tree
+
+
+class Interfere(NamedTuple):
+    """Write as caller B."""
+
+    operation: str
+    parameters: Tree
+
+
+Steps = Generator[Perform | Ask | Interfere, Answer, Answer]
+
+
+class Genuine:
+    """Marks a disturbance that shows a call only data from its test. Any other disturbance counts as made-up input."""
+
+
+class Disturbance(Protocol):
+    def respond(self, request: Request, run: Run) -> Steps:
+        """Respond to any request of the run. The request is the last one in `run.requests`."""
+
+
+class Second(NamedTuple):
+    """Caller B runs before A, after A, or while a request of A is held. Without a `partner`, it makes the examined call."""
+
+    when: Address | Literal["before", "after"]
+    partner: int | None = None
+    arguments: Edits = ()
+
+
+class Plan(NamedTuple):
+    disturbance: Disturbance | None = None
+    second: Second | None = None
+    first: int | None = None
+    """The partner that is caller A, in place of the examined call."""
+    position: int | None = None
+    """The run begins without the writes of `Subject.history` from this index on."""
+    arguments: Edits = ()
+    redelivers: bool = False
+    """Whether a trigger's function gets each batch twice."""
+
+    @property
+    def is_made_up(self) -> bool:
+        """Whether a caller gets arguments, items or cursors that its test never had."""
+        has_arguments = bool(self.arguments or (self.second and self.second.arguments))
+        return has_arguments or not isinstance(self.disturbance, Genuine | None)
+
+
+USUAL: Final = Plan()
+
+
+@attrs.frozen
+class Once(Genuine):
+    """Shows a behavior to one request, so that any loop of retries absorbs it."""
+
+    address: Address
+    behaviour: Behaviour
+
+    def respond(self, request: Request, run: Run) -> Steps:
+        return (yield Perform(behaviour=self.behaviour if request.address == self.address else None))
+
+
+@attrs.frozen
+class Outage(Genuine):
+    """Fails all of A's requests from a site."""
+
+    site: Site
+
+    def respond(self, request: Request, run: Run) -> Steps:
+        is_hit = request.site == self.site and request.address.caller == "A"
+        return outage() if is_hit else (yield Perform())
+
+
+@attrs.frozen
+class FailedCondition(Genuine):
+    """Rejects all requests from a site, as if their first condition did not hold."""
+
+    site: Site
+
+    def respond(self, request: Request, run: Run) -> Steps:
+        if request.site != self.site:
+            return (yield Perform())
+        failure, parts = errors.conditional_check_failed(), request.accesses
+        if Trait.TRANSACTION not in row_of(request.operation).traits:
+            return failure
+        first = next((part for part in parts if part.members.get("ConditionExpression")), parts[0])
+        return errors.transaction_canceled([failure if part is first else None for part in parts])
+
+
+@attrs.frozen
+class NothingFound:
+    """Takes the items out of the responses to a site."""
+
+    site: Site
+
+    def respond(self, request: Request, run: Run) -> Steps:
+        answer = yield Perform()
+        if request.site != self.site or isinstance(answer, ApiError):
+            return answer
+        parts = answer.get("Responses", ())
+        empty = {name: [] for name in parts} if isinstance(parts, dict) else [{} for _ in parts]
+        nothing: Tree = {
+            "Items": [],
+            "Count": 0,
+            "ScannedCount": 0,
+            "Responses": empty,
+            "UnprocessedKeys": {},
+        }
+        return {name: nothing[name] for name in answer if name in nothing}
+
+
+@attrs.frozen
+class Projected:
+    """Leaves only some attributes in the items that a site reads."""
+
+    site: Site
+    names: frozenset[str]
+
+    def respond(self, request: Request, run: Run) -> Steps:
+        answer = yield Perform()
+        if request.site != self.site or isinstance(answer, ApiError):
+            return answer
+        if "Items" in answer:
+            return answer | {"Items": list(map(self._project, answer["Items"]))}
+        return answer | {"Item": self._project(answer["Item"])} if "Item" in answer else answer
+
+    def _project(self, item: Tree) -> Tree:
+        return {name: value for name, value in item.items() if name in self.names}
+
+
+def outage() -> ApiError:
+    """Return the error that is left after all retries. With the status 400, no SDK spends time or its retry quota on it."""
+    error = errors.internal_server_error()
+    return ApiError(error.code, error.message)

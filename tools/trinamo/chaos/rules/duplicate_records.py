@@ -1,0 +1,52 @@
+"""Delivers each batch of stream records twice, and finds a trigger's function that has its effect twice."""
+
+from collections.abc import Iterator
+from functools import partial
+from typing import Final
+
+from trinamo.chaos import hints
+from trinamo.chaos.experiments import Call, Check, Experiment, Rule, Verdict
+from trinamo.chaos.kinds import Explanation
+from trinamo.chaos.plans import Plan
+from trinamo.chaos.runs import DELIVERY, Request, changes_of, path_of, written
+from trinamo.faults.behaviours import Behaviour
+
+
+def checks(call: Call) -> Iterator[Check]:
+    requests, kind = call.usual.requests, Behaviour.DUPLICATE_RECORDS
+    if not any(kind in each.sender.accepted for each in requests):
+        for delivery in (each for each in requests if each.operation == DELIVERY):
+            yield Check(kind, delivery, partial(_examine, call, delivery), path_of(requests))
+
+
+def _examine(call: Call, delivery: Request) -> Experiment:
+    plan, usual = Plan(redelivers=True), call.usual
+    run, difference = (yield from call.run(plan)), (yield from call.compare(plan))
+    # A write from another site may only record that the function has seen the duplicate.
+    again = (written(run.requests) - written(usual.requests)).keys() & written(usual.requests).keys()
+    writes = [each for each in run.requests if each.site in again and changes_of([each])]
+    if not difference.results and not (difference.tables and writes):
+        return None
+    repeated = [each for each in writes if usual.find(each.address) is None]
+    may_skip = not difference.results and all(
+        hints.mentions(path[2], hints.VERSION) for path in difference.tables
+    )
+    defined, harm = (
+        delivery.sender.lines[0],
+        "it left different data" if difference.tables else "the test failed",
+    )
+    text = f"{defined.function} ({defined}) was called twice with the same records, and {harm}"
+    blamed = [*repeated, *writes, *(each for each in usual.requests if not each.sender.lines[0].in_test)][0]
+    return Verdict(blamed, text, not may_skip, (usual, run))
+
+
+RULE: Final = Rule(
+    checks,
+    {
+        Behaviour.DUPLICATE_RECORDS: Explanation(
+            "stream records are delivered twice",
+            "Lambda delivers each record at least once, and can repeat a batch that has succeeded.",
+            "Store the record's eventID in the same write as its effect, with a condition that rejects a known eventID.",
+        ),
+    },
+)

@@ -1,0 +1,65 @@
+"""Fails a later write of a call, and makes the call again. It is stuck if its own first write now keeps it from finishing."""
+
+from collections.abc import Iterator
+from functools import partial
+from typing import Final
+
+from trinamo.chaos.experiments import Call, Check, Experiment, Rule, Verdict
+from trinamo.chaos.facts import shortened
+from trinamo.chaos.kinds import Explanation
+from trinamo.chaos.plans import Outage, Plan, Second
+from trinamo.chaos.runs import (
+    Request,
+    changes_of,
+    written,
+)
+from trinamo.chaos.writes import only_delete
+
+HALF_DONE: Final = "half_done"
+WRITES_MAX: Final = 3
+
+
+def checks(call: Call) -> Iterator[Check]:
+    writes = [each for each in call.first_requests() if changes_of([each])]
+    if call.knows_results and not call.usual.result.failed:
+        for write in writes[1:WRITES_MAX]:
+            # To release a lock or to clean up is not what the call is for.
+            if not only_delete([write]) and write.items.isdisjoint(writes[0].items):
+                yield Check(HALF_DONE, write, partial(_examine, call, writes[0], write))
+
+
+def _examine(call: Call, first: Request, write: Request) -> Experiment:
+    run = yield from call.run_if_it_ends(Plan(Outage(write.site), Second("after")))
+    if run is None:
+        return None  # it tries again until the write succeeds
+    again = run.results["B"]
+    if not run.result.failed or not changes_of(run.of("A")) or written(run.of("B")):
+        return None
+    text = f"the {write.operation} failed after the {first.label} had taken effect; every further attempt {shortened(again.text)}"
+    text += "" if again.failed else ", and does not make that write"
+    if function := _caller_of_both(first, write):
+        text = f"in {function}, {text}"
+    return Verdict(write, text, confirmed=False, related=[first.sender])
+
+
+def _caller_of_both(first: Request, write: Request) -> str:
+    """Return the function in which the paths to both writes part, unless it sends the second write itself."""
+    parting = None
+    for one, second in zip(reversed(first.site.lines), reversed(write.site.lines), strict=False):
+        if (one.path, one.function) == (second.path, second.function):
+            parting = second
+        if one != second:
+            break
+    return "" if parting is None or parting == write.site.lines[0] else parting.function
+
+
+RULE: Final = Rule(
+    checks,
+    {
+        HALF_DONE: Explanation(
+            "a call fails between two writes",
+            "Any request can fail, and a function can time out. The earlier writes then stay in the table.",
+            "Send the writes in one TransactWriteItems, or let another attempt continue where the first one stopped.",
+        )
+    },
+)

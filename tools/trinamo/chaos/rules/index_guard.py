@@ -1,0 +1,32 @@
+"""Finds a write that depends on an empty result of a GSI, although no test has an item in that range."""
+
+from collections.abc import Iterator
+from functools import partial
+from typing import Final
+
+from trinamo.chaos.experiments import Call, Check, Experiment, Rule, Verdict
+from trinamo.chaos.paging import Pages
+from trinamo.chaos.plans import Plan
+from trinamo.chaos.ranges import reads_range
+from trinamo.chaos.runs import Request, written
+from trinamo.faults.behaviours import Behaviour
+
+
+def checks(call: Call) -> Iterator[Check]:
+    for read in call.first_requests():
+        index = read.schema and read.schema.indexes.get(read.accesses[0].index or "")
+        is_always_empty = reads_range(read) and read.site not in call.suite.finding_items
+        if index and index.is_global and is_always_empty and written(call.usual.since(read.address)):
+            yield Check(Behaviour.INDEX_LAG, read, partial(_examine, call, read), "made-up item")
+
+
+def _examine(call: Call, read: Request) -> Experiment:
+    run = yield from call.run(Plan(Pages(read.address, ((1,),))))
+    if call.crashes(run) or not all(each.is_read for each in run.since(read.address)):
+        return None
+    writes = [each.sender for each in call.usual.since(read.address) if each.wrote]
+    text = "the call writes only if the GSI has no item, but the GSI can miss an item that was just written"
+    return Verdict(read, text, confirmed=False, origin=read, related=writes)
+
+
+RULE: Final = Rule(checks)

@@ -1,0 +1,81 @@
+"""Finds a create that replaces an existing item.
+
+Many puts are meant to replace. So there must be a sign that this one is not: the call responds with 201, other code creates the
+same kind of item with a condition, or other code adds attributes to the item that this put would erase.
+"""
+
+from collections.abc import Iterator
+from functools import partial
+from itertools import product
+from typing import Final
+
+from trinamo.access.accesses import Access, Action, table_of
+from trinamo.chaos.arguments import scalars
+from trinamo.chaos.experiments import Call, Check, Experiment, Rule, Verdict
+from trinamo.chaos.facts import untyped
+from trinamo.chaos.kinds import Explanation
+from trinamo.chaos.plans import Plan, Second
+from trinamo.chaos.runs import (
+    Request,
+    Row,
+)
+from trinamo.chaos.writes import updated_attributes
+
+OVERWRITTEN_ITEM: Final = "overwritten_item"
+
+
+def checks(call: Call) -> Iterator[Check]:
+    for write in call.first_requests() if call.knows_results else ():
+        is_known = any(each.is_read and each.items & write.items for each in call.usual.requests)
+        created = [after for before, after in write.changes.values() if after.item and not before.item]
+        for part, row in (
+            () if is_known or write.operation == "BatchWriteItem" else product(write.accesses, created[:3])
+        ):
+            is_blind = part.action is Action.PUT and not part.members.keys() & {
+                "ConditionExpression",
+                "Expected",
+            }
+            is_its_row = all((part.attributes or {}).get(name) == value for name, value in row.key.items())
+            if is_blind and is_its_row and (sign := _sign(call, part, row)):
+                yield Check(OVERWRITTEN_ITEM, write, partial(_examine, call, write, row, sign))
+
+
+def _sign(call: Call, put: Access, row: Row) -> str | None:
+    if call.usual.result.status == 201:
+        return "the call responds with 201"
+    names = (row.item or {}).keys()
+    for other in call.suite.writes_to(table_of(put).name, Action.PUT, Action.UPDATE):
+        attributes = other.attributes or {}
+        if not all(attributes.get(name) == value for name, value in row.key.items()):
+            continue
+        condition = str(other.members.get("ConditionExpression"))
+        if other.action is Action.PUT and "attribute_not_exists" in condition and attributes.keys() == names:
+            return "other code creates this item with a condition"
+        if erased := updated_attributes(other, "SET", "ADD") - names:
+            return f"that erases {min(erased)}, which other code writes"
+    return None
+
+
+def _examine(call: Call, write: Request, row: Row, sign: str) -> Experiment:
+    run = yield from call.run(Plan(second=Second("before")))
+    again = run.find(write.address)
+    if again is None or run.result.failed:
+        return None
+    # A key from the clock or from a mocked generator would be new in production.
+    last = str(list(untyped(row.key).values()))
+    is_chosen = any(len(each) > 1 and each in last for each in scalars(call.subject.arguments))
+    replaces = any(before.item and before.key == row.key for before, _ in again.changes.values())
+    text = f"a second call with the same key replaced the item; {sign}"
+    return Verdict(write, text, confirmed=False) if replaces and is_chosen else None
+
+
+RULE: Final = Rule(
+    checks,
+    {
+        OVERWRITTEN_ITEM: Explanation(
+            "the item to create already exists",
+            "PutItem replaces an existing item without an error.",
+            "Add the condition attribute_not_exists on the partition key, or use UpdateItem.",
+        )
+    },
+)

@@ -1,0 +1,55 @@
+"""Gives the cursor in the result of one call to the next call, and finds a cursor that breaks on the way."""
+
+from collections.abc import Iterator
+from contextlib import suppress
+from functools import partial
+from itertools import product
+from typing import Final
+
+import orjson
+
+from trinamo.access.pages import start_of
+from trinamo.chaos.arguments import edit, places
+from trinamo.chaos.experiments import Call, Check, Experiment, Rule, Verdict
+from trinamo.chaos.paging import LastCursor, cursor_of, first_pages
+from trinamo.chaos.plans import Plan
+from trinamo.chaos.runs import (
+    Abandoned,
+    Request,
+)
+from trinamo.faults.behaviours import Behaviour
+
+ARGUMENTS_MAX: Final = 4
+
+
+def checks(call: Call) -> Iterator[Check]:
+    for read in first_pages(call) if call.knows_results else ():
+        if read.found and read.site not in call.suite.resumed and not cursor_of(read):
+            yield Check(Behaviour.SHORT_PAGES, read, partial(_examine, call, read), "token")
+
+
+def _examine(call: Call, read: Request) -> Experiment:
+    first = yield from call.run(Plan(LastCursor(read.address)))
+    if first.result.failed or len(first.requests) != len(call.usual.requests):
+        return None
+    usual = dict(places(call.usual.result.value))
+    new = (value for place, value in places(first.result.value) if not usual.get(place))
+    token = next((each for each in new if each and isinstance(each, str | dict)), None)
+    if token is None:
+        return None
+    unset = [place for place, value in places(call.subject.arguments) if place and value is None]
+    # A result does not show whether a map was a JSON string.
+    forms = [token] if isinstance(token, str) else [token, orjson.dumps(token).decode()]
+    resumed: list[Request] = []
+    for place, form in product(unset[-ARGUMENTS_MAX:], forms):
+        with suppress(Abandoned):
+            run = yield from call.run(Plan(arguments=edit(call.subject.arguments, place, form)))
+            resumed += [each for each in run.requests if start_of(each.parameters)][:1]
+    errors = [each.error for each in resumed if each.error]
+    if not errors or len(errors) < len(resumed):
+        return None
+    text = f"the call got the cursor that it had returned, and DynamoDB rejected its request: {errors[0].message}"
+    return Verdict(resumed[0], text, confirmed=False)
+
+
+RULE: Final = Rule(checks)

@@ -1,0 +1,35 @@
+"""Finds a call that checks that an item exists, and then writes it without a condition. That brings a deleted item back."""
+
+from collections.abc import Iterator
+from functools import partial
+from typing import Final
+
+from trinamo.access.accesses import Action, table_of
+from trinamo.chaos.experiments import Call, Check, Experiment, Rule, Verdict
+from trinamo.chaos.kinds import RACE
+from trinamo.chaos.rivals import Rival, read_then_written
+from trinamo.chaos.runs import written
+from trinamo.chaos.writes import has_condition
+
+
+def checks(call: Call) -> Iterator[Check]:
+    for read, write, before, _ in read_then_written(call.usual):
+        is_ever_deleted = any(call.suite.writes_to(table_of(read.accesses[0]).name, Action.DELETE))
+        if is_ever_deleted and len(read.found) == 1 and not has_condition(write):
+            yield Check(RACE, write, partial(_examine, call, Rival.between(read, write, before)), "removal")
+
+
+def _examine(call: Call, rival: Rival) -> Experiment:
+    in_order, between = rival.plans()
+    serial = yield from call.run(in_order)
+    if written(serial.of("A")) or call.crashes(serial):
+        return None
+    raced = yield from call.run(between)
+    write = raced.find(rival.when)
+    if write is None or not write.wrote:
+        return None
+    text = "B deleted the item after A's read, and A's write created it again"
+    return Verdict(write, text, False, (serial, raced), raced.find(rival.read))
+
+
+RULE: Final = Rule(checks)

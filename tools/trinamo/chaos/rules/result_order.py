@@ -1,0 +1,131 @@
+"""Finds code that depends on the order of the items of a BatchGetItem or a Scan. DynamoDB promises no order for either."""
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from functools import partial
+from typing import Final
+
+import attrs
+
+from trinamo.chaos.arguments import places, scalars
+from trinamo.chaos.experiments import Call, Check, Experiment, Rule, Verdict
+from trinamo.chaos.facts import untyped
+from trinamo.chaos.kinds import Explanation
+from trinamo.chaos.paging import (
+    cursor_of,
+)
+from trinamo.chaos.plans import Perform, Plan, Steps
+from trinamo.chaos.runs import (
+    Address,
+    Request,
+    Run,
+)
+from trinamo.model.requests.errors import ApiError
+
+RESULT_ORDER: Final = "result_order"
+
+
+@attrs.frozen
+class _Rearranged:
+    """Reverses the items of a response, or leaves out the first one as if it did not exist."""
+
+    address: Address
+    omits: bool = False
+
+    def respond(self, request: Request, run: Run) -> Steps:
+        answer = yield Perform()
+        if request.address != self.address or isinstance(answer, ApiError):
+            return answer
+        cut = slice(1, None) if self.omits else slice(None, None, -1)
+        if "Items" in answer:
+            return answer | {"Items": answer["Items"][cut]}
+        return answer | {"Responses": {table: items[cut] for table, items in answer["Responses"].items()}}
+
+
+def checks(call: Call) -> Iterator[Check]:
+    for read in call.first_requests() if call.knows_results else ():
+        if len(read.found) < 2 or not all(read.found):
+            continue
+        assert read.schema is not None
+        partitions = {str(item.get(read.schema.key[0])) for item in read.found}
+        if read.operation == "BatchGetItem":
+            yield Check(RESULT_ORDER, read, partial(_batch, call, read))
+        elif read.operation == "Scan" and len(partitions) == len(read.found) and not cursor_of(read):
+            yield Check(RESULT_ORDER, read, partial(_scan, call, read))
+
+
+def _scan(call: Call, read: Request) -> Experiment:
+    plan = Plan(_Rearranged(read.address))
+    difference, run = (yield from call.compare(plan)), (yield from call.run(plan))
+    letters = [
+        sorted(repr(each.result.value)) for each in (call.usual, run)
+    ]  # a text may only list the items
+    if not difference.tables and not (difference.results and letters[0] != letters[1]):
+        return None
+    return Verdict(
+        read,
+        "the Scan returned its items in another order, and the outcome changed",
+        False,
+        (call.usual, run),
+    )
+
+
+def _batch(call: Call, read: Request) -> Experiment:
+    if _mixes_items(call, read, call.usual):  # it relates the items to each other
+        return None
+    for omits, event in (False, "the items came in another order"), (True, "one item did not exist"):
+        run = yield from call.run(Plan(_Rearranged(read.address, omits)))
+        if not run.result.failed and _mixes_items(call, read, run):
+            text = f"{event}, and the call paired one key with the data of another"
+            return Verdict(read, text, compared=(call.usual, run))
+    return None
+
+
+def _mixes_items(call: Call, read: Request, run: Run) -> bool:
+    """Whether the outcome has a value of one item under the key of another, in the place where that item's own value belongs."""
+    assert read.schema is not None
+    items = [untyped(each) for each in read.found]
+    keys = [" ".join(str(item.get(name)) for name in read.schema.key) for item in items]
+    texts = scalars(
+        [call.subject.arguments, [[item.get(name) for name in read.schema.key] for item in items]]
+    )
+    names = _owners([{text for text in texts if f" {_words(text)} " in f" {_words(key)} "} for key in keys])
+    values = _owners([scalars(item) - names.keys() - {"0", "1"} for item in items])
+    outcome = [run.result.value, *(untyped(after.item or {}) for _, after in run.changes.values())]
+    for place, record in places(outcome):
+        members = (
+            list(record.values())
+            if isinstance(record, dict)
+            else record
+            if isinstance(record, list)
+            else [record]
+        )
+        flat = [str(each) for each in members if not isinstance(each, dict | list)]
+        named = {names[each] for each in (*flat, *place) if isinstance(each, str) and each in names}
+        valued = {values[each] for each in flat if each in values}
+        if len(named) == 1 and valued and named.isdisjoint(valued):
+            return True
+    return False
+
+
+def _words(text: str) -> str:
+    """Separate the parts of a key such as `USER#id`."""
+    return "".join(each if each.isalnum() else " " for each in text)
+
+
+def _owners(texts: Sequence[set[str]]) -> dict[str, int]:
+    """Return the position of each text that is in only one of the sets."""
+    counts = Counter(text for each in texts for text in each)
+    return {text: at for at, each in enumerate(texts) for text in each if counts[text] == 1}
+
+
+RULE: Final = Rule(
+    checks,
+    {
+        RESULT_ORDER: Explanation(
+            "items come in another order",
+            "BatchGetItem and Scan return items in no particular order. BatchGetItem also leaves out the items that do not exist.",
+            "Look up each item by its key, or sort the items.",
+        )
+    },
+)

@@ -1,0 +1,51 @@
+"""Finds a call that rejects what the previous call has just issued, such as a token, because its read is stale.
+
+A call that only shows the item may well say that it is not there yet. So the result must be something else than the item.
+"""
+
+from collections.abc import Iterator
+from functools import partial
+from typing import Final
+
+from trinamo.chaos.arguments import scalars
+from trinamo.chaos.experiments import Call, Check, Experiment, Rule, Verdict
+from trinamo.chaos.plans import (
+    Once,
+    Plan,
+)
+from trinamo.faults.behaviours import Behaviour, fitting
+
+
+def checks(call: Call) -> Iterator[Check]:
+    usual, history = call.usual, call.subject.history
+    if (
+        not call.knows_results
+        or not history
+        or history[-1].sender.is_test_code
+        or usual.result.failed
+        or usual.changes
+    ):
+        return
+    for read in call.first_requests()[:1]:
+        is_fresh = len(read.found) == 1 and not read.items.isdisjoint(history[-1].items)
+        presented = {
+            each for each in scalars(call.subject.arguments) if each in " ".join(scalars(read.parameters))
+        }
+        is_lookup = read.operation == "GetItem" or bool(read.accesses[0].index)
+        if is_fresh and is_lookup and presented.isdisjoint(scalars(usual.result.value)):
+            for kind in {Behaviour.STALE_READS, Behaviour.INDEX_LAG}.intersection(fitting(read)):
+                yield Check(kind, read, partial(_examine, call, Once(read.address, kind)), "issued")
+
+
+def _examine(call: Call, lag: Once) -> Experiment:
+    run = yield from call.run(Plan(lag))
+    read, result = run.find(lag.address), run.result
+    if read is None or read.found or not result.failed or result.is_crash or result.status == 404:
+        return None
+    text = (
+        "the read missed the item that the previous call had just created, and the call rejected its caller"
+    )
+    return Verdict(read, text, False, (call.usual, run), read, [call.subject.history[-1].sender])
+
+
+RULE: Final = Rule(checks)

@@ -1,0 +1,160 @@
+"""Finds code that drops the unprocessed items or keys of a batch, or sends them again wrongly.
+
+They are dropped if the call stops sending them, and does the same as when the response does not mention them. Code that returns
+them or raises an error does something else.
+"""
+
+from collections.abc import Iterator
+from functools import partial
+from typing import Final
+
+import attrs
+
+from trinamo.access.batches import add_unprocessed, has_tables, split_batch
+from trinamo.chaos.experiments import Call, Check, Experiment, Rule, Trial, Verdict
+from trinamo.chaos.facts import shortened
+from trinamo.chaos.kinds import Explanation
+from trinamo.chaos.plans import Genuine, Perform, Plan, Steps
+from trinamo.chaos.runs import (
+    Address,
+    Request,
+    Run,
+    items_written,
+)
+from trinamo.faults.behaviours import BATCHES, Behaviour, fitting
+from trinamo.model.requests.errors import ApiError
+
+HOLDS: Final = 2  # so code that tries only once more is found, and a loop of three attempts succeeds
+
+
+@attrs.frozen
+class _Hold(Genuine):
+    """Holds back all items of a batch but the first, also when they are sent again.
+
+    A batch of one stands for the larger batches of production, so its only item is held back too.
+    """
+
+    address: Address
+    silent_at: int | None = None
+    """The attempt whose response does not mention the items."""
+    in_name_only: bool = False
+    """Whether the items are processed although the response says otherwise."""
+    keeps_last: bool = False
+    """Whether the last item is processed at once, in place of the first."""
+
+    def held(self, request: Request, batch: Request) -> set[tuple[str, int]]:
+        parts = batch.accesses[:-1] if self.keeps_last else batch.accesses[1:]
+        held = [(each.table, each.attributes) for each in parts or batch.accesses]
+        return {
+            (part.name, part.position) for part in request.accesses if (part.table, part.attributes) in held
+        }
+
+    def attempts(self, run: Run) -> list[Request]:
+        later = run.since(self.address)
+        return [each for each in later if each.operation == later[0].operation and self.held(each, later[0])]
+
+    def respond(self, request: Request, run: Run) -> Steps:
+        attempts = self.attempts(run)
+        if request not in attempts[:HOLDS]:
+            return (yield Perform())
+        held = self.held(request, attempts[0])
+        sent, left = split_batch(request.parameters, lambda *part: part in held)
+        sent = request.parameters if self.in_name_only else sent
+        answer = (yield Perform(sent)) if has_tables(sent) else {}
+        if isinstance(answer, ApiError):
+            return answer
+        add_unprocessed(request.operation, answer, left)
+        return answer | {_member(request): {}} if len(attempts) == self.silent_at else answer
+
+
+def _member(batch: Request) -> str:
+    return "UnprocessedKeys" if batch.is_read else "UnprocessedItems"
+
+
+def checks(call: Call) -> Iterator[Check]:
+    for batch in call.first_requests():
+        for kind in () if batch.error else BATCHES.intersection(fitting(batch)):
+            yield Check(kind, batch, partial(_examine, call, batch), batch.amount)
+
+
+def _examine(call: Call, batch: Request) -> Experiment:
+    hold = _Hold(batch.address)
+    run = yield from call.run(Plan(hold))
+    attempts, is_certain = len(hold.attempts(run)), True
+    if 0 < attempts <= HOLDS and (yield from _drops(call, hold, run)):
+        harm = "did not send them again" if attempts == 1 else "gave up after one retry"
+        if call.crashes(run):
+            harm += f"; it {shortened(run.result.text)}"
+        elif call.knows_results:
+            harm += ", without telling its caller"
+        is_certain = call.knows_results and not _is_always_empty(call, batch)
+    elif call.crashes(run):
+        harm = shortened(run.result.text)
+    elif attempts > HOLDS and (yield from _loses(call, batch, hold)):
+        harm = "lost some when it sent them again"
+    else:
+        call.suite.attentive.add(batch.site)
+        return None
+    count = len(batch.accesses)
+    text = f"{count - 1 or 1} of {count} items came back as {_member(batch)}, and the call {harm}"
+    return Verdict(batch, text, is_certain, (call.usual, run))
+
+
+def _is_always_empty(call: Call, batch: Request) -> bool:
+    """No test can then show what the dropped keys cost."""
+    return batch.is_read and not batch.found and batch.site not in call.suite.finding_items
+
+
+def _drops(call: Call, hold: _Hold, run: Run) -> Trial[bool]:
+    batch, *later = run.since(hold.address)
+    is_resent_singly = any(
+        hold.held(each, batch)
+        for each in later
+        if each.is_read == batch.is_read and each.operation != batch.operation
+    )
+    if call.knows_results:
+        silent = Plan(attrs.evolve(hold, silent_at=len(hold.attempts(run))))
+        may_matter = _is_always_empty(call, batch) and not is_resent_singly
+        if not may_matter and not (yield from call.compare(Plan(hold))):
+            return False
+        return (yield from call.is_unnoticed(Plan(hold), silent))
+    if is_resent_singly:
+        return False
+    # A test that fails although everything was processed has heard of the unprocessed items.
+    return run.result.passed or bool(
+        (yield from call.run(Plan(attrs.evolve(hold, in_name_only=True)))).result.passed
+    )
+
+
+def _loses(call: Call, batch: Request, hold: _Hold) -> Trial[bool]:
+    """Values are only compared between runs with equally many attempts, since a result may count them."""
+    run = yield from call.run(Plan(hold))
+    if run.result.failed or not (difference := (yield from call.compare(Plan(hold)))):
+        return False
+    if not batch.is_read:
+        has_fewer = len(items_written(run.requests)) < len(items_written(call.usual.requests))
+        return has_fewer and not (call.knows_results and difference.told)
+    if run.result.passed is False or call.noise.facts(run).total() < call.noise.facts(call.usual).total():
+        return True
+    other = Plan(attrs.evolve(hold, keeps_last=True))
+    if not (yield from call.compare(Plan(hold), other)):
+        return False
+    # The items have also come in another order, which may show in a text.
+    return sorted(repr(run.result.value)) != sorted(repr((yield from call.run(other)).result.value))
+
+
+RULE: Final = Rule(
+    checks,
+    {
+        Behaviour.UNPROCESSED_ITEMS: Explanation(
+            "a batch is only partly written",
+            "If a partition is busy, BatchWriteItem succeeds but skips some writes. The SDKs do not retry those writes.",
+            "Resend UnprocessedItems with backoff until none are left, or use an SDK helper that does so.",
+        ),
+        Behaviour.UNPROCESSED_KEYS: Explanation(
+            "a batch is only partly read",
+            "If a partition is busy or the items exceed 16 MB, BatchGetItem succeeds but skips some keys.",
+            "Request UnprocessedKeys again with backoff until none are left.",
+        ),
+    },
+)

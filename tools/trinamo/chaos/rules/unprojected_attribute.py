@@ -1,0 +1,61 @@
+"""Finds code that needs an attribute that its own ProjectionExpression leaves out. Only a mock returns such an attribute."""
+
+from collections.abc import Iterator
+from functools import partial
+from typing import Final
+
+from trinamo.chaos.deployment.differences import named_attributes
+from trinamo.chaos.experiments import Call, Check, Experiment, Rule, Verdict
+from trinamo.chaos.kinds import Explanation
+from trinamo.chaos.plans import Plan, Projected
+from trinamo.chaos.runs import Request, path_of
+from trinamo.expressions.errors import ExpressionError
+
+UNPROJECTED: Final = "unprojected_attribute"
+
+
+def surplus(read: Request) -> frozenset[str]:
+    """Return the attributes that a read has got without asking for them."""
+    returned = frozenset(name for item in read.found for name in item)
+    wanted = _projection(read) if returned else frozenset()
+    is_unrelated = returned.isdisjoint(wanted)  # then the test has not tried to imitate the real item
+    return frozenset() if is_unrelated else returned - wanted
+
+
+def _projection(read: Request) -> frozenset[str]:
+    if not read.parameters.get("ProjectionExpression"):
+        return frozenset()
+    try:
+        return frozenset(named_attributes(read.accesses[0], "ProjectionExpression"))
+    except ExpressionError:  # a mock also accepts an invalid expression
+        return frozenset()
+
+
+def checks(call: Call) -> Iterator[Check]:
+    for read in call.first_requests():
+        if names := surplus(read):
+            yield Check(UNPROJECTED, read, partial(_examine, call, read), names)
+
+
+def _examine(call: Call, read: Request) -> Experiment:
+    """A call that only passes the items on returns fewer attributes. That is no bug, so values are not compared."""
+    run = yield from call.run(Plan(Projected(read.site, _projection(read))))
+    decisions = {
+        (path_of(each.requests), each.result.failed, each.result.is_empty) for each in (call.usual, run)
+    }
+    if len(decisions) == 1:
+        return None
+    text = f"the response had {', '.join(sorted(surplus(read)))}, which the ProjectionExpression leaves out"
+    return Verdict(read, text, False, (call.usual, run))
+
+
+RULE: Final = Rule(
+    checks,
+    {
+        UNPROJECTED: Explanation(
+            "a read returns only the attributes that it asks for",
+            "A mock ignores the ProjectionExpression. DynamoDB returns no other attribute, not even the key.",
+            "Add each attribute that the code uses to the ProjectionExpression.",
+        )
+    },
+)

@@ -1,0 +1,87 @@
+"""Gives a read many items or none, and finds a later request that grows with them until DynamoDB rejects it."""
+
+from collections.abc import Iterator
+from contextlib import suppress
+from functools import partial
+from typing import Final
+
+from trinamo.access.batches import length_of
+from trinamo.access.operations import Trait, row_of
+from trinamo.chaos.arguments import scalars
+from trinamo.chaos.experiments import Call, Check, Experiment, Rule, Verdict
+from trinamo.chaos.kinds import GROWING_ITEM, REJECTED_REQUEST
+from trinamo.chaos.paging import Pages, first_pages
+from trinamo.chaos.plans import NothingFound, Plan
+from trinamo.chaos.runs import (
+    Abandoned,
+    Request,
+    rejection,
+    written,
+)
+from trinamo.model.requests.limits import BATCH_WRITES_MAX, ITEM_SIZE_MAX, TRANSACTION_ITEMS_MAX
+from trinamo.model.values.sizes import item_size
+
+COPIES_MAX: Final = 3_000  # more fillers would cost seconds
+
+
+def checks(call: Call) -> Iterator[Check]:
+    for read in (each for each in first_pages(call) if each.found and all(each.found)):
+        for later in call.usual.since(read.address)[1:]:
+            if later.error or later.address.ordinal:
+                continue
+            if row_of(later.operation).traits & (Trait.BATCH | Trait.TRANSACTION):
+                yield Check(REJECTED_REQUEST, later, partial(_batch, call, read, later), read.site)
+            elif not read.parameters.get("Limit") and _size(later) and _copies(later, read):
+                yield Check(GROWING_ITEM, later, partial(_copy, call, read, later), read.site)
+
+
+def _with_fillers(read: Request, count: int) -> Plan:
+    return Plan(Pages(read.address, (tuple(range(1, count + 1)),)))
+
+
+def _batch(call: Call, read: Request, batch: Request) -> Experiment:
+    most = BATCH_WRITES_MAX if batch.operation == "BatchWriteItem" else TRANSACTION_ITEMS_MAX
+    count = min(read.parameters.get("Limit") or most + 1, most + 1)
+    with suppress(Abandoned):  # it sends a request for each item
+        run = yield from call.run(_with_fillers(read, count))
+        if any(
+            each.site == batch.site and each.error and length_of(each.parameters) > most
+            for each in run.requests
+        ):
+            text = f"the {read.operation} returned {count} items, and the {batch.operation} then exceeded its limit of {most}"
+            return Verdict(batch, text, confirmed=False, related=[read.sender])
+    harm = rejection((yield from call.run(Plan(NothingFound(read.site)))), batch.site)
+    text = f"the {read.operation} returned no item, and {harm}"
+    return Verdict(batch, text, confirmed=False, related=[read.sender]) if harm else None
+
+
+def _size(write: Request | None) -> int:
+    return (
+        max((item_size(after.item or {}) for _, after in write.changes.values()), default=0) if write else 0
+    )
+
+
+def _copies(write: Request, read: Request) -> bool:
+    values = (value for _, after in write.changes.values() for value in (after.item or {}).values())
+    collections = [each for each in values if each.keys() & {"L", "M", "SS", "NS"}]
+    return write.items.isdisjoint(read.items) and not scalars(collections).isdisjoint(scalars(read.found))
+
+
+def _copy(call: Call, read: Request, write: Request) -> Experiment:
+    sizes = []
+    for count in 1, 2, 200, 400:
+        run = yield from call.run(_with_fillers(read, count))
+        if written(run.requests)[write.site] != 1:
+            return None
+        sizes.append(_size(run.find(write.address)))
+    step = (sizes[3] - sizes[2]) / 200
+    if step < 1:
+        return None
+    count = int(ITEM_SIZE_MAX / step) + 1
+    run = yield from call.run(_with_fillers(read, min(count, COPIES_MAX)))
+    is_unbounded = rejection(run, write.site) or _size(run.find(write.address)) >= step * COPIES_MAX
+    text = f"the call copies all items of a {read.operation} into one item, which reaches 400 KB with about {count:,} items"
+    return Verdict(write, text, confirmed=False, related=[read.sender]) if is_unbounded else None
+
+
+RULE: Final = Rule(checks)

@@ -1,0 +1,156 @@
+"""Repeats a call with input that no test has, and finds a request that DynamoDB or the SDK then rejects.
+
+A call that rejects the input itself is correct. Its callers may never pass such input, so the findings are advice.
+"""
+
+from collections.abc import Iterator
+from functools import partial
+from itertools import islice
+from typing import Any, Final
+
+from trinamo.access.operations import Trait, row_of
+from trinamo.chaos.arguments import Place, edit, places, scalars
+from trinamo.chaos.experiments import Call, Check, Experiment, Rule, Verdict
+from trinamo.chaos.fillers import varied
+from trinamo.chaos.kinds import REJECTED_REQUEST, Explanation
+from trinamo.chaos.plans import (
+    Plan,
+)
+from trinamo.chaos.runs import (
+    Abandoned,
+    Request,
+    Run,
+    rejection,
+    written,
+)
+from trinamo.chaos.writes import updated_attributes
+from trinamo.model.requests.limits import BATCH_WRITES_MAX, TRANSACTION_ITEMS_MAX
+
+INPUTS_MAX: Final = 3  # of one request
+
+_SMALL_BATCHES: Final = ("BatchWriteItem", "BatchExecuteStatement")
+
+
+def checks(call: Call) -> Iterator[Check]:
+    if call.usual.result.failed:
+        return
+    for request in (each for each in call.first_requests() if not each.error):
+        inputs = (each for each in places(call.subject.arguments) if each[0] and _follows(request, each[1]))
+        for place, value in islice(inputs, INPUTS_MAX):
+            experiment = partial(
+                _optional_key if isinstance(value, str) else _collection, call, request, place, value
+            )
+            yield Check(REJECTED_REQUEST, request, experiment, ("input", len(place), type(value)))
+
+
+def _follows(request: Request, value: Any) -> bool:
+    """Whether the form of a request depends on a value. To store a list or a string as it is does not count."""
+    assert request.schema is not None
+    part = request.accesses[0]
+    operands = list((part.members.get("ExpressionAttributeValues") or {}).values())
+    if isinstance(value, str):
+        index_keys = request.schema.types.keys() - request.schema.key
+        return any(
+            (after.item or {}).get(name) == {"S": value}
+            for _, after in request.changes.values()
+            for name in index_keys
+        )
+    if isinstance(value, dict):
+        names_item = any(len(each) > 1 and each in _key_text(request) for each in scalars(value))
+        return bool(value) and not names_item and value.keys() == updated_attributes(part)
+    if not isinstance(value, list) or not value:
+        return False
+    if row_of(request.operation).traits & (Trait.BATCH | Trait.TRANSACTION):
+        sent = " ".join(scalars([each.attributes for each in request.accesses]))
+        return any(each in sent for each in scalars(value[0]))
+    sets = [each for each in (part.attributes or {}).values() if each.keys() & {"SS", "NS"}]
+    return scalars(value) <= scalars([*sets, *(each for each in operands if not each.keys() & {"L", "M"})])
+
+
+def _collection(call: Call, request: Request, place: Place, value: Any) -> Experiment:
+    variants: dict[str, Any] = {}
+    if isinstance(value, list):
+        most = BATCH_WRITES_MAX if request.operation in _SMALL_BATCHES else TRANSACTION_ITEMS_MAX
+        if len(value) < (count := most + 1):
+            others = [
+                _another(value[0], _key_text(request), 1_000 + number) for number in range(count - len(value))
+            ]
+            variants[f"{count} elements"] = [*value, *others]
+        variants["a duplicate element"] = [*value, value[0]]
+    variants["no elements"] = type(value)()
+    for name, variant in variants.items():
+        plan = Plan(arguments=edit(call.subject.arguments, place, variant))
+        try:
+            run = yield from call.run(plan)
+        except Abandoned:  # it sends a request for each element
+            continue
+        harm = rejection(run, request.site) or _loss(call, request, run, value, variant)
+        if harm:
+            return Verdict(request, f"with {name} in the argument {_shown(place)}, {harm}", confirmed=False)
+    return None
+
+
+def _loss(call: Call, request: Request, run: Run, value: Any, variant: Any) -> str | None:
+    count, usually = written(run.requests)[request.site], written(call.usual.requests)[request.site]
+    is_cut = (
+        usually == len(value)
+        and count in (BATCH_WRITES_MAX, TRANSACTION_ITEMS_MAX)
+        and count == len(variant) - 1
+    )
+    is_silent = not run.result.failed and str(count) not in scalars(run.result.value)
+    is_returned = bool(is_cut and (scalars(variant[-1]) - scalars(value)) & scalars(run.result.value))
+    return f"the call wrote only {count} items" if is_cut and is_silent and not is_returned else None
+
+
+def _optional_key(call: Call, request: Request, place: Place, value: str) -> Experiment:
+    """An empty string is only a plausible input if the value is optional."""
+    missing = yield from call.run(Plan(arguments=edit(call.subject.arguments, place, None)))
+    if missing.result.failed or not written(missing.requests)[request.site]:
+        return None
+    empty = yield from call.run(Plan(arguments=edit(call.subject.arguments, place, "")))
+    harm = rejection(empty, request.site)
+    return (
+        Verdict(request, f"with an empty string as the argument {_shown(place)}, {harm}", False)
+        if harm
+        else None
+    )
+
+
+def _key_text(request: Request) -> str:
+    keys: list[Any] = [row.key for row, _ in request.changes.values()] or [
+        each.attributes for each in request.accesses
+    ]
+    return " ".join(scalars(keys))
+
+
+def _another(element: Any, keys: str, number: int) -> Any:
+    """Return an element with another key. Of a record, only the values that are in `keys` change."""
+    if isinstance(element, dict):
+        return {name: _member(each, keys, number) for name, each in element.items()}
+    if isinstance(element, list):
+        return [_member(each, keys, number) for each in element]
+    if isinstance(element, str):
+        return varied({"S": element}, number)["S"]
+    return element + number if type(element) is int else element
+
+
+def _member(value: Any, keys: str, number: int) -> Any:
+    changes = isinstance(value, dict | list) or str(value) in keys
+    return _another(value, keys, number) if changes else value
+
+
+def _shown(place: Place) -> str:
+    return ".".join(str(step + 1 if isinstance(step, int) else step) for step in place)
+
+
+RULE: Final = Rule(
+    checks,
+    {
+        REJECTED_REQUEST: Explanation(
+            "a request is empty, too large, or has a key twice",
+            "BatchWriteItem takes 1 to 25 items, and BatchGetItem and transactions take 1 to 100, each with its own key."
+            " Sets, expressions and keys cannot be empty.",
+            "Return early if there is nothing to send, remove duplicates, and send the rest in chunks.",
+        )
+    },
+)

@@ -1,0 +1,120 @@
+"""Examines one call: chooses the checks of all rules that are worth making, and proves their verdicts."""
+
+from collections.abc import Iterator
+from typing import Final
+
+import attrs
+
+from trinamo.chaos.coverage import name_of
+from trinamo.chaos.evidence import finding_of
+from trinamo.chaos.experiments import Call, Check, Experiment, Trial, Verdict
+from trinamo.chaos.kinds import MAY_HOLD_LOCK, RACE
+from trinamo.chaos.plans import USUAL
+from trinamo.chaos.rules import KINDS, RULES
+from trinamo.chaos.runs import Abandoned, path_of
+
+ROUNDS: Final = {"call": 3, "test": 3, "command": 2}
+"""A verdict must come out in so many rounds to be confirmed."""
+ADVICE_ROUNDS: Final = 2
+TRIES_MAX: Final = {"call": 2, "test": 1, "command": 1}
+"""So many calls get the same check, unless it has taken more than `CHEAP_RUNS_MAX` runs."""
+CHEAP_RUNS_MAX: Final = 2
+
+
+def examine(call: Call) -> Trial[bool]:
+    """Add the findings of a call to its suite. Return whether the call could be examined."""
+    if not (yield from control(call)):
+        return False
+    for check in checks_of(call):
+        yield from make(call, check)
+    return True
+
+
+def control(call: Call) -> Trial[bool]:
+    """Run a call twice without a disturbance. Return whether it has taken its original path to its original ending.
+
+    One run is enough if other calls have left nothing to check.
+    """
+    coverage, original = call.suite.coverage, call.subject.original
+    try:
+        usual = yield from call.run(USUAL, 0)
+        original = usual.requests if original is None else original
+        if path_of(usual.requests) != path_of(original):
+            raise Abandoned("different")
+        if call.subject.ending is not None and not usual.result.ends_like(call.subject.ending):
+            raise Abandoned("ending")
+        is_known = all(coverage.has_examined(each.site) for each in original)
+        if not is_known or call.subject.unit != "call" or any(checks_of(call)):
+            yield from call.run(USUAL, 1)
+    except Abandoned as reason:
+        coverage.skip((each.site for each in original or ()), str(reason))
+        return False
+    coverage.examined.update(name_of(each.site) for each in usual.requests)
+    coverage.calls += 1
+    return True
+
+
+def checks_of(call: Call) -> Iterator[Check]:
+    """Yield the checks that are still open when their turn comes."""
+    for rule in RULES:
+        try:
+            yield from (each for each in rule.checks(call) if is_open(call, each))
+        except Exception as error:  # noqa: BLE001  # a bug in one rule must not stop the others
+            call.suite.coverage.errors.add(f"{rule.checks.__module__} in {call.subject.entry}: {error!r}")
+
+
+def is_open(call: Call, check: Check) -> bool:
+    is_wanted = check.kind in call.subject.kinds and check.kind not in check.request.sender.accepted
+    is_new = call.suite.tried[check.key] < TRIES_MAX[call.subject.unit]
+    return is_wanted and is_new and not call.suite.is_proven(check.kind, check.request.site)
+
+
+def make(call: Call, check: Check) -> Trial[None]:
+    """Make one check, and add its finding to the suite. A call makes one check at a time."""
+    suite, name = call.suite, f"{check.kind} for {name_of(check.request.site)}"
+    suite.tried[check.key] += 1
+    runs = call.runs
+    try:
+        if verdict := (yield from _proven(call, check)):
+            verdict = _graded_by_locks(verdict) if check.kind == RACE else verdict
+            suite.add(verdict.request.site, finding_of(call, check.kind, KINDS[check.kind], verdict))
+        suite.tried[check.key] += call.runs - runs > CHEAP_RUNS_MAX
+        suite.coverage.kinds.add(str(check.kind))
+        suite.abandoned[name].discard(check.key)
+        if not suite.abandoned[name] or suite.is_proven(check.kind, check.request.site):
+            suite.coverage.unfinished.pop(name, None)
+    except Abandoned as reason:
+        suite.abandoned[name].add(check.key)
+        suite.coverage.unfinished[name] = str(reason)
+    except Exception as error:  # noqa: BLE001  # a bug in one rule must not stop the others
+        suite.coverage.errors.add(f"{name}: {error!r}")
+    finally:
+        call.round = 0
+
+
+def _graded_by_locks(verdict: Verdict) -> Verdict:
+    """A real second caller might have waited for a lock that a simulated one never takes."""
+    has_real_b = verdict.compared is not None and not verdict.compared[1].simulates_b
+    if has_real_b or not (verdict.confirmed and verdict.request.sender.may_hold_lock):
+        return verdict
+    return attrs.evolve(verdict, text=f"{verdict.text}. {MAY_HOLD_LOCK}", confirmed=False)
+
+
+def _proven(call: Call, check: Check) -> Experiment:
+    first = yield from check.experiment()
+    if first is None or any(
+        check.kind in each.sender.accepted for each in (first.request, first.origin) if each
+    ):
+        return None
+    known = [each for each in call.suite.findings([first.request.site]) if each.kind == check.kind]
+    if any(each.confirmed >= first.confirmed for each in known):
+        return None
+    verdicts = []
+    # The first round is judged again at the end, since the later rounds may show more values to be random.
+    for number in (*range(1, ROUNDS[call.subject.unit] if first.confirmed else ADVICE_ROUNDS), 0):
+        call.round = number
+        verdict = yield from check.experiment()
+        if verdict is None or verdict.request.site != first.request.site:
+            return None
+        verdicts.append(verdict)
+    return min((*reversed(verdicts), first), key=lambda each: each.confirmed)

@@ -1,0 +1,24 @@
+"""Checks the members of an adapter's control requests. The functions raise `BadControlRequest`."""
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+from trinamo.gateway.control_routes import BadControlRequest
+
+_TYPE_NAMES: Final = {
+    str: "a string",
+    int: "an integer",
+    bool: "true or false",
+    list: "a list",
+    dict: "an object",
+}
+
+
+def optional(body: Mapping[str, Any], name: str, kind: type) -> Any:
+    return kind() if body.get(name) is None else member(body, name, kind)
+
+
+def member(body: Mapping[str, Any], name: str, kind: type) -> Any:
+    if type(value := body.get(name)) is not kind:
+        raise BadControlRequest(f"{name} must be {_TYPE_NAMES[kind]}, not {value!r:.64}")
+    return value

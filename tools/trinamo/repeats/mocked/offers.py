@@ -1,0 +1,98 @@
+"""Examines the mocked calls that an adapter in another process offers. They touch no table, so no sandbox waits for them."""
+
+from collections.abc import Callable, Collection
+from functools import partial
+from itertools import count
+from typing import Any
+
+import attrs
+import trio
+
+from trinamo.chaos.experiments import Subject
+from trinamo.chaos.runs import Sender, Tree
+from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.repeats.effects import Effect, EffectLog
+from trinamo.repeats.mocked.exchanges import Exchange
+from trinamo.repeats.mocked.replay import Replay
+from trinamo.repeats.mocked.suite import EXCHANGES_MAX, MockedSuite
+from trinamo.repeats.mocked.validation import OPERATIONS
+from trinamo.repeats.orders import Offer, Orders
+from trinamo.server.layers.callers import Caller, read_caller
+from trinamo.server.layers.chaos.engine import can_be_copied
+from trinamo.world.clock import Clock
+
+
+@attrs.define(eq=False)
+class MockedOffers:
+    """It shares `orders`, `effects` and the `repeated` tests with the real calls. Its methods raise `BadControlRequest`."""
+
+    _suite: MockedSuite
+    _tests: Collection[str]
+    _kinds: Collection[str]
+    _orders: dict[str, Orders]
+    _effects: EffectLog
+    _repeated: set[str]
+    _sender_of: Callable[[Caller], Sender]
+    _clock: Clock
+    _nursery: trio.Nursery
+    _before_allowed_effects: Collection[str] = ()
+    _replays: dict[str, Replay] = attrs.field(factory=dict, init=False)
+    _numbers: "count[int]" = attrs.field(factory=count, init=False)
+
+    def offer(self, given: list[Any], offer: Offer) -> str | None:
+        """Return the id of the call's subject, or None if it needs no repeat."""
+        pairs = list(map(self._read, given[:EXCHANGES_MAX]))
+        if not pairs or (test := pairs[0][0].test) not in self._tests:
+            return None
+        exchanges, entry = [each for _, each in pairs], offer.entry
+        orders = Orders(self._clock, offer.call, [], partial(self._skip_for_effect, test, entry))
+        if offer.effect is not None:
+            self._skip_for_effect(test, entry, offer.call, offer.effect)
+        offered = Subject(
+            test,
+            entry,
+            self._kinds,
+            arguments=offer.arguments,
+            ending=offer.ending,
+            has_effects=offer.has_effects or test in self._before_allowed_effects,
+        )
+        with self._suite.guarded(entry):
+            if subject := self._suite.check(offered, exchanges, offer.obstacle):
+                self._repeated.add(test)
+                id_ = f"mocked-{next(self._numbers)}"
+                self._replays[id_] = Replay(self._suite, subject, exchanges, orders.make_call)
+                self._orders[id_] = orders
+                self._nursery.start_soon(self._examine, id_, entry)
+                return id_
+        return None
+
+    async def respond(self, id_: str, request: Tree) -> Tree:
+        caller, exchange = self._read(request)
+        if id_ not in self._replays or not self._orders[id_].is_running(caller.run, caller.role):
+            return {"error": "The repeat of this call has ended"}
+        return await self._replays[id_].respond(exchange)
+
+    def _skip_for_effect(self, test: str, entry: str, call: str, effect: Effect) -> None:
+        effect = effect._replace(call=call, entry=entry)
+        self._effects.add(test, [effect])
+        self._suite.coverage.skip_for_effect(effect.subject(test), effect.text)
+
+    async def _examine(self, id_: str, entry: str) -> None:
+        try:
+            with self._suite.guarded(entry):
+                await self._replays[id_].session.examine()
+        finally:
+            del self._replays[id_]
+            self._orders.pop(id_).close()
+
+    def _read(self, given: Any) -> tuple[Caller, Exchange]:
+        match given:
+            case {"operation": str(operation), "parameters": dict(parameters), "caller": str(header)}:
+                if operation in OPERATIONS and can_be_copied(given):
+                    caller, raised = read_caller(header.encode(), None), bool(given.get("raised"))
+                    return caller, Exchange(
+                        operation, parameters, self._sender_of(caller), given.get("response"), raised
+                    )
+        raise BadControlRequest(
+            f"a mocked request needs parameters, a caller, and one of the operations {', '.join(OPERATIONS)}"
+        )

@@ -1,0 +1,121 @@
+"""Keeps mocked calls apart from real ones, so that they use up no check and confirm no finding."""
+
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import contextmanager
+from typing import Final
+
+import attrs
+
+from trinamo.access.accesses import Access
+from trinamo.chaos.coverage import Coverage, name_of
+from trinamo.chaos.evidence import finding_of
+from trinamo.chaos.experiments import Call, Subject, Verdict
+from trinamo.chaos.rules import KINDS
+from trinamo.chaos.rules.invalid_request import INVALID
+from trinamo.chaos.rules.unprojected_attribute import UNPROJECTED, surplus
+from trinamo.chaos.runs import Request, Site
+from trinamo.chaos.suite import Suite
+from trinamo.faults.behaviours import BATCHES, PAGES
+from trinamo.findings.model import Finding
+from trinamo.repeats.mocked.exchanges import PLACEHOLDER, UNNAMED, Exchange
+from trinamo.repeats.mocked.replay import BATCHED, PAGED, made_up_schema
+from trinamo.repeats.mocked.validation import error_of, is_made_up
+from trinamo.repeats.stage import request_of
+
+EXCHANGES_MAX: Final = 200  # of one call
+
+
+class MockedSuite(Suite):
+    """Passes its findings on to the `real` suite, as advice."""
+
+    def __init__(self, real: Suite) -> None:
+        super().__init__()
+        self._real = real
+        self.tests: set[str] = set()
+        self.attentive = real.attentive
+        self.is_out_of_time = lambda: real.is_out_of_time()  # the budget may begin later
+
+    def check(self, subject: Subject, exchanges: Sequence[Exchange], obstacle: str) -> Subject | None:
+        """Validate the requests of an ordinary call. Return the subject for a `Replay` if the call is worth repeating.
+
+        `obstacle` is a key of `coverage.REASONS` if the adapter cannot repeat the call.
+        """
+        self.tests.add(subject.test)
+        requests = list(map(_request_of, exchanges))
+        named = [each for each in requests if not any(_is_unnamed(part) for part in each.accesses)]
+        valid = [each for each in named if not error_of(each.operation, each.parameters)]
+        self._real.check_deployment(valid, subject.test, can_confirm=False)
+        kinds = (PAGES | BATCHES | {UNPROJECTED}).intersection(subject.kinds)
+        varied = [each for each in requests if kinds and made_up_schema(each)]
+        self.observe(varied)
+        self.coverage.skip((each.site for each in varied), obstacle or "unreached")
+        for request in (each for each in requests if not each.error):  # a test may expect the rejection
+            self._validate(subject, request)
+            if kinds and request.operation in PAGED + BATCHED:
+                self.coverage.skipped.setdefault(name_of(request.site), "mock")
+            else:
+                self.coverage.examined.add(name_of(request.site))
+        if obstacle or not varied or not self.is_new_path(requests, frozenset(map(surplus, varied))):
+            return None
+        return attrs.evolve(subject, kinds=kinds, original=requests, arguments=None)
+
+    def add(self, site: Site, finding: Finding) -> None:
+        super().add(site, finding)
+        if finding.kind in (INVALID, UNPROJECTED) or not self._has_table(name_of(site)):
+            advice = attrs.evolve(
+                finding,
+                confirmed=False,
+                title=finding.title.replace(" is wrong", " may be wrong", 1),
+                evidence=f"with a mocked client, {finding.evidence}",
+                table=finding.table.replace(UNNAMED, ""),
+            )
+            self._real.add(site, advice)
+
+    @contextmanager
+    def guarded(self, what: str) -> Iterator[None]:
+        try:
+            yield
+        except Exception as error:  # noqa: BLE001  # a mock may return anything, and that must not fail a test
+            self.coverage.errors.add(f"{what}: {error!r}")
+
+    def close(self) -> None:
+        """Add the coverage to that of the real suite."""
+
+        def marked(names: Iterable[str]) -> dict[str, str]:
+            return {f"{name} (mocked)": name for name in names if not self._has_table(name)}
+
+        own, self.coverage = self.coverage, Coverage()
+        own.examined = set(marked(own.examined))
+        own.skipped = {new: own.skipped[name] for new, name in marked(own.skipped).items()}
+        self._real.coverage.merge(own.tree())
+
+    def _has_table(self, site: str) -> bool:
+        """Whether another test has a site examined on a real table, which gives the better verdict."""
+        coverage = self._real.coverage
+        return site in coverage.examined or coverage.skipped.get(site) == "unreached"
+
+    def _validate(self, subject: Subject, request: Request) -> None:
+        if INVALID not in subject.kinds or INVALID in request.sender.accepted:
+            return
+        self.coverage.kinds.add(INVALID)
+        error = error_of(request.operation, request.parameters)
+        if error and not is_made_up(request, subject.arguments):
+            # DynamoDB's message may quote the whole request before it names the constraint.
+            reason = (error.message or error.code).rpartition("failed to satisfy constraint: ")[2]
+            verdict = Verdict(request, f"the {request.operation} passed, but DynamoDB rejects it: {reason}")
+            self.add(request.site, finding_of(Call(self, subject), INVALID, KINDS[INVALID], verdict))
+
+
+def needs_repeats(exchanges: Sequence[Exchange]) -> bool:
+    """Whether a call has a response that repeats could vary. Other calls are only validated."""
+    return any(made_up_schema(_request_of(each)) for each in exchanges)
+
+
+def _is_unnamed(part: Access) -> bool:
+    return UNNAMED in (part.name, part.index) or part.name.startswith(PLACEHOLDER)
+
+
+def _request_of(exchange: Exchange) -> Request:
+    request = request_of(exchange.request(is_typed=exchange.is_typed), exchange.sender)
+    request.answer = exchange.answer()
+    return request

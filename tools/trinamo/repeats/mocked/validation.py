@@ -1,0 +1,58 @@
+"""Checks a request for a mock with the gateway's own checks, as far as they need no table."""
+
+import re
+from typing import Any, Final
+
+from trinamo.chaos.runs import Request, Tree
+from trinamo.gateway.operations.items import (
+    batch_get_item,
+    batch_write_item,
+    delete_item,
+    get_item,
+    put_item,
+    update_item,
+)
+from trinamo.gateway.operations.queries import query, scan
+from trinamo.gateway.operations.transactions import transact_write_items
+from trinamo.model.requests.errors import ApiError
+from trinamo.model.requests.shapes import read_request
+from trinamo.repeats.mocked.exchanges import PLACEHOLDER, WRAPPED, with_items
+from trinamo.server.layers.chaos.engine import copied
+
+OPERATIONS: Final = {
+    "BatchGetItem": batch_get_item,
+    "BatchWriteItem": batch_write_item,
+    "DeleteItem": delete_item,
+    "GetItem": get_item,
+    "PutItem": put_item,
+    "Query": query,
+    "Scan": scan,
+    "TransactWriteItems": transact_write_items,
+    "UpdateItem": update_item,
+}
+
+_ABOUT_VALUES: Final = re.compile(
+    r"operand type|BETWEEN operator|AttributeValue type|type of value", re.IGNORECASE
+)
+"""The types and the order of values come from the test's data."""
+_UNSET: Final = re.compile(rf"{PLACEHOLDER}-|Mock |\bNone\b|\bundefined\b|AttributeValueList|'Value'")
+"""Legacy parameters count too, because their values are not translated."""
+
+
+def error_of(operation: str, parameters: Tree) -> ApiError | None:
+    module, request = OPERATIONS[operation], copied(parameters)
+    if isinstance(tables := request.get("RequestItems"), dict):
+        request["RequestItems"] = {f"table{at}": each for at, each in enumerate(tables.values())}
+    try:
+        module.check(read_request(module.SHAPE, request))
+    except ApiError as error:
+        return None if _ABOUT_VALUES.search(error.message or "") else error
+    return None
+
+
+def is_made_up(request: Request, arguments: Any) -> bool:
+    """Whether the form of a request comes from the test: from a placeholder, or from the arguments of the call."""
+    members = (member for part in request.accesses for member in part.members.items())
+    is_given = any(name.endswith("Expression") and repr(text) in repr(arguments) for name, text in members)
+    form = with_items(request.parameters, lambda _: {})
+    return is_given or bool(_UNSET.search(repr(form))) or WRAPPED in repr(request.parameters)

@@ -1,0 +1,116 @@
+"""What an adapter in another process offers, the orders that a session gives it, and its results."""
+
+from collections.abc import Callable, Sequence
+from typing import Any, Final, NamedTuple
+
+import trio
+
+from trinamo.chaos.results import Result
+from trinamo.chaos.runs import Abandoned, Tree
+from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.repeats.effects import Effect, effect_of
+from trinamo.repeats.members import member, optional
+from trinamo.repeats.sessions import Order
+from trinamo.world.clock import Clock
+
+RESULT_WAIT_S: Final = 30.0  # less than an adapter waits for the next order
+
+_RESULT: Final = {"error": str, "is_crash": bool, "has_cause": bool, "messages": list, "kept": int}
+
+
+class Offer(NamedTuple):
+    """A call that has just ended. `call` is the adapter's id for it."""
+
+    call: str
+    entry: str
+    arguments: Any = None
+    obstacle: str = ""
+    """A key of `coverage.REASONS`, if the adapter cannot repeat the call."""
+    ending: Result | None = None
+    has_effects: bool = False
+    """Whether it has had side effects that the user has allowed."""
+    effect: Effect | None = None
+    """The side effect that is its obstacle."""
+
+
+class Orders:
+    """`call` is the adapter's id of the examined call. `partners` has those of the others, by `Partner.id`.
+
+    `on_stop` gets the id of a call whose repeat was stopped before a side effect, and that effect.
+    """
+
+    def __init__(
+        self, clock: Clock, call: str, partners: Sequence[str], on_stop: Callable[[str, Effect], None]
+    ) -> None:
+        self._on_stop = on_stop
+        self._clock = clock
+        self._call = call
+        self._partners = partners
+        self._is_silent = False
+        self._send, self._receive = trio.open_memory_channel[Tree](2)  # one for each caller
+        self._waiting: dict[tuple[int, str], trio.MemorySendChannel[Result | Effect | str]] = {}
+
+    async def make_call(self, order: Order) -> Result:
+        """Raises `Abandoned`. An adapter that misses one result, as when its process has died, gets no further order."""
+        if self._is_silent:
+            raise Abandoned("silent")
+        key = order.run, order.caller
+        self._waiting[key], results = trio.open_memory_channel[Result | Effect | str](1)
+        tree = order._asdict()
+        partner = tree.pop("partner")
+        call = self._call if partner is None else self._partners[partner]
+        result: Result | Effect | str = "silent"
+        with self._clock.cancel_scope(self._clock.monotonic() + RESULT_WAIT_S) as limit:
+            await self._send.send(tree | {"call": call})
+            result = await results.receive()
+        self._waiting.pop(key, None)
+        self._is_silent |= limit.cancelled_caught
+        if isinstance(result, Effect):
+            self._on_stop(call, result)
+            raise Abandoned("effects")
+        if isinstance(result, str):
+            raise Abandoned(result)
+        return result
+
+    def is_running(self, run: int, caller: str) -> bool:
+        return (run, caller) in self._waiting
+
+    async def next(self) -> Tree | None:
+        """Wait for the next order. Return None after `close`."""
+        return await anext(self._receive, None)
+
+    def report(self, run: int, caller: str, result: Result | Effect | str) -> bool:
+        """Take a result, or the effect or other reason why there is none. Return whether it was expected."""
+        if waiting := self._waiting.pop((run, caller), None):
+            waiting.send_nowait(result)
+        return waiting is not None
+
+    def close(self) -> None:
+        self._send.close()
+
+
+def offer_of(body: Tree) -> Offer:
+    obstacle = optional(body, "abandoned", str)
+    return Offer(
+        member(body, "call", str),
+        member(body, "entry", str),
+        body.get("arguments"),
+        obstacle,
+        ending=None if body.get("ending") is None else _result_of(member(body, "ending", dict)),
+        has_effects=optional(body, "has_effects", bool),
+        effect=effect_of(body | {"in_call": True}) if obstacle == "effects" else None,
+    )
+
+
+def ending_of(body: Tree) -> Result | Effect | str:
+    """Return the effect or other reason if the adapter has abandoned the repeat."""
+    if body.get("abandoned") == "effects":
+        return effect_of(body | {"in_call": True, "stopped": True})
+    return str(member(body, "abandoned", str)) if body.get("abandoned") else _result_of(body)
+
+
+def _result_of(body: Tree) -> Result:
+    members = {name: member(body, name, kind) for name, kind in _RESULT.items() if name in body}
+    if not all(isinstance(each, dict) for each in members.get("messages", ())):
+        raise BadControlRequest("each of the messages must be an object")
+    return Result(body.get("value"), **members)

@@ -1,0 +1,90 @@
+"""Plays caller B if the adapter cannot: it sends the requests of the same call from an earlier run of the test.
+
+The IDs that the test has generated are translated. Those that the call has generated stay, since a second caller has its own.
+"""
+
+import re
+from collections.abc import Sequence
+from typing import Any, Final
+
+import attrs
+
+from trinamo.chaos.runs import Request, Run, items_written
+from trinamo.gateway.http.protocol import ApiRequest, Handle
+from trinamo.repeats.stage import Stage
+
+_SEPARATOR: Final = re.compile(r"""([#|/@ '"])""")
+_UNIQUE_LENGTH_MIN: Final = 6  # a shorter number may recur with another meaning
+
+
+class Replay:
+    """B has the credentials of `sent`, which is a request of A."""
+
+    def __init__(self, handle: Handle, sent: ApiRequest, requests: Sequence[Request]) -> None:
+        self.requests = requests
+        self._handle = handle
+        self._sent = sent
+        self._names: dict[str, str] = {}
+
+    def learn(self, old: Any, new: Any, length_min: int = 1) -> None:
+        """Note the strings that differ between two trees of the same form, and their differing parts, as in `USER#id`."""
+        if isinstance(old, dict) and isinstance(new, dict):
+            for name, each in old.items():
+                if not str(name).endswith(
+                    ("Expression", "ExpressionAttributeNames")
+                ):  # an SDK may shuffle these
+                    self.learn(
+                        each,
+                        new.get(self._names.get(name, name)),
+                        _UNIQUE_LENGTH_MIN if name == "N" else length_min,
+                    )
+        elif isinstance(old, list) and isinstance(new, list):
+            for each in zip(old, new, strict=False):
+                self.learn(*each, length_min)
+        elif isinstance(old, str) and isinstance(new, str):
+            for was, now in [(old, new), *zip(_SEPARATOR.split(old), _SEPARATOR.split(new), strict=False)]:
+                if len(was) >= length_min:
+                    self._names.setdefault(was, now)
+
+    async def play(self, stage: Stage) -> None:
+        """Abandon the run if a real caller might have gone another way."""
+        run = stage.run
+        run.simulates_b = True
+        for recorded in self.requests:
+            parameters, table = self._translated(recorded.parameters), recorded.accesses[0].table
+            parameters.pop("ClientRequestToken", None)
+            region = table.region if table else self._sent.region
+            sent = attrs.evolve(
+                self._sent,
+                operation=recorded.operation,
+                parameters=parameters,
+                region=region,
+                background=True,
+            )
+            await stage.answer(self._handle, sent, recorded.sender._replace(caller="B"))
+            request = run.requests[-1]
+            if has_other_outcome(request, recorded) or sees_writes_of_a(request, run):
+                run.abandoned = "blocked" if items_written(run.of("A")) else "different"
+                return
+            self.learn(recorded.response, request.response, _UNIQUE_LENGTH_MIN)
+
+    def _translated(self, tree: Any) -> Any:
+        names = self._names
+        if isinstance(tree, dict):
+            return {names.get(name, name): self._translated(each) for name, each in tree.items()}
+        if isinstance(tree, list):
+            return [self._translated(each) for each in tree]
+        if not isinstance(tree, str):
+            return tree
+        return names.get(tree) or "".join(names.get(each, each) for each in _SEPARATOR.split(tree))
+
+
+def has_other_outcome(request: Request, recorded: Request) -> bool:
+    """Whether a replayed request has failed, succeeded or found items unlike the recorded request."""
+    return bool(request.error) != bool(recorded.error) or len(request.found) != len(recorded.found)
+
+
+def sees_writes_of_a(request: Request, run: Run) -> bool:
+    """Whether a request of B returns an item that A has written so far, such as a lock."""
+    sees_items = request.is_read or "Attributes" in request.response
+    return sees_items and not request.items.isdisjoint(items_written(run.of("A")))

@@ -1,0 +1,146 @@
+"""Examines the calls of a test by running the whole test again for each plan: the units `test` and `command`.
+
+A test takes the next check that no other test has taken. So tests that run at the same time share the work.
+"""
+
+from collections.abc import Collection, Generator, Sequence
+from functools import partial
+from itertools import product
+from typing import Final, Literal, TypeVar
+
+import attrs
+
+from trinamo.chaos import schedule
+from trinamo.chaos.experiments import Call, Check, Experiment, Subject, Trial
+from trinamo.chaos.plans import USUAL, Plan
+from trinamo.chaos.runs import Address, Run, Site, written
+from trinamo.chaos.suite import Suite
+from trinamo.repeats.stage import history_of
+from trinamo.repeats.traces import Target, Trace
+
+T = TypeVar("T")
+Reruns = Generator[Target | None, Trace, T]
+"""Yields what the test is to meet in its next run, and gets the trace. None stands for the control run of all its calls."""
+
+_MINOR: Final = (
+    "swallowed_error",
+    "expired_item",
+    "growing_item",
+    "rejected_request",
+    "throttle",
+    "transaction_conflict",
+)
+"""Without results these are only advice. They come last, since the runs may be limited."""
+
+
+def examine(
+    suite: Suite,
+    usual: Trace,
+    kinds: Collection[str],
+    sites: Collection[Site],
+    unit: Literal["test", "command"],
+    stages: Sequence[Collection[str]] = (),
+) -> Reruns[None]:
+    """Add the findings at `sites` to the suite. `usual` is an undisturbed run in which the test has passed.
+
+    With the `stages` of a time budget, all calls get the checks of one stage before those of the next.
+    """
+    again = yield None
+    if again.passed is False:
+        usual.flaw = "flaky"
+    subjects = []
+    # The first calls of a test mostly arrange its items, and other tests make them too.
+    for address, traced in reversed(usual.calls.items()):
+        if any(each.site in sites for each in traced.requests):
+            entry = "".join(each.function or str(each) for each in address.site.lines[-1:])
+            call = Call(
+                suite,
+                Subject(
+                    usual.name,
+                    entry,
+                    kinds,
+                    unit,
+                    traced.requests,
+                    history=history_of(traced.history),
+                    has_effects=usual.has_effects,
+                ),
+            )
+            for trace in usual, again:
+                call.add(USUAL, trace.run_of(address))
+            subject = _Subject(call, address, {None: usual}, traced.is_guessed)
+            if (yield from subject.follow(schedule.control(call))):
+                subjects.append(subject)
+    for number, stage in enumerate(stages or [kinds]):
+        for subject in subjects:
+            subject.begin_stage(number, frozenset(kinds).intersection(stage))
+        for is_minor, subject in product((False, True), subjects):
+            for check in schedule.checks_of(subject.call):
+                if check.request.site in sites and (check.kind in _MINOR) == is_minor:
+                    yield from subject.make(check)
+
+
+@attrs.define
+class _Subject:
+    """`models` are the undisturbed traces, by the position in the history at which the call begins."""
+
+    call: Call
+    address: Address
+    models: dict[int | None, Trace]
+    is_guessed: bool
+    controls: int = 2
+    has_failed: bool = False
+    stage: int = 0
+
+    def begin_stage(self, number: int, kinds: Collection[str]) -> None:
+        self.stage = number
+        self.call.subject = attrs.evolve(self.call.subject, kinds=kinds)
+
+    def make(self, check: Check) -> Reruns[None]:
+        if not check.request.site.lines:  # the site may stand for other code in each test
+            check = check._replace(situation=(check.situation, self.call.subject.test))
+        if schedule.is_open(self.call, check):
+            trial = schedule.make(self.call, check._replace(experiment=partial(self._checked, check)))
+            yield from self.follow(trial, is_minor=check.kind in _MINOR)
+
+    def follow(self, trial: Trial[T], *, is_minor: bool = False) -> Reruns[T]:
+        try:
+            plan = next(trial)
+            while True:
+                plan = trial.send((yield from self._run(plan, is_minor)))
+        except StopIteration as end:
+            value: T = end.value
+            return value
+
+    def _run(self, plan: Plan, is_minor: bool) -> Reruns[Run]:
+        usual = self.models[None]
+        if usual.flaw:
+            return Run(abandoned=usual.flaw)
+        trace = yield Target(self.address, plan, self.models.get(plan.position, usual), is_minor, self.stage)
+        if plan == USUAL and trace.passed is False:
+            usual.flaw = "flaky"
+        run = trace.run_of(self.address)
+        if plan == Plan(position=plan.position) and not run.abandoned:
+            self.models.setdefault(plan.position, trace)
+        self.controls += plan == USUAL
+        self.has_failed = plan != USUAL and (self.has_failed or not trace.passed)
+        return run
+
+    def _checked(self, check: Check) -> Experiment:
+        """Make an experiment, and allow for what only reruns of a whole test can get wrong."""
+        verdict = yield from check.experiment()
+        if verdict is None:
+            return None
+        if self.call.round and (verdict.confirmed or self.has_failed):
+            # The test may have begun to fail by itself, or a clock may have moved on since B was recorded.
+            yield from self.call.run(USUAL, self.controls)
+        is_doubtful = self.is_guessed and (
+            verdict.compared is None or any(map(self._is_cut_short, verdict.compared))
+        )
+        if verdict.confirmed and not is_doubtful:
+            return verdict
+        text = f"{verdict.text}. Chaos saw the outcome of the test, but not what the call returned"
+        return attrs.evolve(verdict, text=text, confirmed=False)
+
+    def _is_cut_short(self, run: Run) -> bool:
+        """Whether writes may be missing only because they belong to a later call, which the failed test did not reach."""
+        return not run.result.passed and bool(written(self.call.usual.requests) - written(run.of("A")))

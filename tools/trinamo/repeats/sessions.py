@@ -1,0 +1,153 @@
+"""Examines one call for an adapter that can repeat it. The engine decides, and the adapter only makes the calls."""
+
+from collections.abc import Awaitable, Callable, Sequence
+from contextlib import suppress
+from functools import partial
+from itertools import count
+from typing import Any, Final, NamedTuple
+
+import attrs
+import orjson
+import trio
+
+from trinamo.chaos import schedule
+from trinamo.chaos.experiments import Call, Partner, Subject
+from trinamo.chaos.plans import Edits, Plan, outage
+from trinamo.chaos.results import Result
+from trinamo.chaos.runs import Abandoned, Run, Sender, path_of
+from trinamo.chaos.suite import Suite
+from trinamo.gateway.http.protocol import ApiRequest, Handle
+from trinamo.model.requests.errors import ApiError
+from trinamo.repeats.journal import Journal
+from trinamo.repeats.partners import ReplayedPartner
+from trinamo.repeats.stage import Stage, history_of
+
+EXTRA_REQUESTS_MAX: Final = 60  # beyond three times the usual number; a loop may poll for a lock
+FIRST_REQUESTS_MAX: Final = 2_000  # while the usual number is unknown
+
+_numbers = count(1)
+
+
+class Order(NamedTuple):
+    """Tells the adapter to make a call: the examined one, or a `partner`."""
+
+    run: int
+    caller: str
+    partner: int | None
+    arguments: Sequence[tuple[Sequence[str | int], Any]]
+    """Replacements in `Subject.arguments`, each with its path."""
+    requests_max: int
+    """The adapter ends a call that sends more requests, with `Abandoned("blocked")`."""
+    is_made_up: bool = False
+    """Whether the run has made-up input. The adapter then stops the call before any side effect, even an allowed one."""
+
+
+class Session:
+    """`make_call` raises `Abandoned` if the call gives no result. The order for B may come while A waits for a response."""
+
+    def __init__(
+        self,
+        suite: Suite,
+        subject: Subject,
+        journal: Journal,
+        make_call: Callable[[Order], Awaitable[Result]],
+    ) -> None:
+        history, partners = history_of(journal.entries), _with_replayed(suite, subject)
+        self.call = Call(suite, attrs.evolve(subject, history=history, partners=partners))
+        self._journal = journal
+        self._make_call = make_call
+        self._began_at = journal.now()
+        self._epoch = journal.epoch
+        self._usual_requests = None if subject.original is None else len(subject.original)
+        self._stage: Stage | None = None
+        self._latest: tuple[Handle, ApiRequest] | None = None
+        self._answering: set[trio.Event] = set()
+
+    async def examine(self) -> bool:
+        """Return whether the call could be examined. The tables end as they began."""
+        experiments = schedule.examine(self.call)
+        self._journal.is_pinned = True
+        try:
+            plan = next(experiments)
+            while True:
+                plan = experiments.send(await self._run(plan))
+        except StopIteration as end:
+            return bool(end.value)
+        finally:
+            self._journal.is_pinned = False
+
+    async def answer(self, handle: Handle, request: ApiRequest, sender: Sender) -> bytes | ApiError:
+        """Respond to a request of a repeated call. One that comes after the end of its run has no effect."""
+        if self._stage is None or self._stage.run.abandoned:
+            return outage()
+        self._latest = handle, request
+        self._answering.add(done := trio.Event())
+        try:
+            return await self._stage.answer(handle, request, sender)
+        finally:
+            self._answering.remove(done)
+            done.set()
+
+    def abandon(self, reason: str) -> None:
+        """Give up the run in progress, for example because another thread has sent a request."""
+        if self._stage is not None:
+            self._stage.run.abandoned = reason
+
+    async def _run(self, plan: Plan) -> Run:
+        journal = self._journal
+        if journal.epoch != self._epoch:
+            return Run(abandoned="tables")
+        position = len(journal.entries)
+        try:
+            if plan.position is not None:
+                await journal.rewind(plan.position)
+            run = await self._make_calls(plan)
+        finally:
+            self._stage = None
+            for done in list(self._answering):  # the call has not waited for these requests
+                await done.wait()
+            with suppress(ApiError):  # the call has deleted the table
+                await journal.undo(position)
+        if journal.epoch != self._epoch:
+            run.abandoned = "tables"
+        if self._usual_requests is None:
+            self._usual_requests = len(run.requests)
+        return run
+
+    async def _make_calls(self, plan: Plan) -> Run:
+        number, second = next(_numbers), plan.second
+        call_b = second and partial(self._call, number, plan, "B", second.partner, second.arguments)
+        stage = self._stage = Stage(
+            self._journal, plan, began_at=self._began_at, salt=str(number), on_pause=call_b
+        )
+        if second and call_b and second.when == "before":
+            await call_b()
+        await self._call(number, plan, "A", plan.first, plan.arguments)
+        if second and call_b and second.when == "after":
+            await call_b()
+        return stage.run
+
+    async def _call(self, number: int, plan: Plan, caller: str, partner: int | None, edits: Edits) -> None:
+        if self._stage is None or (run := self._stage.run).abandoned:
+            return
+        if partner is not None and (other := self.call.subject.partners[partner]).is_replayed:
+            assert self._latest is not None  # the control runs have sent requests
+            is_after_a = "A" in run.results
+            await ReplayedPartner(*self._latest, other.requests).play(self._stage, is_after_a=is_after_a)
+            return
+        usual = self._usual_requests
+        requests_max = FIRST_REQUESTS_MAX if usual is None else 3 * usual + EXTRA_REQUESTS_MAX
+        arguments = [(path, orjson.loads(value)) for path, value in edits]
+        try:
+            run.results[caller] = await self._make_call(
+                Order(number, caller, partner, arguments, requests_max, plan.is_made_up)
+            )
+        except Abandoned as reason:
+            run.abandoned = str(reason)
+
+
+def _with_replayed(suite: Suite, subject: Subject) -> list[Partner]:
+    """Return the adapter's partners, followed by the calls of the suite that take other paths."""
+    known = {path_of(subject.original or ()), *(path_of(each.requests) for each in subject.partners)}
+    numbered = enumerate(suite.writers(known), len(subject.partners))
+    return [*subject.partners, *(Partner(id_, "", each, is_replayed=True) for id_, each in numbered)]

@@ -1,0 +1,185 @@
+"""Records one run of a call, and applies its plan to the requests. All adapters and units share it."""
+
+import hashlib
+import re
+from collections import Counter, defaultdict
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from contextlib import suppress
+from functools import partial
+from typing import Final
+
+import attrs
+import orjson
+import trio
+
+from trinamo.access.accesses import Access, table_of, writes_items
+from trinamo.access.operations import Trait, row_of
+from trinamo.access.statements import attributes_of
+from trinamo.chaos.experiments import EarlierWrite
+from trinamo.chaos.plans import USUAL, Ask, Interfere, Perform, Plan
+from trinamo.chaos.runs import Address, Answer, ItemId, Request, Row, Run, Sender, Site
+from trinamo.gateway.http.protocol import ApiRequest, Handle
+from trinamo.model.requests.errors import ApiError
+from trinamo.repeats.journal import Entry, Journal
+from trinamo.server.layers.chaos.chaos import Chaos
+from trinamo.server.layers.chaos.engine import Downstream, can_be_copied, copied
+from trinamo.server.layers.chaos.recent_writes import WRITES_MAX, Write
+
+_EXPRESSIONS: Final = (
+    "KeyConditionExpression",
+    "FilterExpression",
+    "ConditionExpression",
+    "UpdateExpression",
+    "Statement",
+)
+_UNKNOWN: Final = Sender(is_test_code=True)
+
+
+def request_of(sent: ApiRequest, sender: Sender, labels: Mapping[str, str] | None = None) -> Request:
+    """Return the record of a request that no engine has seen yet. `labels` stand for the names of tables."""
+    copy = attrs.evolve(sent, parameters=copied(sent.parameters) if can_be_copied(sent.parameters) else {})
+    lines, parts = tuple(each for each in sender.lines if not each.in_test), copy.accesses
+    shape = ""
+    if parts:
+        shape = parts[0].index or "" if lines else _shape_of(parts[0], labels or {})
+    return Request(
+        Address(Site(lines, sent.operation, shape), 0, sender.caller), sender, copy.parameters, parts
+    )
+
+
+def parsed(answer: bytes | ApiError) -> Answer:
+    return answer if isinstance(answer, ApiError) else dict(orjson.loads(answer or b"{}"))
+
+
+def history_of(entries: Sequence[Entry]) -> list[EarlierWrite]:
+    return [
+        EarlierWrite(each.before, each.sender if isinstance(each.sender, Sender) else _UNKNOWN)
+        for each in entries
+    ]
+
+
+def _shape_of(part: Access, labels: Mapping[str, str]) -> str:
+    """Return the table, the index and the words of the expressions. Some SDKs number and order placeholders at random."""
+    names = part.members.get("ExpressionAttributeNames")
+    texts = [*map(part.members.get, _EXPRESSIONS), *(names.values() if isinstance(names, dict) else ())]
+    text = " ".join(each for each in texts if isinstance(each, str)).replace(f'"{part.name}"', "")
+    words = sorted(set(re.findall(r"[^\W\d]+", re.sub(r"[#:]\w+|'[^']*'", "", text))))
+    return " ".join(filter(None, [labels.get(part.name, part.name), part.index, *words]))
+
+
+class Stage:
+    """Without a plan, it only records. The requests of one caller are performed one at a time.
+
+    `began_at` is the journal's time at the start of the call. `on_pause` runs caller B while a request of A is held.
+    DynamoDB remembers a transaction's token, which no undo can change, so a repeat needs a `salt` for its own tokens.
+    """
+
+    def __init__(
+        self,
+        journal: Journal,
+        plan: Plan = USUAL,
+        *,
+        began_at: float = 0.0,
+        salt: str = "",
+        on_pause: Callable[[], Awaitable[None]] | None = None,
+    ) -> None:
+        self.run = Run()
+        self._journal = journal
+        self._plan = plan
+        self._salt = salt
+        self._on_pause = on_pause
+        self._counts: Counter[Address] = Counter()
+        self._turns: dict[str, trio.Lock] = defaultdict(trio.Lock)
+        self._waited_s = 0.0
+        self._chaos = Chaos(lambda: self._waited_s)
+        recent = journal.entries[-WRITES_MAX:] if plan.disturbance else []
+        for entry, write in zip(recent, history_of(recent), strict=True):
+            self._remember(entry.before, entry.at - began_at, write.sender)
+
+    async def answer(self, handle: Handle, sent: ApiRequest, sender: Sender) -> bytes | ApiError:
+        async with self._turns[sender.caller]:
+            request = await self._admit(sent, sender)
+            second, disturbance = self._plan.second, self._plan.disturbance
+            if second is not None and second.when == request.address and self._on_pause is not None:
+                await self._on_pause()
+            self.run.requests.append(request)
+            self._waited_s = sender.waited_s
+            if disturbance is None or request.schema is None:
+                answer = await self._perform(handle, request, sent)
+                self._finish(request, parsed(answer))
+                return answer
+            steps = disturbance.respond(request, self.run)
+            try:
+                step = next(steps)
+                while True:
+                    step = steps.send(await self._take(step, handle, request, sent))
+            except StopIteration as end:
+                self._finish(request, end.value)
+            return request.error or orjson.dumps(request.response)
+
+    async def _admit(self, sent: ApiRequest, sender: Sender) -> Request:
+        request = request_of(sent, sender, self.run.labels)
+        first = request.address
+        request.address = first._replace(ordinal=self._counts[first])
+        self._counts[first] += 1
+        if Trait.ITEMS in row_of(sent.operation).traits and request.accesses:
+            # In a batch of statements, a missing table fails only its own statement.
+            needed = request.accesses[:1] if sent.operation == "BatchExecuteStatement" else request.accesses
+            with suppress(ApiError):  # the engine will reject the request too
+                tables = list(dict.fromkeys(map(table_of, needed)))
+                request.schema, *_ = [await self._journal.schema_of(each) for each in tables]
+                request.expiry = await self._journal.expiry_of(tables[0])
+        return request
+
+    def _finish(self, request: Request, answer: Answer) -> None:
+        request.answer = answer
+        if request.failed_statements == len(request.accesses):
+            request.wrote = False
+        request.items.update(request.changes)
+        for part in request.accesses:
+            request.items.update(
+                self._journal.ids(part.table, [attributes_of(part), *request.response.get("Items", ())])
+            )
+
+    async def _take(
+        self, step: Perform | Ask | Interfere, handle: Handle, request: Request, sent: ApiRequest
+    ) -> Answer:
+        if isinstance(step, Perform):
+            copy = attrs.evolve(sent, parameters=copied(step.parameters or request.parameters))
+            if step.behaviour is None:
+                return parsed(await self._perform(handle, request, copy))
+            result = await self._chaos.perform(partial(self._perform, handle, request), copy, step.behaviour)
+            request.disturbance = result.disturbance or ""
+            request.missed = result.author if isinstance(result.author, Request | Sender) else None
+            return parsed(result.answer)
+        own = attrs.evolve(
+            sent, operation=step.operation, parameters=copied(step.parameters), background=True
+        )
+        if isinstance(step, Ask):
+            return parsed(await Downstream(handle, own).perform_as_it_is())
+        self.run.simulates_b = True
+        other = await self._admit(own, Sender(caller="B"))
+        self.run.requests.insert(self.run.requests.index(request), other)
+        self._finish(other, parsed(await self._perform(handle, other, own)))
+        return other.answer
+
+    async def _perform(self, handle: Handle, request: Request, sent: ApiRequest) -> bytes | ApiError:
+        """Perform a request, and note what it changes."""
+        journal, writes = self._journal, writes_items(sent.accesses)
+        if self._salt and isinstance(token := sent.parameters.get("ClientRequestToken"), str):
+            own = hashlib.sha256(f"{self._salt} {token}".encode()).hexdigest()[:36]
+            sent = attrs.evolve(sent, parameters=sent.parameters | {"ClientRequestToken": own})
+        answer = await Downstream(partial(journal.record, request.sender, handle), sent).perform_as_it_is()
+        if writes and isinstance(answer, bytes):
+            request.wrote = True
+            for entry in journal.entries[-1:]:
+                self._remember(entry.before, self._waited_s, request)
+                with suppress(ApiError):  # the table is gone
+                    request.changes |= await journal.changes_of(entry)
+        return answer
+
+    def _remember(self, before: Mapping[ItemId, Row], at: float, author: object) -> None:
+        """Let later reads miss a write."""
+        for table in dict.fromkeys(id_.table for id_ in before):
+            items = {id_.id: row.item for id_, row in before.items() if id_.table == table}
+            self._chaos.remember(Write(table, items, at, author))

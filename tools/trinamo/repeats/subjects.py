@@ -1,0 +1,317 @@
+"""The layer that examines the calls of adapters in other processes, such as those for Vitest and Jest.
+
+1. A call first runs as its test has made it. The layer records its requests, and the sandbox's journal logs its writes.
+2. The adapter then offers the call. If its path is new, the layer undoes it, examines it, and applies its writes again.
+3. Meanwhile, all other requests of that sandbox wait. Sandboxes do not wait for each other.
+"""
+
+import functools
+from collections.abc import Callable, Collection, Container, Mapping
+from itertools import count
+from typing import Final, NamedTuple
+
+import attrs
+import trio
+
+from trinamo.chaos.coverage import name_of
+from trinamo.chaos.experiments import Partner, Subject
+from trinamo.chaos.runs import Request, Sender, Tree, path_of
+from trinamo.chaos.suite import Suite
+from trinamo.findings.model import Location
+from trinamo.findings.names import event_names
+from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.http.protocol import ApiRequest, Handle
+from trinamo.model.requests.errors import ApiError, validation
+from trinamo.repeats.effects import Effect, EffectLog
+from trinamo.repeats.journal import Entry, Journal
+from trinamo.repeats.members import member
+from trinamo.repeats.mocked.offers import MockedOffers
+from trinamo.repeats.orders import Offer, Orders, ending_of, offer_of
+from trinamo.repeats.sessions import FIRST_REQUESTS_MAX, Session
+from trinamo.repeats.stage import Stage
+from trinamo.reporting.sources import Sources
+from trinamo.server.layers.callers import Caller, declared_caller
+from trinamo.server.layers.chaos.recent_writes import LAG_S, WRITES_MAX
+from trinamo.world.clock import Clock
+
+PARTNERS_MAX: Final = 200  # an adapter keeps at least so many of its latest calls
+OPEN_CALLS_MAX: Final = 32  # of one sandbox; a call that the adapter cannot repeat is never offered
+
+
+@functools.lru_cache(1_000)  # each repeat sends the same lines
+def _located(lines: tuple[Location, ...], sources: Sources) -> tuple[Location, ...]:
+    return tuple(map(sources.located, lines))
+
+
+def sender_of(caller: Caller, sources: Sources) -> Sender:
+    lines = _located(caller.lines, sources)
+    accepted = frozenset(sources.accepted(caller.lines)).union(*map(event_names, caller.accepted))
+    return Sender(
+        lines,
+        caller.role,
+        accepted | caller.spared,
+        caller.retries_off,
+        caller.waited_s,
+        caller.test_code,
+        variables=caller.variables,
+        may_hold_lock=caller.may_hold_lock,
+    )
+
+
+def only_creates(write: Entry) -> bool:
+    """To miss such a write is right even if a reset has undone it."""
+    return all(row.item is None for row in write.before.values())
+
+
+@attrs.define(eq=False)
+class _Call:
+    """`epoch` and `position` are those of the journal before its first request."""
+
+    id: str
+    test: str
+    stage: Stage
+    epoch: int
+    position: int
+    is_alone: bool = True
+    entry: str = ""
+
+    @property
+    def requests(self) -> list[Request]:
+        return self.stage.run.requests
+
+
+class _Repeating(NamedTuple):
+    session: Session
+    orders: Orders
+
+
+class _Sandbox:
+    """The journal's time counts only the pauses of a test, so that a slow machine changes no verdict."""
+
+    def __init__(self, engine: Handle) -> None:
+        self.paused_s = 0.0
+        self.idle_since: float | None = None
+        self.journal = Journal(lambda: self.paused_s)
+        self.journal.engine = engine
+        self.seeds = 0
+        """How many entries of the journal come from setup code that all tests share."""
+        self.open: dict[str, _Call] = {}
+        self.offered: list[_Call] = []
+        self.in_flight = 0
+        self.repeating: _Repeating | None = None
+        self.examination: trio.CancelScope | None = None
+        self.is_free = trio.Event()
+
+
+@attrs.define(eq=False)
+class Subjects:
+    """A `Layer`. Only the calls of `tests` are examined, each for the kinds of bugs that its test maps to.
+
+    `has_faults` tells whether a fault affects an account. For a test with side effects, `safe_sites` names the first
+    sites of the calls that may be repeated. The tests `before_allowed_effects` get no made-up input.
+    """
+
+    suite: Suite
+    tests: Mapping[str, Collection[str]]
+    _sources: Sources
+    _engine: Handle
+    _clock: Clock
+    _nursery: trio.Nursery
+    _has_faults: Callable[[str], bool]
+    _safe_sites: Mapping[str, Container[str]] = attrs.Factory(dict)
+    _before_allowed_effects: Container[str] = ()
+    orders: dict[str, Orders] = attrs.field(factory=dict, init=False)
+    """Those of the examinations in progress, by the id of their subject."""
+    mocked: MockedOffers | None = attrs.field(default=None, init=False)
+    effects: EffectLog = attrs.field(factory=EffectLog, init=False)
+    repeated: set[str] = attrs.field(factory=set, init=False)
+    """The tests that have waited for an examination."""
+    warning: str = attrs.field(default="", init=False)
+    """The first that an adapter has sent."""
+    _sandboxes: dict[str, _Sandbox] = attrs.field(factory=dict, init=False)
+    _numbers: "count[int]" = attrs.field(factory=lambda: count(1), init=False)
+
+    async def __call__(self, handle: Handle, request: ApiRequest) -> bytes | ApiError:
+        if request.background:
+            return await handle(request)
+        if request.account not in self._sandboxes:
+            self._sandboxes[request.account] = _Sandbox(self._engine)
+        box, caller = self._sandboxes[request.account], declared_caller(request)
+        sender = sender_of(caller, self._sources)
+        self.warning = self.warning or caller.warning
+        if caller.run:
+            if box.repeating is None or not box.repeating.orders.is_running(caller.run, caller.role):
+                return validation("The repeat of this call has ended")
+            return await box.repeating.session.answer(handle, request, sender)
+        while box.examination is not None:
+            await box.is_free.wait()
+        if self._has_faults(request.account):  # the journal's reads would use them up
+            box.open.clear()
+            box.journal.begin_epoch()
+            return await handle(request)
+        return await self._record(box, caller, sender, handle, request)
+
+    def take_offer(self, body: Tree) -> Tree:
+        sandbox, offered = member(body, "sandbox", str), offer_of(body)
+        if "mocked" in body and self.mocked:
+            return {"id": self.mocked.offer(member(body, "mocked", list), offered)}
+        return {"id": self.offer(sandbox, offered)}
+
+    async def next_order(self, subject: str) -> Tree:
+        orders = self.orders.get(subject)
+        return {"order": orders and await orders.next()}
+
+    def take_result(self, subject: str, body: Tree) -> None:
+        orders = self.orders.get(subject)
+        run, caller, ending = member(body, "run", int), member(body, "caller", str), ending_of(body)
+        if orders is None or not orders.report(run, caller, ending):
+            raise BadControlRequest(f"no order waits for a result of the caller {caller!r:.64} in run {run}")
+
+    async def respond_for_mock(self, subject: str, body: Tree) -> Tree:
+        if self.mocked is None:
+            raise BadControlRequest("no mocked call is being repeated")
+        return await self.mocked.respond(subject, body)
+
+    def offer(self, sandbox: str, offer: Offer) -> str | None:
+        """Begin to examine a call that has just ended, and return the id of its subject. Return None if it is left out."""
+        box = self._sandboxes.get(sandbox)
+        if box is None or (call := box.open.pop(offer.call, None)) is None:
+            return None
+        call.entry = offer.entry
+        if offer.effect is not None:
+            self._skip_for_effect(call, offer.effect)
+            return None
+        if obstacle := offer.obstacle or _obstacle_of(box, call) or self._hazard_of(call):
+            self._skip(call, obstacle)
+            return None
+        # A call of another test would run without the patches and fixtures of that test.
+        own = (each for each in reversed(box.offered) if each.test == call.test)
+        writers = [each for each in own if any(request.wrote for request in each.requests)]
+        box.offered = [*box.offered, call][-PARTNERS_MAX:]
+        if call.test not in self.tests:
+            return None
+        kinds, previous = frozenset(self.tests[call.test]), writers[0].entry if writers else None
+        has_effects = offer.has_effects or call.test in self._before_allowed_effects
+        # Each stage of a budget counts anew.
+        if not self.suite.is_new_path(call.requests, (previous, kinds, has_effects)):
+            return None
+        latest = {path_of(each.requests): each for each in reversed(writers)}.values()
+        writers = [each for each in writers if each in latest]
+        partners = [
+            Partner(number, each.entry, each.requests, each.position if each.epoch == call.epoch else None)
+            for number, each in enumerate(writers)
+        ]
+        subject = Subject(
+            call.test,
+            call.entry,
+            kinds,
+            "call",
+            call.requests,
+            offer.arguments,
+            partners,
+            ending=offer.ending,
+            has_effects=has_effects,
+        )
+        by_id = {each.id: each for each in (*writers, call)}
+        id_ = str(next(self._numbers))
+        self.orders[id_] = Orders(
+            self._clock,
+            call.id,
+            [each.id for each in writers],
+            lambda stopped, effect: self._skip_for_effect(by_id[stopped], effect),
+        )
+        self.repeated.add(call.test)
+        box.examination, box.is_free = trio.CancelScope(), trio.Event()
+        self._nursery.start_soon(self._examine, id_, box, subject, call.position)
+        return id_
+
+    def on_report(self, report: Tree) -> None:
+        """Take the report of a sandbox that is reset or ends. The items of shared setup stay recent writes."""
+        if (box := self._sandboxes.get(report["id"])) is None:
+            return
+        if box.examination is not None:
+            box.examination.cancel()
+        entries = box.journal.entries[: box.seeds if report["outcome"] else None]
+        seeds = list(filter(only_creates, entries))[-WRITES_MAX:]
+        box.journal.begin_epoch()
+        box.journal.entries += [each._replace(at=box.paused_s) for each in seeds]
+        box.seeds, box.idle_since = len(seeds), None
+        for call in box.open.values():
+            self._skip(call, "entry")
+        box.open.clear()
+
+    def forget_ended(self, live: Container[str]) -> None:
+        self._sandboxes = {id_: box for id_, box in self._sandboxes.items() if id_ in live}
+
+    def _hazard_of(self, call: _Call) -> str:
+        if (safe := self._safe_sites.get(call.test)) is None:
+            return ""
+        return "" if all(name_of(each.site) in safe for each in call.requests[:1]) else "beside effects"
+
+    def _skip(self, call: _Call, reason: str) -> None:
+        if call.test in self.tests:
+            self.suite.coverage.skip((each.site for each in call.requests if each.schema), reason)
+
+    def _skip_for_effect(self, call: _Call, effect: Effect) -> None:
+        effect = effect._replace(call=call.id, entry=call.entry)
+        self.effects.add(call.test, [effect])
+        if call.test in self.tests:
+            sites = (each.site for each in call.requests if each.schema)
+            self.suite.coverage.skip_for_effect(effect.subject(call.test), effect.text, sites)
+
+    async def _record(
+        self, box: _Sandbox, caller: Caller, sender: Sender, handle: Handle, request: ApiRequest
+    ) -> bytes | ApiError:
+        if box.idle_since is not None and (idle_s := self._clock.monotonic() - box.idle_since) >= LAG_S:
+            box.paused_s += idle_s
+        box.idle_since = None
+        call = _call_of(box, caller)
+        box.in_flight += 1
+        try:
+            if call is None or len(call.requests) > FIRST_REQUESTS_MAX:
+                return await box.journal.record(sender, handle, request)
+            return await call.stage.answer(handle, request, sender)
+        finally:
+            box.in_flight -= 1
+            box.idle_since = self._clock.monotonic()
+            for other in box.open.values():
+                other.is_alone &= other is call
+
+    async def _examine(self, id_: str, box: _Sandbox, subject: Subject, position: int) -> None:
+        assert box.examination is not None
+        orders = self.orders[id_]
+        try:
+            with box.examination:
+                async with box.journal.undone(position):
+                    box.repeating = _Repeating(
+                        Session(self.suite, subject, box.journal, orders.make_call), orders
+                    )
+                    await box.repeating.session.examine()
+        except Exception as error:  # noqa: BLE001  # the other calls can still be examined
+            self.suite.coverage.errors.add(f"{subject.entry}: {error!r}")
+        finally:
+            box.examination, box.repeating, box.idle_since = None, None, self._clock.monotonic()
+            box.is_free.set()
+            self.orders.pop(id_).close()
+
+
+def _call_of(box: _Sandbox, caller: Caller) -> _Call | None:
+    if caller.test_code or not caller.call:
+        return None
+    if caller.call not in box.open:
+        if len(box.open) >= OPEN_CALLS_MAX:
+            del box.open[next(iter(box.open))]
+        journal = box.journal
+        box.open[caller.call] = _Call(
+            caller.call, caller.test, Stage(journal), journal.epoch, len(journal.entries)
+        )
+    return box.open[caller.call]
+
+
+def _obstacle_of(box: _Sandbox, call: _Call) -> str:
+    """Return why a call cannot be undone and repeated, or "" if it can."""
+    if box.in_flight or box.examination or not call.is_alone:
+        return "concurrent"
+    if len(call.requests) > FIRST_REQUESTS_MAX:
+        return "blocked"
+    return "" if call.epoch == box.journal.epoch else "tables"

@@ -1,0 +1,223 @@
+"""One run of a whole test, split into its calls. At most one call meets a plan.
+
+A request that names no call, such as one from a thread or a future, belongs to the latest call. A read after a finished write
+begins a new call, since to take two calls for one would blame a caller for missing its own write.
+"""
+
+from collections import Counter
+from collections.abc import Awaitable, Callable, Hashable, Mapping, Sequence
+from contextlib import suppress
+from typing import Final, NamedTuple
+
+import attrs
+import trio
+
+from trinamo.access.operations import Trait, row_of
+from trinamo.access.pages import CURSORS, start_of
+from trinamo.chaos.plans import USUAL, Plan
+from trinamo.chaos.results import Result
+from trinamo.chaos.runs import Address, Request, Run, Sender, Site, Tree
+from trinamo.gateway.http.protocol import ApiRequest, Handle
+from trinamo.model.requests.errors import ApiError
+from trinamo.repeats.journal import Entry, Journal
+from trinamo.repeats.replay import Replay
+from trinamo.repeats.sessions import EXTRA_REQUESTS_MAX
+from trinamo.repeats.stage import Stage, request_of
+from trinamo.server.layers.chaos.recent_writes import WRITES_MAX
+
+REQUESTS_MAX: Final = 2_000  # of one test
+
+
+class Target(NamedTuple):
+    """A plan for one call. Caller B replays that call as `model` has recorded it."""
+
+    call: Address
+    plan: Plan
+    model: "Trace"
+    is_minor: bool = False
+    """Whether the run can only lead to advice."""
+    stage: int = 0
+    """The index of its behavior's stage, if the run has a time budget."""
+
+
+@attrs.define(eq=False)
+class TracedCall:
+    """`history` has the latest writes before the call. It `is_guessed` if some of its requests did not name it."""
+
+    stage: Stage
+    history: Sequence[Entry]
+    began_at: float
+    requests_max: int = REQUESTS_MAX
+    is_guessed: bool = False
+
+    @property
+    def requests(self) -> list[Request]:
+        return self.stage.run.of("A")
+
+    def is_continued_by(self, request: Request) -> bool:
+        requests = self.requests
+        has_ended = any(each.wrote and not each.error for each in requests[-1:])
+        if not has_ended or not request.is_read or start_of(request.parameters):
+            return True
+        return any(each.site == request.site and _is_unfinished(each) for each in requests)
+
+
+class Trace:
+    """The name of a table may be random. So `labels` give each table that a test creates its name in the `usual` run."""
+
+    def __init__(
+        self,
+        journal: Journal,
+        target: Target | None = None,
+        usual: "Trace | None" = None,
+        labels: dict[str, str] | None = None,
+    ) -> None:
+        self.journal = journal
+        self.name = ""
+        self.passed: bool | None = None
+        self.flaw = ""
+        """A key of `coverage.REASONS`, if the trace can give no verdict."""
+        self.has_effects = False
+        """Whether the test has side effects that the user has allowed."""
+        self.watches_effects = False
+        """Whether the test's adapter reports its side effects."""
+        self.spared: frozenset[str] = frozenset()
+        """The behaviors that the test's adapter has excluded."""
+        self.calls: dict[Address, TracedCall] = {}
+        """By the site of the first request, and the number of earlier calls that began there."""
+        self.sites: set[Site] = set()
+        """Those of the code under test, also if a flaw has ended the recording."""
+        self.labels = {} if labels is None else labels
+        self._tables: list[str] = []
+        self._usual_tables: list[str] = usual._tables if usual else []
+        self._target = target
+        self._sent: dict[Address, Tree] = {}
+        self._counts: Counter[Hashable] = Counter()
+        self._named: dict[Hashable, TracedCall] = {}
+        self._latest: TracedCall | None = None
+        self._turn = trio.Lock()
+
+    @classmethod
+    def of_flaw(cls, flaw: str) -> "Trace":
+        """Return the trace of a run that was not made."""
+        trace = cls(Journal(float))
+        trace.flaw = flaw
+        return trace
+
+    @property
+    def named_calls(self) -> Mapping[Hashable, TracedCall]:
+        """The calls by the name that their adapter has given them."""
+        return self._named
+
+    @property
+    def invites_retry(self) -> bool:
+        """Whether the latest response has given the disturbed call a reason to back off."""
+        call = self._target and self.calls.get(self._target.call)
+        latest = call.requests[-1:] if call and call is self._latest else []
+        return any(each.error or each.missed or _is_unfinished(each) for each in latest)
+
+    def run_of(self, call: Address) -> Run:
+        """Return the run of a call, with the outcome of the test as its result."""
+        if self.flaw or call not in self.calls:
+            return Run(abandoned=self.flaw or "unreached")
+        return attrs.evolve(self.calls[call].stage.run, results={"A": Result(passed=bool(self.passed))})
+
+    async def answer(
+        self, handle: Handle, sent: ApiRequest, sender: Sender, name: Hashable
+    ) -> bytes | ApiError:
+        """Respond to any request of the test. `name` is the same for the requests of one call, or empty if that is unknown."""
+        if sent.operation == "CreateTable":
+            self._label(str(sent.parameters.get("TableName")))
+        if Trait.ITEMS not in row_of(sent.operation).traits:
+            return await self.journal.record(sender, handle, sent)
+        if len(self._sent) >= REQUESTS_MAX:
+            self.flaw = "size"
+        request = request_of(sent, sender, self.labels)
+        problems = [part.problem for part in request.accesses]
+        is_rejected = all(problems) if sent.operation == "BatchExecuteStatement" else any(problems)
+        if is_rejected:
+            return await handle(sent)
+        if not sender.is_test_code and len(self.sites) < REQUESTS_MAX:
+            self.sites.add(request.site)
+        if self.flaw:
+            return await handle(sent)
+        async with self._turn:
+            call = self._latest = (
+                None if sender.is_test_code else await self._call_of(handle, sent, request, name)
+            )
+            self._sent[Address(request.site, self._next(request.site))] = request.parameters
+            if call is None or call.stage.run.abandoned:
+                return await self.journal.record(sender, handle, sent)
+            if len(call.stage.run.requests) >= call.requests_max:
+                call.stage.run.abandoned = "blocked"
+            return await call.stage.answer(
+                handle, sent, sender._replace(waited_s=self.journal.now() - call.began_at)
+            )
+
+    def announce(self, name: Hashable, first: Request) -> Plan:
+        """Begin a call with something other than a request to the database, unless it has begun. Return its plan."""
+        address, target = first.address, self._target
+        plan = target.plan if target and target.call == address else USUAL
+        if name not in self._named:
+            self._named[name] = self._open(address, plan)
+            self._named[name].stage.run.requests.append(first)
+        return plan
+
+    def _label(self, table: str) -> None:
+        if table not in self._tables:
+            usual = self._usual_tables[len(self._tables) :]
+            self.labels[table] = usual[0] if usual and table not in self._usual_tables else table
+            self._tables.append(table)
+
+    def _next(self, counter: Hashable) -> int:
+        self._counts[counter] += 1
+        return self._counts[counter] - 1
+
+    async def _call_of(
+        self, handle: Handle, sent: ApiRequest, request: Request, name: Hashable
+    ) -> TracedCall:
+        if name not in ("", None):
+            if name not in self._named:
+                self._named[name] = await self._begin(handle, sent, request)
+            return self._named[name]
+        call = self._latest
+        if call is None or not call.is_continued_by(request):
+            call = await self._begin(handle, sent, request)
+        call.is_guessed = True
+        return call
+
+    async def _begin(self, handle: Handle, sent: ApiRequest, first: Request) -> TracedCall:
+        address, target = Address(first.site, self._next(("calls", first.site))), self._target
+        if target is None or target.call != address:
+            return self._open(address, USUAL)
+        plan, replay = target.plan, Replay(handle, sent, target.model.calls[address].requests)
+        self._teach(replay, target.model, first)
+        if plan.position is not None:
+            with suppress(ApiError):  # the table is gone
+                await self.journal.rewind(max(len(self.journal.entries) - WRITES_MAX, 0) + plan.position)
+        call: TracedCall = self._open(address, plan, lambda: replay.play(call.stage))
+        call.requests_max = 4 * len(replay.requests) + EXTRA_REQUESTS_MAX
+        if plan.second and plan.second.when == "before":
+            await replay.play(call.stage)
+        return call
+
+    def _open(
+        self, address: Address, plan: Plan, on_pause: Callable[[], Awaitable[None]] | None = None
+    ) -> TracedCall:
+        now = self.journal.now()
+        stage = Stage(self.journal, plan, began_at=now, on_pause=on_pause)
+        stage.run.labels = self.labels
+        self.calls[address] = TracedCall(stage, self.journal.entries[-WRITES_MAX:], now)
+        return self.calls[address]
+
+    def _teach(self, replay: Replay, model: "Trace", first: Request) -> None:
+        """Tell caller B the present values of what the test has generated before the call."""
+        old, new = ({label: name for name, label in each.labels.items()} for each in (model, self))
+        replay.learn(old, new)
+        replay.learn(model._sent, self._sent)
+        if first.is_read:
+            replay.learn(replay.requests[0].parameters, first.parameters)
+
+
+def _is_unfinished(request: Request) -> bool:
+    return any(map(request.response.get, (*CURSORS, "UnprocessedKeys", "UnprocessedItems")))

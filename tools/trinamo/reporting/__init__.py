@@ -1,0 +1,8 @@
+"""The parts of a report of findings that need the project's files.
+
+    accepts        the comments that accept a finding or allow side effects
+    sources        the code at the lines that a finding names
+    report_files   the report as HTML and as SARIF
+
+It may import every package.
+"""

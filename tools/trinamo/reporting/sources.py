@@ -1,0 +1,96 @@
+"""Reads the code at the lines of a request, in any language. Functions are found by their indentation."""
+
+import re
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+from typing import Final
+
+import attrs
+
+from trinamo.findings.model import Location
+from trinamo.findings.testcode import TestCode
+from trinamo.reporting.accepts import accepted_by_line, without_comments
+
+FILE_SIZE_MAX: Final = 2 << 20  # a larger file is a bundle
+
+_FUNCTION: Final = re.compile(
+    r"\s*(?!\s|(if|elif|while|switch|catch|except|try|else|do|(async )?(with|for)|return|await|new|throw|yield)\b)"
+    r"(.*\b(function\b\*?\s*\w|def |func |fn |fun )"  # with a keyword
+    r"|[\w\s.]*\w(\s*:[^=]+)?\s*[=:]\s*(async\b|function\b|(<.*>)?\(.*=>|\($)"  # an assigned function
+    r"|[\w\s<>\[\],?*#]*\w\s*(<.*>)?\(.*$(?<![;)]))"  # a method
+)
+
+
+@attrs.frozen
+class _File:
+    """`code` has the same lines without comments."""
+
+    lines: Sequence[str]
+    code: Sequence[str]
+    accepted: dict[int, frozenset[str]]
+
+    def function_start(self, index: int) -> int:
+        """Return the first line of the innermost named function around a line, or else of the file."""
+        return next((each for each in self._enclosing(index) if self._begins_function(each)), 0)
+
+    def _begins_function(self, index: int) -> bool:
+        return bool(_FUNCTION.match(self.code[index].rstrip()[:300]))
+
+    def _enclosing(self, index: int) -> Iterator[int]:
+        indent = _indent(self.code[index])
+        for each in range(index - 1, -1, -1):
+            if _opens(self.code[each]) and _indent(self.code[each]) < indent:
+                indent = _indent(self.code[each])
+                yield each
+
+
+class Sources:
+    """The files of a project. A file outside its `root` is never read."""
+
+    def __init__(self, root: Path, test_code: TestCode = TestCode()) -> None:
+        self._test_code = test_code
+        self._root = root.resolve()
+        self._files: dict[str, _File | None] = {}
+
+    def located(self, line: Location) -> Location:
+        """Return a line with its code, by which a baseline knows it."""
+        line = attrs.evolve(line, in_test=line.in_test or line.path in self._test_code)
+        if (file := self._file(line)) is None:
+            return line
+        code = file.lines[line.line - 1].strip()[:300]
+        earlier = file.lines[file.function_start(line.line - 1) : line.line - 1]
+        return attrs.evolve(line, code=code, occurrence=sum(each.strip() == code for each in earlier))
+
+    def accepted(self, lines: Sequence[Location]) -> set[str]:
+        """Return the names in comments `chaos: accept …` in or above the statements at these lines."""
+        files = ((self._file(each), each.line) for each in lines)
+        return {name for file, number in files if file for name in file.accepted.get(number, ())}
+
+    def _file(self, line: Location) -> _File | None:
+        if line.path not in self._files:
+            self._files[line.path] = self._read(line.path)
+        file = self._files[line.path]
+        return file if file is not None and line.line <= len(file.lines) else None
+
+    def _read(self, name: str) -> _File | None:
+        try:
+            path = (self._root / name).resolve()
+            if (
+                not path.is_relative_to(self._root)
+                or not path.is_file()
+                or path.stat().st_size > FILE_SIZE_MAX
+            ):
+                return None
+            text = path.read_text(encoding="utf-8", errors="replace")
+        except (OSError, ValueError):
+            return None
+        return _File(text.split("\n"), without_comments(name, text), accepted_by_line(name, text))
+
+
+def _indent(line: str) -> int:
+    return len(line) - len(line.lstrip())
+
+
+def _opens(line: str) -> bool:
+    """False for an empty line, and for one that ends a block or a list of parameters."""
+    return bool(line.strip()) and not line.lstrip().startswith((")", "}", "]", ">", "{"))
