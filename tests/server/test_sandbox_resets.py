@@ -15,9 +15,9 @@ from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.model.tables.specs import table_address
 from trinamo.raft import Entry
 from trinamo.server.calls import call
+from trinamo.server.checkpoints import reverts
 from trinamo.server.init.source import Source
 from trinamo.server.init.tables import InitialTable
-from trinamo.server.sandboxes import reverts
 
 POSTS = {
     "TableName": "posts",

@@ -3,7 +3,7 @@
 from sim.planted.bug import Bug
 from sim.planted.scenarios import whole_cluster
 from trinamo.node.node import Node
-from trinamo.server.sandboxes.reverts import revert
+from trinamo.server.checkpoints.reverts import revert
 
 BUGS = (
     Bug(

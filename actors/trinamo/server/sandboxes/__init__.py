@@ -8,11 +8,8 @@ A sandbox is an account (`trinamo.access.namespaces`), so the catalog, usage and
     reports      the report of a sandbox, from its parts in all processes
     sandbox      one sandbox in one process: its requests in progress, and its adviser
     generation   what a sandbox remembers until its next checkpoint or reset
-    contents     the tables of a sandbox, and its checkpoints
-    reverts      finds and undoes the writes of a test
-    seeds        creates initial tables
     first_use    which initial tables a request of the API needs
     other_routes which initial tables a control request needs
 
-Of its sibling packages it may import `control`, `init`, `layers` and `nodes`.
+Of its sibling packages it may import `checkpoints`, `control`, `init`, `layers` and `nodes`.
 """

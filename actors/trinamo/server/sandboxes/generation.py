@@ -11,13 +11,11 @@ from typing import Final
 import attrs
 
 from trinamo.gateway.http.protocol import ApiRequest
+from trinamo.server.checkpoints.contents import ANYTHING
 from trinamo.server.layers.chain import Layer
 
 TOKEN_SIZE_MAX: Final = 36  # DynamoDB: of a ClientRequestToken
 IN_DOUBT_MAX: Final = 100  # requests may name any number of tables that do not exist
-
-ANYTHING: Final = "*"
-"""Among the names of tables, it stands for all."""
 
 
 @attrs.define(eq=False)

@@ -15,6 +15,8 @@ from trinamo.gateway.http.protocol import ApiRequest, Done, Handle
 from trinamo.gateway.large_requests import run_in_turn
 from trinamo.model.requests.errors import ApiError
 from trinamo.node.node import NodeConfig
+from trinamo.server.checkpoints.contents import ANYTHING, Contents
+from trinamo.server.checkpoints.seeds import Seeds
 from trinamo.server.config import Config
 from trinamo.server.control.live_cluster import LiveCluster, elsewhere
 from trinamo.server.control.usage import ClusterUsage
@@ -23,10 +25,8 @@ from trinamo.server.layers.advice.advising import Advising
 from trinamo.server.layers.authorization.permissions import Permissions
 from trinamo.server.layers.chain import Layer, Layers, Place
 from trinamo.server.nodes.cluster_faults import ClusterFaults
-from trinamo.server.sandboxes.contents import Contents
-from trinamo.server.sandboxes.generation import ANYTHING, Generation
+from trinamo.server.sandboxes.generation import Generation
 from trinamo.server.sandboxes.sandbox import Purpose, Sandbox, SandboxSpec
-from trinamo.server.sandboxes.seeds import Seeds
 from trinamo.world import Random
 
 if TYPE_CHECKING:

@@ -7,7 +7,7 @@ from typing import Final
 import attrs
 
 from trinamo.gateway.control_routes import ControlRequest, Route, Tree
-from trinamo.server.sandboxes.contents import Contents
+from trinamo.server.checkpoints.contents import Contents
 from trinamo.server.sandboxes.first_use import changes_with_time
 from trinamo.server.sandboxes.local import SandboxedCluster
 from trinamo.server.sandboxes.sandboxes import Sandboxes

@@ -14,7 +14,7 @@ from trinamo.gateway.http.keyring import ended_sandbox
 from trinamo.gateway.http.protocol import ApiRequest, Done, Handle
 from trinamo.gateway.large_requests import run_in_turn
 from trinamo.model.requests.errors import ApiError, service_unavailable, validation
-from trinamo.server.sandboxes.contents import Contents
+from trinamo.server.checkpoints.contents import Contents
 from trinamo.server.sandboxes.first_use import named_by, needed_by, with_pending
 from trinamo.server.sandboxes.generation import Generation
 from trinamo.world import Clock

@@ -21,14 +21,13 @@ from trinamo.gateway.control_routes import BadControlRequest, Tree
 from trinamo.gateway.http.keyring import SANDBOX_KEY_PREFIX
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
+from trinamo.server.checkpoints.contents import ANYTHING, Contents
+from trinamo.server.checkpoints.seeds import Seeds
 from trinamo.server.control.live_cluster import live_node
 from trinamo.server.control.snapshots import reset_catalog
-from trinamo.server.sandboxes.contents import Contents
-from trinamo.server.sandboxes.generation import ANYTHING
 from trinamo.server.sandboxes.local import LocalSandboxes, SandboxedCluster
 from trinamo.server.sandboxes.reports import report_of
 from trinamo.server.sandboxes.sandbox import HOLD_S, Purpose, Sandbox, SandboxSpec
-from trinamo.server.sandboxes.seeds import Seeds
 from trinamo.usage.charges import Resource
 from trinamo.usage.report import BillingSettings
 from trinamo.world import system_random

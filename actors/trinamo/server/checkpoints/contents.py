@@ -24,16 +24,17 @@ from trinamo.model.requests.errors import ApiError
 from trinamo.model.scaling.targets import ScalableTarget
 from trinamo.model.tables.specs import TableAddress
 from trinamo.node.node import NodeConfig
+from trinamo.server.checkpoints.reverts import Changes, Mark, can_revert, changes_since, mark_of, revert
+from trinamo.server.checkpoints.seeds import Moment, Rows, Seeds
 from trinamo.server.config import Config
 from trinamo.server.control.catching_up import wait_for_copies
 from trinamo.server.control.live_cluster import LiveCluster, everywhere, live_node
-from trinamo.server.sandboxes.generation import ANYTHING
-from trinamo.server.sandboxes.reverts import Changes, Mark, can_revert, changes_since, mark_of, revert
-from trinamo.server.sandboxes.seeds import Moment, Rows, Seeds
 from trinamo.supervisor.tables.spare_renewal import renew_spares
 from trinamo.supervisor.tables.table_snapshots import SavedTable, restore_snapshot, take_snapshot
 from trinamo.world.spool import Spool
 
+ANYTHING: Final = "*"
+"""Among the names of tables, it stands for all."""
 ATTEMPTS_MAX: Final = 3  # an election can fail a request, and on a busy machine there are many
 CREATION_MAX_S: Final = 60.0  # a call to a node that crashes may never return
 COPY_SIZE_MAX: Final = 16 << 20  # a revert searches the copy without a pause
