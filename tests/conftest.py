@@ -15,7 +15,7 @@ from hypothesis import settings
 import toolchains
 from dynamodb.facts import facts
 from trinamo.base.log import load_structlog
-from trinamo.testing.routing.model_cache import share_models
+from trinamo.testing.patches.model_cache import share_models
 
 _passed: set[str] = set()
 _held: set[str] = set()

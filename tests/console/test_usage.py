@@ -2,7 +2,7 @@
 
 import pytest
 
-from trinamo.testing.running import RunningCluster
+from trinamo.testing.clusters.running import RunningCluster
 from usage.shop import ORDERS, item, provisioned
 
 pytestmark = pytest.mark.slow

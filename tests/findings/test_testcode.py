@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from trinamo.findings.testcode import VARIABLE, TestCode
-from trinamo.testing.stacks import Sources
+from trinamo.testing.callers.stacks import Sources
 
 OF_TESTS = (
     "tests/a.py a/conftest.py a_test.py a.spec.ts a/testUtils.ts a_test.go a/CartTest.java a\\spec\\b.rb"

@@ -8,7 +8,7 @@ import attrs
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.requests.operations import SERVICES
 from trinamo.model.requests.signing import Credentials
-from trinamo.testing.running import RunningCluster
+from trinamo.testing.clusters.running import RunningCluster
 
 ACCOUNT = "000000000000"
 ARN = f"arn:aws:dynamodb:us-east-1:{ACCOUNT}:table/"

@@ -11,7 +11,7 @@ from cli.calls import error_of, output_of
 from cli.conftest import use_server
 from dynamodb.support.server import DEV, serving, wait_until
 from permissions.requests import ARN, DENIED, DOCS, allow, code, deny, get, only, policy, put, signed
-from trinamo.testing.running import ControlRefused
+from trinamo.testing.clusters.running import ControlRefused
 
 pytestmark = pytest.mark.slow
 

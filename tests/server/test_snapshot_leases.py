@@ -16,7 +16,7 @@ from trinamo.server.control.request_barrier import RequestBarrier
 from trinamo.server.control.snapshots import HOLD_S, RENEW_AFTER_S, SNAPSHOTS_MAX, requests_held
 from trinamo.server.rpc import CALL_MAX_S, CONTROL, Processes
 from trinamo.server.service.cluster import Cluster
-from trinamo.testing.virtual_time import VirtualClock
+from trinamo.testing.clusters.virtual_time import VirtualClock
 from trinamo.world import MemoryHub, World
 
 NODES = NodeId("n1"), NodeId("n2")

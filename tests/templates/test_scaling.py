@@ -6,7 +6,7 @@ from dynamodb.support.scaling import creation, named, policy
 from dynamodb.support.server import serving
 from templates.declaring import Project
 from trinamo.testing import cluster, cluster_in_thread
-from trinamo.testing.running import RunningCluster
+from trinamo.testing.clusters.running import RunningCluster
 
 REGISTER, PUT_POLICY = (
     f"application-autoscaling:{name}" for name in ("RegisterScalableTarget", "PutScalingPolicy")

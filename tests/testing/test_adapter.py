@@ -9,7 +9,7 @@ from testing.adapter_project import FILES
 from testing.chaos_runs import installed, run
 from testing.fresh_project import pytest_run, python_run, write
 from trinamo.testing.chaos.kinds import KINDS
-from trinamo.testing.routing.support import OLDEST
+from trinamo.testing.patches.support import OLDEST
 
 pytestmark = pytest.mark.slow
 

@@ -11,7 +11,7 @@ import pytest
 
 import trinamo.testing
 from trinamo.gateway.control_routes import BadControlRequest
-from trinamo.testing.running import ControlRefused, RunningCluster
+from trinamo.testing.clusters.running import ControlRefused, RunningCluster
 from trinamo.usage.meter import RECORDINGS_MAX
 
 TABLE = {

@@ -5,7 +5,7 @@ import copy
 import pytest
 
 from trinamo.model.requests.errors import ApiError
-from trinamo.testing.switch.corrections import corrected
+from trinamo.testing.moto.corrections import corrected
 
 UNITS = {"ReadCapacityUnits": 3, "WriteCapacityUnits": 4}
 ALL = {"ProjectionType": "ALL"}

@@ -5,8 +5,8 @@ import os
 import pytest
 
 from testing.fresh_project import write
-from trinamo.testing import environment
 from trinamo.testing.pytest_hooks.detection import Project
+from trinamo.testing.routing import environment
 
 OWN = "import pytest\n@pytest.fixture\ndef dynamodb_url(): ...\n"
 ASKS = "def test_a(dynamodb_url): ...\n"

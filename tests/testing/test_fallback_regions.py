@@ -3,7 +3,7 @@
 import pytest
 
 from testing.fresh_project import write
-from trinamo.testing.fallback_regions import fallback_regions
+from trinamo.testing.routing.fallback_regions import fallback_regions
 
 COMPUTED = 'os.environ.get("AWS_REGION", HOME)\n'
 

@@ -6,7 +6,7 @@ import attrs
 
 from trinamo.server.config import Config
 from trinamo.testing import mock_dynamodb
-from trinamo.testing.options import MARK_KEYWORDS, Kind, Options
+from trinamo.testing.shared.options import MARK_KEYWORDS, Kind, Options
 
 
 def test_mock_dynamodb_takes_every_keyword_of_the_mark():

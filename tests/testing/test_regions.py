@@ -5,7 +5,7 @@ import pytest
 
 from templates.declaring import KEYED
 from trinamo.testing import cluster, cluster_in_thread, mock_dynamodb
-from trinamo.testing.running import RunningCluster
+from trinamo.testing.clusters.running import RunningCluster
 
 US, EU = "us-east-1", "eu-west-1"
 BOOKS = {"TableName": "books", **KEYED}

@@ -8,10 +8,10 @@ from unittest.mock import Mock
 
 import pytest
 
+from trinamo.testing.callers.stacks import Sources
 from trinamo.testing.chaos.arguments import as_json, edited
 from trinamo.testing.chaos.objects import Snapshot
 from trinamo.testing.chaos.outcomes import result_of, result_of_error
-from trinamo.testing.stacks import Sources
 
 
 @dataclass(slots=True)

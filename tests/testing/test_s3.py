@@ -8,7 +8,7 @@ from dynamodb.support.jobs import import_request, item, json_lines
 from testing.fresh_project import pytest_run, write
 from trinamo.s3.store import Bucket, StoreFailed
 from trinamo.testing import cluster_in_thread
-from trinamo.testing.moto_s3 import MotoStore
+from trinamo.testing.clusters.moto_s3 import MotoStore
 
 
 def imported(cluster):

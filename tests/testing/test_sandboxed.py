@@ -9,8 +9,8 @@ import pytest
 from dynamodb.support.server import serving
 from server.test_sandboxes import TABLE
 from testing.test_routing import pytest_run, write
-from trinamo.testing.running import ControlRefused
-from trinamo.testing.sandboxed import SandboxedCluster
+from trinamo.testing.clusters.running import ControlRefused
+from trinamo.testing.clusters.sandboxed import SandboxedCluster
 
 TESTS = """
 import subprocess

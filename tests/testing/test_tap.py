@@ -8,9 +8,9 @@ import pytest
 from trinamo.chaos.suite import Suite
 from trinamo.server.config import Config
 from trinamo.server.service.cluster import Cluster
+from trinamo.testing.callers.stacks import Sources
 from trinamo.testing.chaos.tap import Tap
 from trinamo.testing.chaos.waiting import WORK_SHARE, Waiting
-from trinamo.testing.stacks import Sources
 from trinamo.world import SystemClock
 
 

@@ -38,7 +38,7 @@ async def test_a_block_has_its_own_requests_also_while_it_is_open(autojump_clock
 
 
 def test_a_block_counts_requests_over_http_with_the_prices_of_the_environment(tmp_path, monkeypatch):
-    from trinamo.testing.running import RunningCluster
+    from trinamo.testing.clusters.running import RunningCluster
 
     (tmp_path / "prices.yaml").write_text("date: 2027-01-31\nstandard: {write_units_million: 3}")
     monkeypatch.setenv("TRINAMO_PRICES", str(tmp_path / "prices.yaml"))

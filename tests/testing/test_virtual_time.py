@@ -11,7 +11,7 @@ from trio.testing import MockClock
 
 import trinamo.testing
 from trinamo.testing import TrioCluster
-from trinamo.testing.virtual_time import VirtualClock
+from trinamo.testing.clusters.virtual_time import VirtualClock
 
 HOUR = 3600
 TABLE: dict[str, Any] = {

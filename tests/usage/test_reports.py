@@ -18,7 +18,7 @@ from trinamo.model.requests.signing import Credentials, sign, stamp
 from trinamo.server.service.control_api import routes_of
 from trinamo.templates.price_file import read_prices
 from trinamo.testing import cluster_in_thread
-from trinamo.testing.running import RunningCluster
+from trinamo.testing.clusters.running import RunningCluster
 from trinamo.usage.prices import PRICES
 from usage.shop import ACCOUNT, PLAIN, attributes, get, item, provisioned, put, schema, send
 

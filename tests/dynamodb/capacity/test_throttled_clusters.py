@@ -12,7 +12,7 @@ from dynamodb.facts import fact
 from dynamodb.support.scaling import named, policy
 from dynamodb.support.server import serving
 from trinamo.testing import cluster_in_thread, mock_dynamodb
-from trinamo.testing.running import RunningCluster
+from trinamo.testing.clusters.running import RunningCluster
 
 TABLE = {
     "TableName": "orders",

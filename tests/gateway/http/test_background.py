@@ -12,7 +12,7 @@ from trinamo.gateway.control_routes import Route, Scope
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.requests.operations import AUTO_SCALING_TARGETS, SERVICES
 from trinamo.testing import cluster_in_thread
-from trinamo.testing.running import RunningCluster
+from trinamo.testing.clusters.running import RunningCluster
 
 CONSOLE, LOCAL_PAGE = "Origin: http://localhost:8000", "Origin: http://localhost:3000"
 OPERATOR = "X-Trinamo-Operator: secret"

@@ -12,16 +12,18 @@
 All keep their data in memory. pytest finds its fixtures without an import
 (`trinamo.testing.plugin`).
 
+The files in this folder are the public modules. The packages below it are private.
+
 It may import every package.
 """
 
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
+    from trinamo.testing.clusters.used import Usage
     from trinamo.testing.decorator import MockDynamoDB, mock_dynamodb
     from trinamo.testing.in_process import TrioCluster, cluster
     from trinamo.testing.threaded import ThreadCluster, cluster_in_thread
-    from trinamo.testing.used import Usage
 
 __all__ = [
     "MockDynamoDB",
@@ -38,7 +40,7 @@ _MODULES = {
     "mock_dynamodb": "trinamo.testing.decorator",
     "TrioCluster": "trinamo.testing.in_process",
     "ThreadCluster": "trinamo.testing.threaded",
-    "Usage": "trinamo.testing.used",
+    "Usage": "trinamo.testing.clusters.used",
     "cluster": "trinamo.testing.in_process",
     "cluster_in_thread": "trinamo.testing.threaded",
 }

@@ -6,10 +6,10 @@ Each kind of cluster only says how it performs a control request (`_control_requ
 from collections.abc import Awaitable, Callable
 from typing import TYPE_CHECKING, Any
 
-from trinamo.testing.permissions import AsyncPermissionMethods, PermissionMethods
+from trinamo.testing.clusters.permissions import AsyncPermissionMethods, PermissionMethods
 
 if TYPE_CHECKING:
-    from trinamo.testing.used import Usage
+    from trinamo.testing.clusters.used import Usage
 
 Tree = dict[str, Any]
 
@@ -73,7 +73,7 @@ class ControlMethods(PermissionMethods):
 
     def usage(self) -> "Usage":
         """Count the requests of a block: `with cluster.usage() as used`, then `used.read_units`, `used.cost` and more."""
-        from trinamo.testing.used import Usage
+        from trinamo.testing.clusters.used import Usage
 
         return Usage(lambda body: self._control_request("POST", "usage", body), self._read_usage)
 

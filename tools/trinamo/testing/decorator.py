@@ -7,13 +7,13 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import AbstractContextManager, ExitStack, aclosing, contextmanager
 from typing import TYPE_CHECKING, Any, NoReturn, TypeVar, cast, overload
 
-from trinamo.testing.options import OPTIONS, Options
-from trinamo.testing.shared_cluster import WrongOptions, shared_cluster
+from trinamo.testing.shared.cluster import WrongOptions, shared_cluster
+from trinamo.testing.shared.options import OPTIONS, Options
 
 if TYPE_CHECKING:
     from trinamo.templates import Declared
     from trinamo.testing.in_process import Mode
-    from trinamo.testing.shared_cluster import BlockingCluster
+    from trinamo.testing.shared.cluster import BlockingCluster
     from trinamo.testing.threaded import ThreadCluster
 
 T = TypeVar("T", bound=Callable[..., Any])

@@ -23,17 +23,17 @@ from trinamo.server.service.cluster import Cluster
 from trinamo.server.service.control_api import make_router
 from trinamo.server.triggers.trigger import Trigger
 from trinamo.server.triggers.triggers import Handler
+from trinamo.testing.clusters.frozen_time import FreezableClock
+from trinamo.testing.clusters.moto_s3 import choose_store
+from trinamo.testing.clusters.virtual_time import skip_idle_time, virtual_clock
 from trinamo.testing.control_methods import AsyncControlMethods, TestClock
 from trinamo.testing.deprecated import add_deprecated_names
-from trinamo.testing.frozen_time import FreezableClock
-from trinamo.testing.moto_s3 import choose_store
-from trinamo.testing.virtual_time import skip_idle_time, virtual_clock
 from trinamo.triggers import BadMapping, Settings, mapping_of
 from trinamo.world.listener import LOOPBACK_HOSTS, TcpListener, listen_on, open_listener
 
 if TYPE_CHECKING:
     from trinamo.templates import Declared
-    from trinamo.testing.used import Usage
+    from trinamo.testing.clusters.used import Usage
 
 Mode = Literal["settled", "realistic"]
 
@@ -91,8 +91,8 @@ class TrioCluster(AsyncControlMethods):
         if not tables:
             return
         from trinamo.server.init.loader import InitialLoader
-        from trinamo.testing.environment import region as region_of_clients
-        from trinamo.testing.loading import load_tables
+        from trinamo.testing.clusters.loading import load_tables
+        from trinamo.testing.routing.environment import region as region_of_clients
 
         cluster = self._cluster
         config = cluster.config
@@ -169,7 +169,7 @@ class TrioCluster(AsyncControlMethods):
 
     def usage(self) -> "Usage":
         """Count the requests of a block: `with cluster.usage() as used`, then `used.read_units`, `used.cost` and more."""
-        from trinamo.testing.used import Usage
+        from trinamo.testing.clusters.used import Usage
 
         return Usage(self._cluster.usage.record, self._cluster.usage.report_here)
 

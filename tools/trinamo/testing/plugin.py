@@ -39,6 +39,7 @@ from trinamo.testing.pytest_hooks.settings import (
 
 if TYPE_CHECKING:
     from trinamo.client import Client
+    from trinamo.testing.callers.senders import Calls
     from trinamo.testing.chaos.summary import Summary
     from trinamo.testing.pytest_hooks.advice import AdviceHooks
     from trinamo.testing.pytest_hooks.caller_headers import CallerHeaders
@@ -46,8 +47,7 @@ if TYPE_CHECKING:
     from trinamo.testing.pytest_hooks.remote import RemoteRun
     from trinamo.testing.pytest_hooks.run import Run
     from trinamo.testing.pytest_hooks.sandbox_advice import SandboxAdviceHooks
-    from trinamo.testing.senders import Calls
-    from trinamo.testing.shared_cluster import BlockingCluster
+    from trinamo.testing.shared.cluster import BlockingCluster
     from trinamo.testing.side_effects.watch import SideEffects
     from trinamo.testing.threaded import ThreadCluster, ThreadFaults
 
@@ -249,7 +249,7 @@ def _examines_requests(options: object) -> bool:
 
 def _switch(config: pytest.Config) -> None:
     if not config.pluginmanager.has_plugin("trinamo-switch"):
-        from trinamo.testing.switch.hooks import SwitchHooks
+        from trinamo.testing.moto.hooks import SwitchHooks
 
         has_nodes = read_settings(config).endpoint is None and read_remote(config) is None
         hooks = SwitchHooks(config, _run_of(config).shared, has_nodes=has_nodes)
@@ -259,7 +259,7 @@ def _switch(config: pytest.Config) -> None:
 
 
 def _share_models(config: pytest.Config) -> None:
-    from trinamo.testing.routing.model_cache import share_models
+    from trinamo.testing.patches.model_cache import share_models
 
     if is_set(config, "dynamodb_share_models"):
         share_models()
@@ -268,8 +268,8 @@ def _share_models(config: pytest.Config) -> None:
 def calls_of(config: pytest.Config) -> "Calls":
     """Return what knows the senders of this run's requests."""
     if _CALLS not in config.stash:
-        from trinamo.testing.senders import Calls
-        from trinamo.testing.stacks import Sources
+        from trinamo.testing.callers.senders import Calls
+        from trinamo.testing.callers.stacks import Sources
 
         sources = Sources(config.rootpath, config.getini("python_files"), config.getini("dynamodb_test_code"))
         calls = config.stash[_CALLS] = Calls(sources)

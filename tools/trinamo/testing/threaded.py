@@ -24,12 +24,12 @@ from trinamo.server.service.cluster import Cluster
 from trinamo.server.triggers.invoker import DiscardedRecords, Statistics
 from trinamo.server.triggers.trigger import Trigger
 from trinamo.server.triggers.triggers import Handler
+from trinamo.testing.clusters.exchange import Answer, Exchange, render_request, send_over_tcp
+from trinamo.testing.clusters.frozen_time import UnfrozenClock
+from trinamo.testing.clusters.memory_connections import ConnectionPool
+from trinamo.testing.clusters.moto_s3 import choose_store
 from trinamo.testing.control_methods import ControlMethods, ThreadClock
-from trinamo.testing.exchange import Answer, Exchange, render_request, send_over_tcp
-from trinamo.testing.frozen_time import UnfrozenClock
 from trinamo.testing.in_process import Mode, TrioCluster, serving
-from trinamo.testing.memory_connections import ConnectionPool
-from trinamo.testing.moto_s3 import choose_store
 from trinamo.triggers import Settings
 from trinamo.usage.meter import RECORDINGS_MAX
 

@@ -21,5 +21,5 @@
     report, summary             findings and counts for the report
     handover                    the same for `trinamo run --chaos`
 
-Of its sibling packages it may import `routing`, `side_effects` and `pytest_hooks`.
+Of its sibling packages it may import `callers`, `clusters`, `patches`, `pytest_hooks`, `routing`, `shared` and `side_effects`.
 """

@@ -8,7 +8,7 @@ from typing import Any, Final
 import pytest
 from _pytest import runner
 
-from trinamo.testing.routing.support import changed
+from trinamo.testing.patches.support import changed
 
 _HELD: Final = ("pytest_runtest_logreport", "pytest_exception_interact")
 

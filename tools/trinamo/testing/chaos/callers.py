@@ -15,13 +15,13 @@ import attrs
 from trinamo.chaos.results import Result
 from trinamo.chaos.runs import Abandoned
 from trinamo.repeats.sessions import Order
-from trinamo.testing.causes import Work, current_caller
+from trinamo.testing.callers.causes import Work, current_caller
+from trinamo.testing.callers.senders import Calls
+from trinamo.testing.callers.stacks import Stack
 from trinamo.testing.chaos.invocations import Invocation
 from trinamo.testing.chaos.outcomes import result_of, result_of_error
 from trinamo.testing.chaos.services import Services
 from trinamo.testing.chaos.watchdog import raise_in
-from trinamo.testing.senders import Calls
-from trinamo.testing.stacks import Stack
 
 POLL_S: Final = 0.25
 STILL_POLLS_MAX: Final = 4  # at one instruction outside the SDK: the caller waits for a lock

@@ -25,6 +25,8 @@ from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.repeats.journal import Journal
 from trinamo.repeats.sessions import Order, Session
+from trinamo.testing.callers.senders import Call, Calls
+from trinamo.testing.callers.stacks import Stack
 from trinamo.testing.chaos.arguments import as_json
 from trinamo.testing.chaos.callers import Caller
 from trinamo.testing.chaos.endings import Endings
@@ -34,9 +36,7 @@ from trinamo.testing.chaos.selection import Choice
 from trinamo.testing.chaos.services import Services
 from trinamo.testing.chaos.visits import Name, Visits, is_about_items, sender_of
 from trinamo.testing.chaos.watchdog import REPEAT_MAX_S, Watchdog
-from trinamo.testing.senders import Call, Calls
 from trinamo.testing.side_effects.watch import Guard, SideEffects
-from trinamo.testing.stacks import Stack
 
 TRIES_MAX: Final = 20  # for one name, which the calls without requests share with the next call
 RECORDS_MAX: Final = 200

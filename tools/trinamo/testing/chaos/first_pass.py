@@ -24,9 +24,9 @@ from trinamo.testing.chaos.tap import Tap
 from trinamo.testing.chaos.visits import Visits
 from trinamo.testing.chaos.waiting import Waiting
 from trinamo.testing.chaos.watched import WatchedTest, own_findings
+from trinamo.testing.clusters.used import on_read
 from trinamo.testing.pytest_hooks.marks import allows_effects
 from trinamo.testing.side_effects.watch import Watch
-from trinamo.testing.used import on_read
 
 
 class FirstPass:

@@ -8,10 +8,10 @@ from typing import Any
 import pytest
 
 from trinamo.server.layers.callers import TEXT_SIZE_MAX
+from trinamo.testing.callers.senders import Calls
 from trinamo.testing.chaos.summary import Summary
 from trinamo.testing.pytest_hooks.caller_headers import deselect
-from trinamo.testing.senders import Calls
-from trinamo.testing.shared_cluster import SharedCluster
+from trinamo.testing.shared.cluster import SharedCluster
 
 
 class Handover:

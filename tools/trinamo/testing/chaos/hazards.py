@@ -13,7 +13,7 @@ from collections.abc import Iterable, Sequence
 
 from trinamo.chaos.coverage import Coverage
 from trinamo.chaos.runs import Site
-from trinamo.testing.senders import Call
+from trinamo.testing.callers.senders import Call
 from trinamo.testing.side_effects.watch import SideEffect
 
 

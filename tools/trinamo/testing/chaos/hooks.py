@@ -13,6 +13,7 @@ import pytest
 
 from trinamo.chaos.suite import Suite
 from trinamo.repeats.mocked.suite import MockedSuite
+from trinamo.testing.callers.senders import Calls
 from trinamo.testing.chaos.attempts import check_pytest
 from trinamo.testing.chaos.deployed import deploy
 from trinamo.testing.chaos.examination import Process
@@ -28,8 +29,7 @@ from trinamo.testing.chaos.supervision import Supervision
 from trinamo.testing.chaos.tap import Tap
 from trinamo.testing.chaos.visits import Visits
 from trinamo.testing.chaos.watchdog import Watchdog
-from trinamo.testing.senders import Calls
-from trinamo.testing.shared_cluster import SharedCluster
+from trinamo.testing.shared.cluster import SharedCluster
 from trinamo.testing.side_effects.watch import SideEffects
 
 

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from weakref import WeakSet
 
-from trinamo.testing.causes import before_thread_start
+from trinamo.testing.callers.causes import before_thread_start
 
 
 @contextmanager

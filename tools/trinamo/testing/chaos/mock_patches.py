@@ -8,8 +8,8 @@ from collections.abc import Callable
 from typing import Any, Final, NamedTuple, Protocol
 from weakref import WeakSet
 
-from trinamo.testing.routing.support import patch_when_imported
-from trinamo.testing.senders import replace
+from trinamo.testing.callers.senders import replace
+from trinamo.testing.patches.support import patch_when_imported
 
 _METHODS: Final = {
     "batch_get_item": ("BatchGetItem", None),

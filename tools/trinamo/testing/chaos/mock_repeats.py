@@ -17,7 +17,10 @@ from trinamo.repeats.mocked.exchanges import Exchange
 from trinamo.repeats.mocked.replay import Replay
 from trinamo.repeats.mocked.suite import MockedSuite
 from trinamo.repeats.sessions import Order
-from trinamo.testing.causes import current_caller
+from trinamo.testing.callers.causes import current_caller
+from trinamo.testing.callers.locations import locations
+from trinamo.testing.callers.senders import Call
+from trinamo.testing.callers.stacks import Stack
 from trinamo.testing.chaos.callers import Caller
 from trinamo.testing.chaos.endings import Endings
 from trinamo.testing.chaos.examination import TRIES_MAX, Process
@@ -29,9 +32,6 @@ from trinamo.testing.chaos.services import Services
 from trinamo.testing.chaos.visits import sender_of
 from trinamo.testing.chaos.waiting import Waiting
 from trinamo.testing.chaos.watchdog import REPEAT_MAX_S
-from trinamo.testing.locations import locations
-from trinamo.testing.senders import Call
-from trinamo.testing.stacks import Stack
 
 _LOGGING: Final = frozenset({"debug", "info", "warning", "error", "exception", "log", "print"})
 

@@ -16,10 +16,10 @@ from trinamo.model.requests.errors import ApiError
 from trinamo.repeats.stage import request_of
 from trinamo.server.layers.chaos.chaos import Chaos
 from trinamo.server.triggers.functions import reports_failures
+from trinamo.testing.callers.senders import Call
+from trinamo.testing.callers.stacks import Line
 from trinamo.testing.chaos.reruns import delivery_to
 from trinamo.testing.chaos.visits import sender_of
-from trinamo.testing.senders import Call
-from trinamo.testing.stacks import Line
 
 SAME_PAGE_MAX: Final = 5  # a loop that forgets ExclusiveStartKey would otherwise never end
 

@@ -9,7 +9,7 @@ from typing import Any, Final
 from uuid import UUID
 
 from trinamo.chaos.results import Result
-from trinamo.testing.stacks import Sources
+from trinamo.testing.callers.stacks import Sources
 
 DEPTH_MAX: Final = 12
 

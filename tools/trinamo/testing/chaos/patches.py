@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
-from trinamo.testing.routing.support import patch_when_imported
-from trinamo.testing.senders import replace
+from trinamo.testing.callers.senders import replace
+from trinamo.testing.patches.support import patch_when_imported
 
 _started: list[int] = []
 """The `id` of each active patch of `unittest.mock`."""

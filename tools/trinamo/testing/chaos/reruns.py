@@ -15,10 +15,10 @@ from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.repeats.traces import Trace
 from trinamo.server.triggers.functions import reports_failures
+from trinamo.testing.callers.locations import locations
+from trinamo.testing.callers.senders import Call
+from trinamo.testing.callers.stacks import Line, Sources
 from trinamo.testing.chaos.visits import sender_of
-from trinamo.testing.locations import locations
-from trinamo.testing.senders import Call
-from trinamo.testing.stacks import Line, Sources
 
 
 class Rerun:

@@ -16,7 +16,7 @@ from trinamo.testing.chaos.report import finding_of
 from trinamo.testing.chaos.summary import Summary
 from trinamo.testing.chaos.supervision import Supervision
 from trinamo.testing.chaos.watched import WatchedTest, own_findings
-from trinamo.testing.frozen_time import UnfrozenClock
+from trinamo.testing.clusters.frozen_time import UnfrozenClock
 
 
 class SecondPass:

@@ -9,10 +9,10 @@ import attrs
 from trinamo.access.operations import changes_tables
 from trinamo.chaos.runs import Request, Site
 from trinamo.chaos.suite import Suite
+from trinamo.testing.callers.senders import Call
 from trinamo.testing.chaos.hazards import Hazards
 from trinamo.testing.chaos.invocations import can_be_invoked
 from trinamo.testing.chaos.visits import Name, Visit, Visits, is_about_items
-from trinamo.testing.senders import Call
 
 
 @attrs.define

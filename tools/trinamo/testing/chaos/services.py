@@ -16,14 +16,14 @@ from types import SimpleNamespace
 from typing import Any, Final
 from weakref import WeakSet
 
-from trinamo.testing.causes import current_caller
+from trinamo.testing.callers.causes import current_caller
+from trinamo.testing.callers.senders import READS, SERVICES, replace
 from trinamo.testing.chaos.files import NewFiles
 from trinamo.testing.chaos.invocations import untraced
 from trinamo.testing.chaos.objects import Snapshot
 from trinamo.testing.chaos.outcomes import plain
+from trinamo.testing.patches.support import patch_when_imported
 from trinamo.testing.routing.router import active_moto
-from trinamo.testing.routing.support import patch_when_imported
-from trinamo.testing.senders import READS, SERVICES, replace
 from trinamo.testing.side_effects.files import remove_temporary
 
 OBJECTS_MAX: Final = 200_000

@@ -11,14 +11,14 @@ from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.chain import Place
 from trinamo.server.service.cluster import Cluster
+from trinamo.testing.callers.senders import Calls
 from trinamo.testing.chaos.examination import Examination
 from trinamo.testing.chaos.numbered import Numbered
 from trinamo.testing.chaos.reruns import Rerun, definition_of
 from trinamo.testing.chaos.visits import Visits
 from trinamo.testing.chaos.waiting import Waiting
 from trinamo.testing.chaos.watched import WatchedTest
-from trinamo.testing.senders import Calls
-from trinamo.testing.shared_cluster import SharedCluster
+from trinamo.testing.shared.cluster import SharedCluster
 from trinamo.testing.threaded import ThreadCluster
 
 

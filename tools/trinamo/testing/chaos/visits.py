@@ -14,9 +14,9 @@ from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.repeats.journal import Journal
 from trinamo.repeats.stage import Stage, parsed, request_of
-from trinamo.testing.locations import locations
-from trinamo.testing.senders import Call
-from trinamo.testing.stacks import Stack
+from trinamo.testing.callers.locations import locations
+from trinamo.testing.callers.senders import Call
+from trinamo.testing.callers.stacks import Stack
 
 Name = tuple[Hashable, int]
 """The same in each run: the lines of the test with the function, and how many of their earlier calls have sent requests."""

@@ -9,9 +9,9 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from typing import Any, Final
 
-from trinamo.testing.causes import current_caller
-from trinamo.testing.senders import latest_call
-from trinamo.testing.stacks import Sources
+from trinamo.testing.callers.causes import current_caller
+from trinamo.testing.callers.senders import latest_call
+from trinamo.testing.callers.stacks import Sources
 
 WORK_SHARE: Final = 0.1
 """So much counts of the time that is not slept. A busy machine then finds the same bugs, and any long wait still helps."""

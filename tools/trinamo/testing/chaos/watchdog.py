@@ -13,7 +13,7 @@ from typing import Final
 
 import pytest
 
-from trinamo.testing.frozen_time import UnfrozenClock
+from trinamo.testing.clusters.frozen_time import UnfrozenClock
 
 HANG_FACTOR: Final = 3  # times the ordinary duration
 HANG_EXTRA_S: Final = 10.0

@@ -16,8 +16,8 @@ from trinamo.findings.text import counted
 from trinamo.gateway.http.protocol import ApiRequest
 from trinamo.server.layers.advice.watcher import Watcher
 from trinamo.server.layers.chain import Place
-from trinamo.testing.locations import locations
-from trinamo.testing.senders import Calls
+from trinamo.testing.callers.locations import locations
+from trinamo.testing.callers.senders import Calls
 from trinamo.usage.prices import PRICES
 
 if TYPE_CHECKING:

@@ -11,10 +11,10 @@ import pytest
 
 from trinamo.findings.model import Location
 from trinamo.server.layers.callers import HEADER, TEXT_SIZE_MAX, Caller, as_field
-from trinamo.testing.locations import locations
-from trinamo.testing.senders import Call, Calls
-from trinamo.testing.shared_cluster import SharedCluster
-from trinamo.testing.stacks import Line
+from trinamo.testing.callers.locations import locations
+from trinamo.testing.callers.senders import Call, Calls
+from trinamo.testing.callers.stacks import Line
+from trinamo.testing.shared.cluster import SharedCluster
 
 CALLS_MAX: Final = 2_000  # of one test; reruns record no more requests
 

@@ -10,7 +10,7 @@ from trinamo.server.compare.differences import Differences, report
 from trinamo.server.service.cluster import Cluster
 
 if TYPE_CHECKING:
-    from trinamo.testing.shared_cluster import SharedCluster
+    from trinamo.testing.shared.cluster import SharedCluster
 
 _FOUND: Final = "trinamo_differences"
 

@@ -20,8 +20,8 @@ from functools import cache, cached_property
 from pathlib import Path
 from typing import Final
 
-from trinamo.testing.options import MARK_KEYWORDS
 from trinamo.testing.pytest_hooks.imports import imported_names, module_files
+from trinamo.testing.shared.options import MARK_KEYWORDS
 
 WIDE_FIXTURES: Final = frozenset({"dynamodb_class", "dynamodb_module", "dynamodb_session"})
 FIXTURES: Final = WIDE_FIXTURES | {"dynamodb", "dynamodb_url", "dynamodb_cluster", "dynamodb_faults"}

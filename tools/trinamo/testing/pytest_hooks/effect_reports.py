@@ -9,9 +9,9 @@ from typing import Any, Final
 import pytest
 
 from trinamo.client.control import ControlRefused
+from trinamo.testing.clusters.running import RunningCluster
 from trinamo.testing.pytest_hooks.caller_headers import CallerHeaders, listed_tests, name_of
 from trinamo.testing.pytest_hooks.marks import allows_effects
-from trinamo.testing.running import RunningCluster
 from trinamo.testing.side_effects.watch import Guard, SideEffect, SideEffects, Watch
 
 EFFECTS_MAX: Final = 50  # of one test, as on the server

@@ -9,11 +9,11 @@ from typing import TYPE_CHECKING, Any, Final
 
 import pytest
 
-from trinamo.testing.used import Usage, prices_of_environment
+from trinamo.testing.clusters.used import Usage, prices_of_environment
 from trinamo.usage.costs import money
 
 if TYPE_CHECKING:
-    from trinamo.testing.shared_cluster import BlockingCluster
+    from trinamo.testing.shared.cluster import BlockingCluster
 
 SHOWN: Final = 10
 _USED: Final = pytest.StashKey[dict[str, Any]]()

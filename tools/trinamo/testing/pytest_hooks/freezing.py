@@ -6,7 +6,7 @@ the project's objects, whose cycles are then never collected. So it is called on
 
 import gc
 
-from trinamo.testing.shared_cluster import SharedCluster
+from trinamo.testing.shared.cluster import SharedCluster
 
 
 class Freezing:

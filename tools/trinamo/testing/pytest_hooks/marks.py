@@ -5,8 +5,8 @@ from typing import Any, Final
 
 import pytest
 
-from trinamo.testing.options import MARK_KEYWORDS, OPTIONS, Options
 from trinamo.testing.pytest_hooks.detection import names_mark
+from trinamo.testing.shared.options import MARK_KEYWORDS, OPTIONS, Options
 
 MARK: Final = (
     f"dynamodb({', '.join(MARK_KEYWORDS)}): configure the cluster for this test: the tables to create (CreateTable "

@@ -20,11 +20,11 @@ from trinamo.server.remote import Remote
 from trinamo.server.upstream.engine import open_engine
 from trinamo.server.upstream.forwarder import RemoteFailed
 from trinamo.server.upstream.record import default_directory
-from trinamo.testing.frozen_time import real_wall
+from trinamo.testing.clusters.frozen_time import real_wall
 from trinamo.world import SystemClock
 
 if TYPE_CHECKING:
-    from trinamo.testing.shared_cluster import SharedCluster
+    from trinamo.testing.shared.cluster import SharedCluster
 
 _FOUND: Final = "trinamo_remote"
 

@@ -17,8 +17,6 @@ from urllib.parse import urlsplit
 
 import pytest
 
-from trinamo.testing import environment
-from trinamo.testing.options import Options
 from trinamo.testing.pytest_hooks.detection import WIDE_FIXTURES, Project
 from trinamo.testing.pytest_hooks.fixture_order import FixtureOrder
 from trinamo.testing.pytest_hooks.marks import (
@@ -31,10 +29,12 @@ from trinamo.testing.pytest_hooks.marks import (
     wants_reset,
 )
 from trinamo.testing.pytest_hooks.settings import ProjectSettings
-from trinamo.testing.shared_cluster import WrongOptions, end_faults, shared_cluster
+from trinamo.testing.routing import environment
+from trinamo.testing.shared.cluster import WrongOptions, end_faults, shared_cluster
+from trinamo.testing.shared.options import Options
 
 if TYPE_CHECKING:
-    from trinamo.testing.shared_cluster import BlockingCluster
+    from trinamo.testing.shared.cluster import BlockingCluster
 
 _ENDPOINT_VARIABLES: Final = frozenset({"AWS_ENDPOINT_URL", *environment.ENDPOINTS})
 _CLASS_SET_UP: Final = ("_unittest_setUpClass_fixture", "_xunit_setup_class_fixture")
@@ -82,7 +82,7 @@ class Run:
 
     def _copy_server(self, url: str) -> None:
         """The cluster in this process stands in for the server, also for clients that name its URL."""
-        from trinamo.testing.server_copy import ServerCopy
+        from trinamo.testing.shared.server_copy import ServerCopy
 
         self.shared.fill = ServerCopy(url).load_into
         self.shared.router.takes_others = True
@@ -245,7 +245,7 @@ class Run:
     ) -> Generator[None, pytest.TestReport, pytest.TestReport]:
         """Add the seed, and the requests of each `usage()`, to the report when a test that uses the cluster fails."""
         report = yield
-        if report.failed and call.excinfo is not None and "trinamo.testing.used" in sys.modules:
+        if report.failed and call.excinfo is not None and "trinamo.testing.clusters.used" in sys.modules:
             from trinamo.testing.pytest_hooks.expensive_tests import usage_sections
 
             report.sections += usage_sections(call.excinfo)

@@ -10,7 +10,7 @@ from trinamo.advice.text import findings_of
 from trinamo.findings.model import Finding
 from trinamo.findings.text import counted
 from trinamo.testing.pytest_hooks.caller_headers import CallerHeaders
-from trinamo.testing.shared_cluster import SharedCluster
+from trinamo.testing.shared.cluster import SharedCluster
 
 _OUTPUT: Final = "dynamodb_sandbox_advice"  # of a worker of xdist
 

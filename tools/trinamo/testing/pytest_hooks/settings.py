@@ -7,7 +7,7 @@ from urllib.parse import urlsplit
 
 import pytest
 
-from trinamo.testing.options import Options
+from trinamo.testing.shared.options import Options
 
 _LISTS: Final = {
     "dynamodb_tables": "Files that declare the tables that every test starts with. If this is set, all tests use the cluster.",

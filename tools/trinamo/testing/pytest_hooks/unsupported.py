@@ -4,7 +4,7 @@ import warnings
 
 import pytest
 
-from trinamo.testing.routing import support
+from trinamo.testing.patches import support
 
 
 class UnsupportedLibraries:

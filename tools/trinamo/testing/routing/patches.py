@@ -11,8 +11,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any, Final
 
-from trinamo.testing import environment
-from trinamo.testing.routing.import_hooks import Patch, when_imported
+from trinamo.testing.patches.import_hooks import Patch, when_imported
+from trinamo.testing.routing import environment
 from trinamo.testing.routing.router import SdkRouter
 
 _SERVICES: Final = ("dynamodb", "dynamodbstreams")

@@ -20,7 +20,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 from urllib.parse import urlsplit
 
-from trinamo.testing import environment
+from trinamo.testing.routing import environment
 
 if TYPE_CHECKING:
     from trinamo.testing.threaded import ThreadCluster

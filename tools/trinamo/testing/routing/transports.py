@@ -11,8 +11,8 @@ from botocore.credentials import Credentials
 from botocore.exceptions import ConnectionClosedError, EndpointConnectionError, ReadTimeoutError
 from botocore.httpsession import ProxyConfiguration, URLLib3Session
 
-from trinamo.testing.environment import KEY
 from trinamo.testing.routing.async_responses import is_conversion_patched, send_like_moto
+from trinamo.testing.routing.environment import KEY
 
 if TYPE_CHECKING:
     from trinamo.testing.threaded import ThreadCluster

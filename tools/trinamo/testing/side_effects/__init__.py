@@ -7,5 +7,5 @@
     origins                                 whose code makes a contact: the project's, or that of a log or a tool
     watch                                   records the side effects of a test, and decides which ones to stop
 
-The sensors stay for the life of the process. Of its sibling packages it may import `routing`.
+The sensors stay for the life of the process. Of its sibling packages it may import `callers`, `patches` and `routing`.
 """

@@ -9,7 +9,7 @@ from contextlib import contextmanager, suppress
 from enum import Enum, auto
 from typing import Any, NamedTuple
 
-from trinamo.testing.routing.import_hooks import when_imported
+from trinamo.testing.patches.import_hooks import when_imported
 from trinamo.testing.side_effects.origins import is_housekeeping
 
 

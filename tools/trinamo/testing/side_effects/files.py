@@ -17,7 +17,7 @@ from os import fsdecode, fstat, getcwd, listdir, lstat, readlink, stat
 from stat import S_ISFIFO
 from typing import Any, Final
 
-from trinamo.testing.causes import current_caller
+from trinamo.testing.callers.causes import current_caller
 from trinamo.testing.side_effects.contacts import Contact, Reach, before_call, on_audit_event, sense, unsensed
 from trinamo.testing.side_effects.origins import is_called_by, is_housekeeping, outer_frames
 from trinamo.testing.side_effects.paths import basename, dirname, isabs, join, realpath

@@ -19,7 +19,11 @@ _CACHES_OF_IMPORTS: Final = (
 )
 _OF_PYTEST: Final = ("_pytest.tmpdir", "_pytest.pathlib", "_pytest.cacheprovider", "_pytest.capture")
 _OF_FIXTURES: Final = ("_pytest.runner", "_pytest.fixtures")
-_FORWARDERS: Final = ("trinamo.client", "trinamo.testing.causes", "trinamo.testing.chaos.mock_patches")
+_FORWARDERS: Final = (
+    "trinamo.client",
+    "trinamo.testing.callers.causes",
+    "trinamo.testing.chaos.mock_patches",
+)
 """Modules of Trinamo that act for the project."""
 
 

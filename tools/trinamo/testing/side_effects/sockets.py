@@ -8,7 +8,7 @@ from typing import Any, Final
 from urllib.parse import urlsplit
 from weakref import WeakSet
 
-from trinamo.testing.senders import READS, other_aws_operation
+from trinamo.testing.callers.senders import READS, other_aws_operation
 from trinamo.testing.side_effects.contacts import (
     Contact,
     Reach,

@@ -16,15 +16,15 @@ import pytest
 
 from trinamo.chaos.runs import Abandoned
 from trinamo.reporting.accepts import lines_that_allow_effects
-from trinamo.testing.causes import current_caller
-from trinamo.testing.senders import Call, Calls, next_moment
+from trinamo.testing.callers.causes import current_caller
+from trinamo.testing.callers.senders import Call, Calls, next_moment
+from trinamo.testing.callers.stacks import Line, Sources
 from trinamo.testing.side_effects import processes, workers
 from trinamo.testing.side_effects.contacts import Contact, Reach, listeners, unsensed
 from trinamo.testing.side_effects.drivers import Drivers
 from trinamo.testing.side_effects.files import Files
 from trinamo.testing.side_effects.origins import is_in_shared_fixture
 from trinamo.testing.side_effects.sockets import Sockets
-from trinamo.testing.stacks import Line, Sources
 
 EFFECTS_MAX: Final = 1_000  # places in one run of a test
 

@@ -9,7 +9,7 @@ from itertools import dropwhile
 from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
-    from trinamo.testing.stacks import Line
+    from trinamo.testing.callers.stacks import Line
 
 _EXPECTS_ERROR: Final = re.compile(
     r"[\w.()]*\b(?:raises|assertRaises\w*)\([\w.]*\b(?:ClientError|TableError|Exception)\b"

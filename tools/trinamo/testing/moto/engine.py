@@ -18,7 +18,7 @@ async def answer_like_moto(
     try:
         if not has_placeholders():
             return await engine(request)
-        from trinamo.testing.switch import untyped_indexes
+        from trinamo.testing.moto import untyped_indexes
 
         return await untyped_indexes.answer(engine, request)
     finally:

@@ -2,11 +2,10 @@
 
     hooks          the plugin: it routes all requests, and warns about corrected tables
     lifetime       empties the cluster whenever moto drops its own tables
-    moto_patches   tells `lifetime` what moto does
     corrections    the CreateTable requests that only moto accepts, and how each is corrected
     correctable    whose requests are corrected
     engine         gives Scans the order of moto
     untyped_indexes   emulates indexes with keys such as BOOL
 
-Of its sibling packages it may import `routing`.
+Of its sibling packages it may import `callers`, `patches`, `routing` and `shared`.
 """

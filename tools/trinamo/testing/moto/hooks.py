@@ -10,12 +10,12 @@ from typing import TYPE_CHECKING, Any, Final
 
 import pytest
 
-from trinamo.testing.options import Options
-from trinamo.testing.shared_cluster import SharedCluster, WrongOptions
-from trinamo.testing.switch.correctable import is_correctable
-from trinamo.testing.switch.corrections import PLACEHOLDER, corrected
-from trinamo.testing.switch.lifetime import MotoLifetime
-from trinamo.testing.switch.moto_patches import followed_by
+from trinamo.testing.moto.correctable import is_correctable
+from trinamo.testing.moto.corrections import PLACEHOLDER, corrected
+from trinamo.testing.moto.lifetime import MotoLifetime
+from trinamo.testing.patches.moto import followed_by
+from trinamo.testing.shared.cluster import SharedCluster, WrongOptions
+from trinamo.testing.shared.options import Options
 
 if TYPE_CHECKING:
     from trinamo.server.service.cluster import Cluster
@@ -47,7 +47,7 @@ class SwitchHooks:
             shared.on_start.append(self._adapt_engine)
 
     def _adapt_engine(self, cluster: "Cluster") -> None:
-        from trinamo.testing.switch.engine import answer_like_moto
+        from trinamo.testing.moto.engine import answer_like_moto
 
         layers = cluster.layers
         layers.set_engine(partial(answer_like_moto, layers.engine, lambda: self._has_placeholders))
@@ -72,7 +72,7 @@ class SwitchHooks:
         request, fixes = corrected(parameters, emulates_indexes=self._has_nodes)
         if not fixes:
             return parameters
-        from trinamo.testing.stacks import Sources
+        from trinamo.testing.callers.stacks import Sources
 
         setting = self._config.getini
         lines = (

@@ -19,15 +19,15 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from trinamo.testing import environment
-from trinamo.testing.fallback_regions import fallback_regions
-from trinamo.testing.options import Kind, Options
+from trinamo.testing.routing import environment
+from trinamo.testing.routing.fallback_regions import fallback_regions
 from trinamo.testing.routing.patches import installed
 from trinamo.testing.routing.router import SdkRouter
+from trinamo.testing.shared.options import Kind, Options
 
 if TYPE_CHECKING:
     from trinamo.server.service.cluster import Cluster
-    from trinamo.testing.running import RunningCluster
+    from trinamo.testing.clusters.running import RunningCluster
     from trinamo.testing.threaded import ThreadCluster
 
     BlockingCluster = ThreadCluster | RunningCluster
@@ -312,7 +312,7 @@ class SharedCluster:
         self.stop()
         cluster: BlockingCluster
         if self._socket is None:
-            from trinamo.testing.running import ControlRefused, RunningCluster
+            from trinamo.testing.clusters.running import ControlRefused, RunningCluster
 
             try:
                 if self.uses_sandbox:
@@ -351,7 +351,7 @@ class SharedCluster:
 
     def _open_sandbox(self) -> "RunningCluster":
         """Clients and subprocesses get its keys. With their own they would reach the server's tables."""
-        from trinamo.testing.sandboxed import SandboxedCluster
+        from trinamo.testing.clusters.sandboxed import SandboxedCluster
 
         cluster = self._running.enter_context(
             SandboxedCluster(self.url, environment.region(), self.on_report, self.ended_test)

@@ -4,7 +4,7 @@ import re
 import sys
 from typing import Any, Final
 
-from trinamo.testing.routing.import_hooks import Patch, when_imported
+from trinamo.testing.patches.import_hooks import Patch, when_imported
 
 OLDEST: Final = {
     "pytest": (7, 0),

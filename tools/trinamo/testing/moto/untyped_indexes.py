@@ -21,7 +21,7 @@ from trinamo.model.requests.errors import ApiError, validation
 from trinamo.model.requests.shapes import Request, read_request
 from trinamo.model.values.items import Item, order
 from trinamo.server.calls import call
-from trinamo.testing.switch.corrections import PLACEHOLDER
+from trinamo.testing.moto.corrections import PLACEHOLDER
 
 _DESCRIBING: Final = ("CreateTable", "DescribeTable", "UpdateTable", "DeleteTable")
 _SUFFIX: Final = re.compile(re.escape(PLACEHOLDER) + r"(\w+)$")

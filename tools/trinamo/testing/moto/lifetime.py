@@ -10,10 +10,10 @@
 from typing import Any
 from urllib.parse import urlsplit
 
-from trinamo.testing import environment
-from trinamo.testing.options import Options
+from trinamo.testing.routing import environment
 from trinamo.testing.routing.router import active_moto
-from trinamo.testing.shared_cluster import SharedCluster
+from trinamo.testing.shared.cluster import SharedCluster
+from trinamo.testing.shared.options import Options
 
 
 class MotoLifetime:

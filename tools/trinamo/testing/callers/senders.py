@@ -15,10 +15,10 @@ from typing import Any, Final
 import attrs
 import orjson
 
-from trinamo.testing.causes import cause_at, current_caller, follow_work
-from trinamo.testing.routing.import_hooks import when_imported
-from trinamo.testing.routing.support import patch_when_imported, version_of
-from trinamo.testing.stacks import Sources, Stack
+from trinamo.testing.callers.causes import cause_at, current_caller, follow_work
+from trinamo.testing.callers.stacks import Sources, Stack
+from trinamo.testing.patches.import_hooks import when_imported
+from trinamo.testing.patches.support import patch_when_imported, version_of
 
 SERVICES: Final = ("dynamodb", "dynamodbstreams")
 READS: Final = ("Get", "BatchGet", "AdminGet", "List", "AdminList", "Describe", "Head", "Search", "Select")

@@ -21,9 +21,9 @@ from trinamo.model.requests.operations import (
     service_of,
 )
 from trinamo.model.requests.signing import SERVICE, Credentials
+from trinamo.testing.clusters.frozen_time import UnfrozenClock
 from trinamo.testing.control_methods import ControlMethods, ThreadClock, given
-from trinamo.testing.environment import KEY
-from trinamo.testing.frozen_time import UnfrozenClock
+from trinamo.testing.routing.environment import KEY
 
 if TYPE_CHECKING:
     from trinamo.templates import Declared
@@ -111,7 +111,7 @@ class RunningCluster(ControlMethods):
 
         from trinamo.gateway.http.background import BACKGROUND_URL, OPERATOR_HEADER
         from trinamo.server.init.loader import InitialLoader
-        from trinamo.testing.loading import load_tables
+        from trinamo.testing.clusters.loading import load_tables
         from trinamo.world import SystemClock
 
         async def perform(request: Any) -> bytes:

@@ -9,8 +9,8 @@ from typing import Any, Final, Self
 
 from trinamo.faults.verbs import VERBS, Kind
 from trinamo.model.requests.signing import Credentials
+from trinamo.testing.clusters.running import ControlRefused, RunningCluster
 from trinamo.testing.control_methods import Tree
-from trinamo.testing.running import ControlRefused, RunningCluster
 
 _OF_ONE_ACCOUNT: Final = (
     "POST reset",

@@ -16,7 +16,7 @@ from trio.lowlevel import Abort, Task
 
 from trinamo.gateway.http import HttpServer
 from trinamo.gateway.http.responses import CONTINUE
-from trinamo.testing.exchange import Exchange
+from trinamo.testing.clusters.exchange import Exchange
 from trinamo.world.stream import FEED_SIZE
 
 T = TypeVar("T")

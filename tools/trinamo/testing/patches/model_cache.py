@@ -8,7 +8,7 @@ import functools
 import os
 from typing import Any, Final
 
-from trinamo.testing.routing.import_hooks import when_imported
+from trinamo.testing.patches.import_hooks import when_imported
 
 _SDK_FOLDERS: Final = tuple(os.sep.join(("", name, "data")) for name in ("botocore", "boto3"))
 

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any, Final, Protocol
 
-from trinamo.testing.routing.support import patch_when_imported, version_of
+from trinamo.testing.patches.support import patch_when_imported, version_of
 
 _BACKENDS: Final = ("moto.dynamodb.models", "moto.dynamodb2.models")
 

@@ -7,9 +7,9 @@ from functools import cached_property
 from typing import Any, cast
 
 from trinamo.server.init.tables import InitialTable, table_of_tree
-from trinamo.testing import environment
-from trinamo.testing.running import ControlRefused, RunningCluster
-from trinamo.testing.shared_cluster import WrongOptions
+from trinamo.testing.clusters.running import ControlRefused, RunningCluster
+from trinamo.testing.routing import environment
+from trinamo.testing.shared.cluster import WrongOptions
 from trinamo.testing.threaded import ThreadCluster
 
 

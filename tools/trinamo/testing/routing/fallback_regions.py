@@ -12,7 +12,7 @@ from itertools import islice
 from pathlib import Path
 from typing import Final
 
-from trinamo.testing.environment import REGIONS
+from trinamo.testing.routing.environment import REGIONS
 
 _ENTRIES_MAX: Final = 5_000  # files and folders; the working directory may be a home directory
 _SKIPPED: Final = frozenset({"__pycache__", "build", "dist", "node_modules", "site-packages"})

@@ -12,8 +12,8 @@ from types import FrameType
 from typing import Any, Final
 
 from trinamo.chaos.runs import Abandoned
-from trinamo.testing.routing.import_hooks import when_imported
-from trinamo.testing.stacks import Stack
+from trinamo.testing.callers.stacks import Stack
+from trinamo.testing.patches.import_hooks import when_imported
 
 _POOL_METHODS: Final = (
     "apply_async",

@@ -1,0 +1,8 @@
+"""Finds out which line of a project has sent a request.
+
+    stacks, locations   read the stack, and turn its lines into the locations of findings
+    causes              follows work into threads, pools and asyncio tasks
+    senders             tells a layer of the cluster the sender of each request
+
+Of its sibling packages it may import `patches` and `routing`.
+"""
