@@ -5,7 +5,7 @@ import pytest
 
 from access.samples import ARN, KEY
 from dynamodb.fuzzing.fuzz import Fuzz
-from trinamo.access.accesses import Action, Call, accesses
+from trinamo.access.accesses import Action, ApiCall, accesses
 from trinamo.access.batches import add_responses, without_statements
 from trinamo.access.schemas import TableSchema
 from trinamo.access.statements import attributes_of
@@ -15,7 +15,7 @@ OTHER = {"id": {"S": "b"}}
 
 
 def parts_of(operation, **parameters):
-    return accesses(Call(operation, parameters, "111111111111", "eu-west-1"))
+    return accesses(ApiCall(operation, parameters, "111111111111", "eu-west-1"))
 
 
 def test_a_name_is_in_the_callers_account_and_region_and_an_arn_in_its_own():
@@ -110,7 +110,9 @@ def test_every_part_of_the_fuzzers_requests_has_a_table_or_a_problem():
         except orjson.JSONDecodeError:
             continue
         if isinstance(parameters, dict):
-            for part in accesses(Call(request.target.partition(".")[2], parameters, "1" * 12, "eu-west-1")):
+            for part in accesses(
+                ApiCall(request.target.partition(".")[2], parameters, "1" * 12, "eu-west-1")
+            ):
                 assert (part.table is None) != (part.problem is None), str(request)
                 assert isinstance(attributes_of(part), dict), str(request)
                 seen.add((part.table is None, part.statement is None))

@@ -49,7 +49,7 @@ from trinamo.gateway.http.sigv4 import Credentials, Secret
 from trinamo.gateway.tcp_port import CallServer
 from trinamo.node import node as node  # so that the messages of all packages are known
 from trinamo.wire import decode_payload, encode_frame, from_wire, to_wire
-from trinamo.wire.calls import CALLS_VERSION, Call, Hello, Proof
+from trinamo.wire.calls import CALLS_VERSION, Hello, OperationCall, Proof
 from trinamo.wire.message import _registry
 
 SECONDS_MAX: Final = 0.5  # a request has at most 16 MB; far more than any case here should take
@@ -95,7 +95,13 @@ ITEM_HEADERS: Final = (
 HELLO: Final = to_wire(Hello(CALLS_VERSION, "AKIDEXAMPLE", "us-east-1", None))
 CALLS: Final = (
     cbor2.dumps([HELLO]),
-    cbor2.dumps([HELLO, to_wire(Call(1, "GetItem", b"{}")), to_wire(Call(2, "PutItem", b'{"a": 1}'))]),
+    cbor2.dumps(
+        [
+            HELLO,
+            to_wire(OperationCall(1, "GetItem", b"{}")),
+            to_wire(OperationCall(2, "PutItem", b'{"a": 1}')),
+        ]
+    ),
     cbor2.dumps([to_wire(Proof(bytes(32)))]),
 )
 CBOR_TOKENS: Final = (

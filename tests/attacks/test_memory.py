@@ -12,7 +12,7 @@ import pytest
 from attacks.test_malformed import dial_calls
 from dynamodb.support.raw import HEADERS, dial, send, target
 from dynamodb.support.server import Server
-from trinamo.wire.calls import CALLS_VERSION, Call, Hello, encode_messages
+from trinamo.wire.calls import CALLS_VERSION, Hello, OperationCall, encode_messages
 
 pytestmark = pytest.mark.slow
 
@@ -77,7 +77,9 @@ def test_answers_that_are_not_read(attacked: Server, large_answers: dict[str, by
     body = large_answers[operation]
     lines = "".join(f"{name}: {value}\r\n" for name, value in target(operation).items())
     request = f"POST / HTTP/1.1\r\n{lines}Content-Length: {len(body)}\r\n\r\n".encode() + body
-    calls = encode_messages([Hello(CALLS_VERSION, "", ""), *(Call(n, operation, body) for n in range(100))])
+    calls = encode_messages(
+        [Hello(CALLS_VERSION, "", ""), *(OperationCall(n, operation, body) for n in range(100))]
+    )
     with ExitStack() as stack:
         for _ in range(4):
             stack.enter_context(dial_calls(attacked)).sendall(calls)

@@ -3,7 +3,7 @@
 import pytest
 
 from trinamo.chaos.compare import Noise
-from trinamo.chaos.experiments import Call, Subject
+from trinamo.chaos.experiments import ExaminedCall, Subject
 from trinamo.chaos.fillers import Likeness, filler
 from trinamo.chaos.plans import USUAL, Plan
 from trinamo.chaos.results import Result
@@ -98,7 +98,7 @@ def test_fillers_have_keys_of_their_own(key):
 
 @pytest.mark.parametrize(("later", "differs"), [(101, False), (100, True)])
 def test_a_later_control_run_tells_a_clock_from_a_difference(later, differs):
-    call, disturbed = Call(Suite(), Subject("test", "entry", ())), Plan(redelivers=True)
+    call, disturbed = ExaminedCall(Suite(), Subject("test", "entry", ())), Plan(redelivers=True)
     for plan, second in (USUAL, 100), (USUAL, 100), (disturbed, 101):
         call.add(plan, returning(second))
     comparison = call.compare(disturbed)

@@ -5,7 +5,7 @@ import pytest
 from testing.chaos_runs import run
 from testing.fresh_project import write
 from trinamo.chaos.evidence import finding_of
-from trinamo.chaos.experiments import Call, Subject, Verdict
+from trinamo.chaos.experiments import ExaminedCall, Subject, Verdict
 from trinamo.chaos.kinds import Explanation
 from trinamo.chaos.results import Result
 from trinamo.chaos.runs import Address, Request, Run, Sender, Site
@@ -26,7 +26,9 @@ VALUE = Result([None, True, "None", "it's False"])
 def test_constants_are_those_of_the_language(path, result, text):
     request = Request(Address(Site((), "PutItem")), Sender((Location(path, 1),)), {}, ())
     verdict = Verdict(request, "", compared=(Run(results={"A": Result(1)}), Run(results={"A": result})))
-    finding = finding_of(Call(Suite(), Subject("test", "f", ())), "race", Explanation("", "", ""), verdict)
+    finding = finding_of(
+        ExaminedCall(Suite(), Subject("test", "f", ())), "race", Explanation("", "", ""), verdict
+    )
     assert finding.actual == (f"the call {text}",)
 
 

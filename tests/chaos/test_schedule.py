@@ -4,7 +4,7 @@ from contextlib import suppress
 
 import pytest
 
-from trinamo.chaos.experiments import Call, Check, Subject, Verdict
+from trinamo.chaos.experiments import Check, ExaminedCall, Subject, Verdict
 from trinamo.chaos.results import Result
 from trinamo.chaos.runs import Abandoned, Address, Request, Run, Sender, Site
 from trinamo.chaos.schedule import control, make
@@ -33,7 +33,11 @@ def abandoned():
 def test_finished_check_does_not_hide_another_at_its_site(checks, is_listed):
     suite = Suite()
     for experiment, rival in checks:
-        list(make(Call(suite, Subject("test", "book", ["race"])), Check("race", PUT, experiment, rival)))
+        list(
+            make(
+                ExaminedCall(suite, Subject("test", "book", ["race"])), Check("race", PUT, experiment, rival)
+            )
+        )
     assert ("    race for PutItem rooms" in suite.coverage.lines()) == is_listed
 
 
@@ -45,7 +49,11 @@ def test_only_a_confirmed_bug_makes_the_other_checks_at_its_site_needless(is_con
 
     suite = Suite()
     for experiment, rival in (abandoned, "book"), (finds, "cancel"):
-        list(make(Call(suite, Subject("test", "book", ["race"])), Check("race", PUT, experiment, rival)))
+        list(
+            make(
+                ExaminedCall(suite, Subject("test", "book", ["race"])), Check("race", PUT, experiment, rival)
+            )
+        )
     assert [each.confirmed for each in suite.findings()] == [is_confirmed]
     assert ("    race for PutItem rooms" in suite.coverage.lines()) != is_confirmed
 
@@ -56,7 +64,7 @@ def test_only_a_confirmed_bug_makes_the_other_checks_at_its_site_needless(is_con
 )
 def test_a_control_run_that_ends_differently_is_listed_and_does_not_fail_the_run(original, is_examined):
     suite = Suite()
-    steps = control(Call(suite, Subject("test", "book", [], original=[PUT], ending=original)))
+    steps = control(ExaminedCall(suite, Subject("test", "book", [], original=[PUT], ending=original)))
     with suppress(StopIteration):
         next(steps)
         while True:

@@ -22,10 +22,10 @@ from trinamo.wire.calls import (
     CALLS_VERSION,
     FROM_CALLERS,
     Answer,
-    Call,
     Farewell,
     Hello,
     MessageReader,
+    OperationCall,
     Refusal,
     Welcome,
     encode_messages,
@@ -49,10 +49,12 @@ class Service:
             self.received += self.reader.feed(bytes(data))
         return self.received.pop(0)
 
-    async def calls(self, count: int) -> list[Call]:
+    async def calls(self, count: int) -> list[OperationCall]:
         """Return the next calls by operation, since tasks run in no order."""
         found = [await self.next() for _ in range(count)]
-        return sorted((call for call in found if isinstance(call, Call)), key=lambda call: call.operation)
+        return sorted(
+            (call for call in found if isinstance(call, OperationCall)), key=lambda call: call.operation
+        )
 
     async def send(self, *messages: Message) -> None:
         await self.stream.send_all(encode_messages(messages))

@@ -13,9 +13,9 @@ from trinamo.expressions import ExpressionError, compile_condition, print_tree
 from trinamo.expressions.syntax import (
     And,
     Between,
-    Call,
     Comparison,
     ConditionTree,
+    FunctionCall,
     In,
     Not,
     Operand,
@@ -42,7 +42,7 @@ def find(tree: Operand, item: Item, given: Item) -> Any:
                 if found is MISSING:
                     return MISSING
             return found
-        case Call():
+        case FunctionCall():
             measured = find(tree.arguments[0], item, given)
             if measured is MISSING or measured[0] in ("N", "BOOL", "NULL"):
                 return MISSING
@@ -82,7 +82,7 @@ def holds(tree: ConditionTree, item: Item, given: Item) -> bool:
         case In():
             a = find(tree.operand, item, given)
             return any(compare(a, "=", find(other, item, given)) for other in tree.candidates)
-        case Call():
+        case FunctionCall():
             return call(tree.function, [find(argument, item, given) for argument in tree.arguments])
 
 
@@ -136,20 +136,22 @@ paths = st.builds(
     lambda first, rest: Path((first, *rest)), st.sampled_from(NAMES), st.lists(steps, max_size=2)
 )
 literals = st.sampled_from([Value(":v"), Value(":w")])
-operands: st.SearchStrategy[Operand] = paths | literals | st.builds(lambda of: Call("size", (of,)), paths)
+operands: st.SearchStrategy[Operand] = (
+    paths | literals | st.builds(lambda of: FunctionCall("size", (of,)), paths)
+)
 tests: st.SearchStrategy[ConditionTree] = st.one_of(
     st.builds(Comparison, operands, st.sampled_from(["=", "<>", "<", "<=", ">", ">="]), operands),
     st.builds(Between, operands, operands, operands),
     st.builds(In, operands, st.lists(operands, min_size=1, max_size=3).map(tuple)),
-    st.builds(lambda path: Call("attribute_exists", (path,)), paths),
-    st.builds(lambda path: Call("attribute_not_exists", (path,)), paths),
+    st.builds(lambda path: FunctionCall("attribute_exists", (path,)), paths),
+    st.builds(lambda path: FunctionCall("attribute_not_exists", (path,)), paths),
     st.builds(
-        lambda function, first, second: Call(function, (first, second)),
+        lambda function, first, second: FunctionCall(function, (first, second)),
         st.sampled_from(["begins_with", "contains"]),
         operands,
         operands,
     ),
-    st.builds(lambda path, code: Call("attribute_type", (path, code)), paths, operands),
+    st.builds(lambda path, code: FunctionCall("attribute_type", (path, code)), paths, operands),
 )
 
 

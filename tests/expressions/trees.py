@@ -8,9 +8,9 @@ from trinamo.expressions.syntax import (
     Action,
     And,
     Between,
-    Call,
     Comparison,
     ConditionTree,
+    FunctionCall,
     In,
     Not,
     Operand,
@@ -39,7 +39,7 @@ paths = st.builds(
 value_placeholders = placeholders.map(lambda name: Value(f":{name}"))
 
 operands: st.SearchStrategy[Operand] = (
-    paths | value_placeholders | st.builds(lambda of: Call("size", (of,)), paths | value_placeholders)
+    paths | value_placeholders | st.builds(lambda of: FunctionCall("size", (of,)), paths | value_placeholders)
 )
 comparators = st.sampled_from(["=", "<>", "<", "<=", ">", ">="])
 _simple: st.SearchStrategy[ConditionTree] = st.one_of(
@@ -47,17 +47,17 @@ _simple: st.SearchStrategy[ConditionTree] = st.one_of(
     st.builds(Between, operands, operands, operands),
     st.builds(In, operands, st.lists(operands, min_size=1, max_size=4).map(tuple)),
     st.builds(
-        lambda function, path: Call(function, (path,)),
+        lambda function, path: FunctionCall(function, (path,)),
         st.sampled_from(["attribute_exists", "attribute_not_exists"]),
         paths,
     ),
     st.builds(
-        lambda function, first, second: Call(function, (first, second)),
+        lambda function, first, second: FunctionCall(function, (first, second)),
         st.sampled_from(["begins_with", "contains"]),
         operands,
         operands,
     ),
-    st.builds(lambda path, code: Call("attribute_type", (path, code)), paths, value_placeholders),
+    st.builds(lambda path, code: FunctionCall("attribute_type", (path, code)), paths, value_placeholders),
 )
 
 
@@ -73,8 +73,8 @@ projections = st.builds(ProjectionTree, st.lists(paths, min_size=1, max_size=5).
 _arguments: st.SearchStrategy[Operand] = st.recursive(
     paths | value_placeholders,
     lambda inner: st.one_of(
-        st.builds(lambda path, otherwise: Call("if_not_exists", (path, otherwise)), paths, inner),
-        st.builds(lambda first, second: Call("list_append", (first, second)), inner, inner),
+        st.builds(lambda path, otherwise: FunctionCall("if_not_exists", (path, otherwise)), paths, inner),
+        st.builds(lambda first, second: FunctionCall("list_append", (first, second)), inner, inner),
     ),
     max_leaves=3,
 )

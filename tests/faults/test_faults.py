@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from trinamo.access.accesses import Call, accesses
+from trinamo.access.accesses import ApiCall, accesses
 from trinamo.faults import Fault, Faults, InvalidFault, Kind
 from trinamo.faults.verbs import read_verb
 
@@ -133,5 +133,5 @@ def test_a_fault_selects_requests_by_its_fields(fields: dict[str, Any], selected
     faults = active()
     fault = add(faults, verb="throttle", **fields)
     request = {"TableName": "tab", "Item": {**KEY, "n": {"N": "1"}}}
-    parts = accesses(Call("PutItem", request, "000000000000", "us-east-1"))
+    parts = accesses(ApiCall("PutItem", request, "000000000000", "us-east-1"))
     assert faults.selecting("PutItem", parts, "000000000000") == ([fault] if selected else [])

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from trinamo.findings.testcode import VARIABLE, TestCode
-from trinamo.testing.callers.stacks import Sources
+from trinamo.testing.callers.stacks import ProjectSources
 
 OF_TESTS = (
     "tests/a.py a/conftest.py a_test.py a.spec.ts a/testUtils.ts a_test.go a/CartTest.java a\\spec\\b.rb"
@@ -38,7 +38,7 @@ def test_patterns_add_and_remove_files(patterns, inside, outside):
 
 def test_pytest_follows_its_settings_and_trinamo_run(tmp_path, monkeypatch):
     monkeypatch.setenv(VARIABLE, TestCode().changed(["seed.py"]).expression)
-    sources = Sources(tmp_path, ["check_*.py"], ["!factories.py"])
+    sources = ProjectSources(tmp_path, ["check_*.py"], ["!factories.py"])
     names = "seed.py", "a/check_b.py", "factories.py"
     lines = [sources.line(compile("", str(tmp_path / each), "exec"), 1, {}) for each in names]
     assert [each.in_test for each in lines] == [True, True, False]

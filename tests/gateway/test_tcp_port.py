@@ -26,12 +26,12 @@ from trinamo.wire.calls import (
     FROM_SERVICES,
     GREETING_SIZE_MAX,
     Answer,
-    Call,
     Challenge,
     Farewell,
     Hello,
     Lost,
     MessageReader,
+    OperationCall,
     Proof,
     Refusal,
     Welcome,
@@ -118,8 +118,8 @@ async def running(credentials: Credentials | None = None) -> AsyncIterator[Site]
             nursery.cancel_scope.cancel()
 
 
-def call(id_: int, operation: str = "GetItem", **what: object) -> Call:
-    return Call(id_, operation, orjson.dumps(what))
+def call(id_: int, operation: str = "GetItem", **what: object) -> OperationCall:
+    return OperationCall(id_, operation, orjson.dumps(what))
 
 
 async def test_a_call_is_for_the_account_and_region_of_the_greeting() -> None:
@@ -153,13 +153,15 @@ async def test_answers_come_when_they_are_ready(autojump_clock: object) -> None:
         (call(1, do="crash"), Refusal(1, 500, errors.internal_server_error().body())),
         (call(1, do="drop"), Lost(1)),
         (call(1, operation="Dance"), Refusal(1, 400, errors.unknown_operation().body())),
-        (Call(1, "GetItem", b"{"), Refusal(1, 400, errors.serialization().body())),
-        (Call(1, "GetItem", b"[]"), Refusal(1, 400, errors.serialization().body())),
-        (Call(1, "GetItem", b" " * (REQUEST_SIZE_MAX + 1)), Refusal(1, 413, b"{}")),
+        (OperationCall(1, "GetItem", b"{"), Refusal(1, 400, errors.serialization().body())),
+        (OperationCall(1, "GetItem", b"[]"), Refusal(1, 400, errors.serialization().body())),
+        (OperationCall(1, "GetItem", b" " * (REQUEST_SIZE_MAX + 1)), Refusal(1, 413, b"{}")),
     ],
     ids=["refused", "raised", "crashed", "dropped", "unknown", "no JSON", "no object", "too large"],
 )
-async def test_errors_are_answered_and_the_connection_stays_open(asked: Call, answer: Message) -> None:
+async def test_errors_are_answered_and_the_connection_stays_open(
+    asked: OperationCall, answer: Message
+) -> None:
     async with running() as site:
         peer = await site.greeted()
         async with trio.open_nursery() as nursery:  # the large call must be sent while it is received

@@ -10,9 +10,9 @@ from trinamo.expressions.syntax import (
     Action,
     And,
     Between,
-    Call,
     Comparison,
     ConditionTree,
+    FunctionCall,
     In,
     Not,
     Operand,
@@ -82,7 +82,7 @@ class _Printer:
                 return _path(tuple(step if isinstance(step, int) else names[step] for step in elements))
             case Value(placeholder):
                 return _literal(self.statement.literals[placeholder])
-            case Call(function, arguments):
+            case FunctionCall(function, arguments):
                 return f"{function}({', '.join(map(self.operand, arguments))})"
             case Sum(left, operator, right):
                 last = self.operand(right)
@@ -90,11 +90,11 @@ class _Printer:
 
     def condition(self, tree: ConditionTree) -> str:
         match tree:
-            case Call("attribute_not_exists", (path,)):
+            case FunctionCall("attribute_not_exists", (path,)):
                 return f"{self.operand(path)} IS MISSING"
-            case Call("attribute_type", (Path() as path, Value(code))) if self._is_null(code):
+            case FunctionCall("attribute_type", (Path() as path, Value(code))) if self._is_null(code):
                 return f"{self.operand(path)} IS NULL"
-            case Call():
+            case FunctionCall():
                 return self.operand(tree)
             case Comparison(left, operator, right):
                 return f"{self.operand(left)} {operator} {self.operand(right)}"

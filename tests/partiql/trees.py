@@ -16,9 +16,9 @@ from trinamo.expressions.syntax import (
     Action,
     And,
     Between,
-    Call,
     Comparison,
     ConditionTree,
+    FunctionCall,
     In,
     Not,
     Operand,
@@ -86,17 +86,17 @@ paths = st.builds(
 )
 _values: st.SearchStrategy[Any] = values  # instead of their placeholders
 operands: st.SearchStrategy[Operand] = (
-    paths | _values | st.builds(lambda of: Call("size", (of,)), paths | _values)
+    paths | _values | st.builds(lambda of: FunctionCall("size", (of,)), paths | _values)
 )
 
 
 def _is_missing(path: Path) -> ConditionTree:
-    return Call("attribute_not_exists", (path,))
+    return FunctionCall("attribute_not_exists", (path,))
 
 
 def _is_null(path: Path) -> ConditionTree:
     null: Any = Scalar("S", "NULL")
-    return Call("attribute_type", (path, null))
+    return FunctionCall("attribute_type", (path, null))
 
 
 _is = paths.map(_is_missing) | paths.map(_is_null)
@@ -106,7 +106,7 @@ _simple: st.SearchStrategy[ConditionTree] = st.one_of(
     st.builds(In, operands, st.lists(operands, min_size=1, max_size=3).map(tuple)),
     _is,
     st.builds(
-        lambda function, first, second: Call(function, (first, second)),
+        lambda function, first, second: FunctionCall(function, (first, second)),
         st.sampled_from(["begins_with", "contains", "attribute_type"]),
         operands,
         operands,
@@ -129,7 +129,7 @@ right_conditions: st.SearchStrategy[ConditionTree] = st.recursive(
     | st.builds(In, _short_paths, st.lists(_ordered, min_size=1, max_size=3).map(tuple))
     | _short_paths.map(_is_missing)
     | _short_paths.map(_is_null)
-    | st.builds(lambda of, content: Call("contains", (of, content)), _short_paths, _ordered),
+    | st.builds(lambda of, content: FunctionCall("contains", (of, content)), _short_paths, _ordered),
     _joined,
     max_leaves=8,
 )
@@ -138,7 +138,7 @@ _sums: st.SearchStrategy[Operand] = st.recursive(
     lambda inner: (
         st.builds(Sum, inner, st.sampled_from(["+", "-"]), inner)
         | st.builds(
-            lambda one, other: Call("list_append", (one, other)),
+            lambda one, other: FunctionCall("list_append", (one, other)),
             inner,
             inner,
         )
@@ -161,7 +161,7 @@ _actions = st.one_of(
     paths.map(lambda path: Action("REMOVE", path, None)),
     st.builds(lambda path, operand: Action("SET", path, operand), paths, _sums),
     st.builds(
-        lambda path, function, members: Action("SET", path, Call(function, (path, members))),
+        lambda path, function, members: Action("SET", path, FunctionCall(function, (path, members))),
         paths,
         st.sampled_from(["set_add", "set_delete"]),
         _sets,

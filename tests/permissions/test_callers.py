@@ -20,7 +20,7 @@ from permissions.requests import (
     signed,
 )
 from trinamo.permissions.errors import Undecided
-from trinamo.permissions.needs import Call, needs_of
+from trinamo.permissions.needs import ApiCall, needs_of
 from trinamo.testing import cluster_in_thread
 
 OWN, OTHER = "4" * 12, "5" * 12
@@ -88,7 +88,9 @@ def test_a_bulk_operation_is_authorized_by_its_arn(cluster):
 def test_keys_beyond_those_that_are_read_are_never_allowed():
     """An upstream may accept larger batches than DynamoDB does."""
     request = {"RequestItems": {"docs": {"Keys": [key(str(each)) for each in range(150)]}}}
-    assert [type(each) for each in needs_of(Call("BatchGetItem", request, OWN, "us-east-1"))] == [Undecided]
+    assert [type(each) for each in needs_of(ApiCall("BatchGetItem", request, OWN, "us-east-1"))] == [
+        Undecided
+    ]
 
 
 @pytest.mark.slow

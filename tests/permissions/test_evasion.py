@@ -21,7 +21,7 @@ from permissions.requests import (
     query,
 )
 from trinamo.permissions.decisions import Case
-from trinamo.permissions.needs import Call, needs_of
+from trinamo.permissions.needs import ApiCall, needs_of
 from trinamo.permissions.policies import stored_policy
 from trinamo.permissions.principals import read_principal
 from trinamo.permissions.request_values import Resource
@@ -167,7 +167,7 @@ def test_a_stored_condition_that_cannot_be_evaluated_refuses_what_depends_on_it(
     """Earlier releases stored any condition."""
 
     def decide(operation, own, attached):
-        call = Call(operation, get("ann"), "0" * 12, "us-east-1")
+        call = ApiCall(operation, get("ann"), "0" * 12, "us-east-1")
         resource = Resource(
             stored_policy(json.dumps(policy(attached | {"Principal": "*", "Condition": condition})))
         )

@@ -8,7 +8,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from trinamo.testing.callers.stacks import Sources
+from trinamo.testing.callers.stacks import ProjectSources
 from trinamo.testing.chaos.arguments import as_json, edited
 from trinamo.testing.chaos.objects import Snapshot
 from trinamo.testing.chaos.outcomes import result_of, result_of_error
@@ -51,7 +51,7 @@ def test_an_error_is_a_crash_unless_the_project_raises_it():
         {}["Item"]
     with pytest.raises(KeyError) as deliberate:
         raise KeyError("Item")
-    sources = Sources(Path(), [])
+    sources = ProjectSources(Path(), [])
     assert [result_of_error(each.value, sources).is_crash for each in (missing, deliberate)] == [True, False]
 
 

@@ -8,7 +8,7 @@ import pytest
 from trinamo.chaos.suite import Suite
 from trinamo.server.config import Config
 from trinamo.server.service.cluster import Cluster
-from trinamo.testing.callers.stacks import Sources
+from trinamo.testing.callers.stacks import ProjectSources
 from trinamo.testing.chaos.tap import Tap
 from trinamo.testing.chaos.waiting import WORK_SHARE, Waiting
 from trinamo.world import SystemClock
@@ -21,7 +21,7 @@ class Machine(SystemClock):
 
 
 async def test_a_stall_is_not_taken_for_a_test_that_advances_the_clock(nursery):
-    machine, waiting = Machine(), Waiting(Sources(Path(), []), skips_back_off=False)
+    machine, waiting = Machine(), Waiting(ProjectSources(Path(), []), skips_back_off=False)
     tap = Tap(Suite(), SimpleNamespace(on_start=[]), None)
     tap.cluster = Cluster(Config(), clock=machine)
     await nursery.start(tap.cluster.clock.run)

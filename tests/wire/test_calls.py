@@ -10,10 +10,10 @@ from trinamo.wire.calls import (
     FROM_SERVICES,
     PART_SIZE,
     Answer,
-    Call,
     Hello,
     Lost,
     MessageReader,
+    OperationCall,
     encode_frames,
     encode_messages,
 )
@@ -40,7 +40,7 @@ def test_a_message_that_the_other_side_does_not_send_is_an_error(accepted: froze
 
 @pytest.mark.slow
 def test_any_number_of_short_calls_can_be_sent_at_once() -> None:
-    calls = [Call(number, "ListTables", b"{}") for number in range(50_000)]
+    calls = [OperationCall(number, "ListTables", b"{}") for number in range(50_000)]
     assert MessageReader(FROM_CALLERS).feed(encode_messages(calls)) == calls
 
 

@@ -37,7 +37,7 @@ _SUFFIXES: Final = {
 """What may follow the table in the ARN of a member."""
 
 
-class Call(NamedTuple):
+class ApiCall(NamedTuple):
     """A request, and the account and Region in which it names tables."""
 
     operation: str
@@ -111,7 +111,7 @@ class Access(NamedTuple):
         return self.writes or self.action is Action.CHECK
 
 
-def accesses(call: Call) -> Sequence[Access]:
+def accesses(call: ApiCall) -> Sequence[Access]:
     """Return the parts of a request, in its order. An operation without a resource has none."""
     try:
         return tuple(_READERS.get(call.operation, _of_resource)(call))
@@ -143,7 +143,7 @@ def _action_of(operation: str) -> Action:
     return _OF_EFFECT.get(row.effect, Action.CHANGE)
 
 
-def _located(call: Call, part: Access, name: Any, member: str = "TableName", index: Any = None) -> Access:
+def _located(call: ApiCall, part: Access, name: Any, member: str = "TableName", index: Any = None) -> Access:
     """Return a part with the table that `name` stands for, or with its problem."""
     if not isinstance(name, str):
         return part._replace(problem=_invalid(member))
@@ -178,7 +178,7 @@ def _attributes(action: Action, members: Tree) -> Tree | None:
     return found if isinstance(found, dict) else None
 
 
-def _collection(call: Call, member: str, kind: type) -> Any:
+def _collection(call: ApiCall, member: str, kind: type) -> Any:
     """Return the member that has the parts. Raises `ApiError`."""
     found: Any = call.parameters.get(member)
     if not isinstance(found, kind):
@@ -190,7 +190,7 @@ def _collection(call: Call, member: str, kind: type) -> Any:
     return found
 
 
-def _of_resource(call: Call) -> Iterator[Access]:
+def _of_resource(call: ApiCall) -> Iterator[Access]:
     operation, parameters = call.operation, call.parameters
     row, action = row_of(operation), _action_of(operation)
     if row.member is None:
@@ -205,14 +205,14 @@ def _of_resource(call: Call) -> Iterator[Access]:
     yield _located(call, Access(action, parameters, attributes=attributes), name, row.member, index)
 
 
-def _of_batch_get(call: Call) -> Iterator[Access]:
+def _of_batch_get(call: ApiCall) -> Iterator[Access]:
     for name, asked in _collection(call, "RequestItems", dict).items():
         table = _located(call, Access(Action.GET, _object(asked)), name)
         for position, key in _numbered(table.members.get("Keys")):
             yield _in_table(table, Action.GET, table.members, key, position)
 
 
-def _of_batch_write(call: Call) -> Iterator[Access]:
+def _of_batch_write(call: ApiCall) -> Iterator[Access]:
     for name, writes in _collection(call, "RequestItems", dict).items():
         table = _located(call, Access(Action.PUT, {}), name)
         for position, write in _numbered(writes):
@@ -239,7 +239,7 @@ def _numbered(parts: Any) -> Iterator[tuple[int, Any]]:
     return enumerate(parts[: PARTS_MAX + 1] if isinstance(parts, list) and parts else [None])
 
 
-def _of_transaction(call: Call) -> Iterator[Access]:
+def _of_transaction(call: ApiCall) -> Iterator[Access]:
     actions = _IN_TRANSACTIONS[call.operation]
     for position, element in enumerate(_collection(call, "TransactItems", list)):
         given = [action for action in actions if _object(element).get(action) is not None]
@@ -252,7 +252,7 @@ def _of_transaction(call: Call) -> Iterator[Access]:
             yield _located(call, part, members.get("TableName"))
 
 
-def _of_statements(call: Call) -> Iterator[Access]:
+def _of_statements(call: ApiCall) -> Iterator[Access]:
     member = _STATEMENT_LISTS.get(call.operation)
     elements = [call.parameters] if member is None else _collection(call, member, list)
     for position, element in enumerate(elements):
@@ -263,7 +263,7 @@ def _of_statements(call: Call) -> Iterator[Access]:
             yield part._replace(problem=problem)
 
 
-def _of_statement(call: Call, part: Access) -> Access:
+def _of_statement(call: ApiCall, part: Access) -> Access:
     """Raises `ApiError`."""
     from trinamo.partiql import STATEMENT_LENGTH_MAX, parse
     from trinamo.partiql.syntax import Delete, Exists, Insert, Select, Update
@@ -287,7 +287,7 @@ def _of_statement(call: Call, part: Access) -> Access:
     return _located(call, part._replace(action=action, statement=statement), source.table, index=index)
 
 
-def _of_records(call: Call) -> Iterator[Access]:
+def _of_records(call: ApiCall) -> Iterator[Access]:
     """A shard iterator has the ARN of its stream between bars, at AWS and in other engines too."""
     iterator = call.parameters.get("ShardIterator")
     if not isinstance(iterator, str):
@@ -298,7 +298,7 @@ def _of_records(call: Call) -> Iterator[Access]:
     return (_located(call, Access(Action.DESCRIBE, call.parameters), arn, "StreamArn") for arn in arns)
 
 
-def _of_restore(call: Call) -> Iterator[Access]:
+def _of_restore(call: ApiCall) -> Iterator[Access]:
     """The new table comes first, and then the source."""
     parameters = call.parameters
     yield _located(
@@ -315,12 +315,12 @@ def _of_restore(call: Call) -> Iterator[Access]:
     yield from (_located(call, source, parameters.get(member), member) for member in given)
 
 
-def _of_import(call: Call) -> Iterator[Access]:
+def _of_import(call: ApiCall) -> Iterator[Access]:
     name = _object(call.parameters.get("TableCreationParameters")).get("TableName")
     yield _located(call, Access(Action.CREATE, call.parameters), name)
 
 
-_READERS: Final[Mapping[str, Callable[[Call], Iterator[Access]]]] = {
+_READERS: Final[Mapping[str, Callable[[ApiCall], Iterator[Access]]]] = {
     "BatchGetItem": _of_batch_get,
     "BatchWriteItem": _of_batch_write,
     **dict.fromkeys(_IN_TRANSACTIONS, _of_transaction),

@@ -5,7 +5,7 @@ from collections.abc import Hashable, Iterable
 from typing import Any, Final
 
 from trinamo.advice.distribution import HotKeys, IndexUses, unread_indexes
-from trinamo.advice.exchanges import Exchange
+from trinamo.advice.exchanges import SeenExchange
 from trinamo.advice.expiry import Expiry
 from trinamo.advice.findings import FINDINGS_MAX, Finding, Report, merged
 from trinamo.advice.follow_ups import FollowUps
@@ -50,7 +50,7 @@ class Adviser:
         self._indexes = IndexUses()
         self._tests: dict[tuple[str, str], _Test] = {}  # by sandbox and name, the latest last
 
-    def see(self, exchange: Exchange) -> None:
+    def see(self, exchange: SeenExchange) -> None:
         key = exchange.sender.sandbox, exchange.sender.test
         if (test := self._tests.pop(key, None)) is None:
             test = _Test(self._add, self._prices)

@@ -7,7 +7,7 @@ from typing import Any, Final
 import attrs
 
 from trinamo.access.accesses import Action
-from trinamo.advice.exchanges import Exchange, ItemAccess, Sender, shown
+from trinamo.advice.exchanges import ItemAccess, SeenExchange, Sender, shown
 from trinamo.advice.findings import Finding, Recent, Report, Rule, money
 from trinamo.advice.updates import effects_of
 from trinamo.model.tables.specs import TableAddress
@@ -26,7 +26,7 @@ class HotKeys:
         self._report = report
         self._counts: Recent[TableAddress, Counter[int]] = Recent()
 
-    def see(self, exchange: Exchange) -> None:
+    def see(self, exchange: SeenExchange) -> None:
         # A batch that writes one collection is one piece of work, so each key counts once.
         once = {(each.table.address, each.item_id.key[0]): each for each in exchange.items}
         for (address, key), access in once.items() if exchange.sender.judged else ():
@@ -58,7 +58,7 @@ class IndexUses:
     def __init__(self) -> None:
         self._uses: Recent[tuple[TableAddress, str], _IndexUse] = Recent()
 
-    def see(self, exchange: Exchange) -> None:
+    def see(self, exchange: SeenExchange) -> None:
         for part in exchange.accesses:
             if part.table is not None and part.index is not None:
                 self._use(part.table, part.index).reads += 1

@@ -7,7 +7,7 @@ from typing import Any, Final, NamedTuple
 import attrs
 import orjson
 
-from trinamo.access.accesses import Access, Action, Call, accesses
+from trinamo.access.accesses import Access, Action, ApiCall, accesses
 from trinamo.access.batches import unprocessed_request
 from trinamo.access.operations import Trait, row_of
 from trinamo.access.schemas import TableSchema
@@ -22,7 +22,7 @@ Tree = dict[str, Any]
 _SHOWN_MAX: Final = 120  # characters of a user's key or expression
 
 
-class LoggedRequest(NamedTuple):
+class RequestReference(NamedTuple):
     """`id` is the `advice_id` of a request in the request log."""
 
     id: str
@@ -44,7 +44,7 @@ class Sender(NamedTuple):
     lines: tuple[Location, ...] = ()
     """That line, followed by its callers."""
     sandbox: str = ""
-    request: LoggedRequest | None = None
+    request: RequestReference | None = None
     """What it has sent, so that each finding can refer to its requests."""
 
     @property
@@ -62,7 +62,7 @@ class TableFacts:
     expiry: str | None
 
 
-class ItemId(NamedTuple):
+class ItemName(NamedTuple):
     table: TableAddress
     key: tuple[str, ...]
 
@@ -77,8 +77,8 @@ class ItemAccess:
     attributes: Mapping[str, Any]
 
     @property
-    def item_id(self) -> ItemId:
-        return ItemId(
+    def item_id(self) -> ItemName:
+        return ItemName(
             self.table.address, tuple(text_of(self.attributes[name]) for name in self.table.schema.key)
         )
 
@@ -96,7 +96,7 @@ class ItemAccess:
 
 
 @attrs.frozen(slots=False)
-class Exchange:
+class SeenExchange:
     """`began` and `ended` are monotonic seconds. `tables` has the facts by the names in the request."""
 
     operation: str
@@ -149,7 +149,7 @@ class Exchange:
     def unprocessed(self) -> list[ItemAccess]:
         """The items of a batch that the answer has left."""
         rest = unprocessed_request(self.request, self.answer)
-        return [] if rest is None else self._items_of(accesses(Call(self.operation, rest, "", "")))
+        return [] if rest is None else self._items_of(accesses(ApiCall(self.operation, rest, "", "")))
 
     def _items_of(self, parts: Sequence[Access]) -> list[ItemAccess]:
         return [
@@ -159,11 +159,13 @@ class Exchange:
         ]
 
 
-def item_id_of(table: TableFacts, item: Tree) -> ItemId | None:
+def item_id_of(table: TableFacts, item: Tree) -> ItemName | None:
     """None if a projection has left out the key."""
     key = table.schema.key
     return (
-        ItemId(table.address, tuple(text_of(item[name]) for name in key)) if item.keys() >= set(key) else None
+        ItemName(table.address, tuple(text_of(item[name]) for name in key))
+        if item.keys() >= set(key)
+        else None
     )
 
 

@@ -5,7 +5,7 @@ from decimal import Decimal
 from typing import Final, NamedTuple
 
 from trinamo.access.accesses import Action
-from trinamo.advice.exchanges import Exchange, ItemAccess, ItemId, Sender, as_json, shown
+from trinamo.advice.exchanges import ItemAccess, ItemName, SeenExchange, Sender, as_json, shown
 from trinamo.advice.findings import Finding, Recent, Report, Rule
 from trinamo.advice.updates import item_after
 
@@ -14,7 +14,7 @@ EXPIRED_MAX_S: Final = 5 * 365 * 86_400  # DynamoDB: it does not delete an item 
 
 
 class _Expired(NamedTuple):
-    item: ItemId
+    item: ItemName
     sender: Sender
     evidence: str
 
@@ -26,7 +26,7 @@ class Expiry:
         self._report = report
         self._expired: Recent[Hashable, _Expired] = Recent()
 
-    def see(self, exchange: Exchange) -> None:
+    def see(self, exchange: SeenExchange) -> None:
         if not exchange.sender.judged:
             return
         if exchange.operation == "GetItem" and exchange.sender.scope is not None and exchange.items:
@@ -35,14 +35,14 @@ class Expiry:
             self._check_unit(exchange, access)
             self._check_trust(exchange, access)
 
-    def _see_get(self, exchange: Exchange, access: ItemAccess) -> None:
+    def _see_get(self, exchange: SeenExchange, access: ItemAccess) -> None:
         name = access.table.expiry
         ends = (exchange.answer.get("Item") or {}).get(name, {}).get("N")
         if ends is not None and 0 < (age := exchange.now - float(ends)) < EXPIRED_MAX_S:
             evidence = f"GetItem returned {access.shown_key}, whose {name} passed {age:,.0f} seconds ago"
             self._expired.set(exchange.sender.scope, _Expired(access.item_id, exchange.sender, evidence))
 
-    def _check_trust(self, exchange: Exchange, access: ItemAccess) -> None:
+    def _check_trust(self, exchange: SeenExchange, access: ItemAccess) -> None:
         """A call that deletes or replaces the item has noticed. Whether it writes another item depends on unknown reasons."""
         expired = self._expired.get(exchange.sender.scope)
         if expired is None or expired.item != access.item_id:
@@ -52,7 +52,7 @@ class Expiry:
             evidence = f"{expired.evidence}, and {exchange.operation} then changed it without renewing it"
             self._report(Finding(Rule.EXPIRED_ITEM, access.table.address, "", expired.sender, evidence))
 
-    def _check_unit(self, exchange: Exchange, access: ItemAccess) -> None:
+    def _check_unit(self, exchange: SeenExchange, access: ItemAccess) -> None:
         name = access.table.expiry
         if name is None:
             return

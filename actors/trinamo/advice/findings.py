@@ -7,7 +7,7 @@ from typing import Any, Final, Generic, NamedTuple, TypeVar
 
 import attrs
 
-from trinamo.advice.exchanges import LoggedRequest, Sender
+from trinamo.advice.exchanges import RequestReference, Sender
 from trinamo.advice.interleavings import RaceStep
 from trinamo.findings.names import event_names
 from trinamo.model.tables.specs import TableAddress
@@ -154,11 +154,11 @@ class Finding:
     later: tuple["Finding", ...] = ()
     """Further occurrences, one for each other test or chain of callers."""
     steps: tuple[RaceStep, ...] = ()
-    latest: tuple[LoggedRequest, ...] = ()
+    latest: tuple[RequestReference, ...] = ()
     """The requests of the last further occurrence. The request log may have dropped those of the first."""
 
     @property
-    def requests(self) -> tuple[LoggedRequest, ...]:
+    def requests(self) -> tuple[RequestReference, ...]:
         senders = [step.sent.sender for step in self.steps] or (*self.related, self.sender)
         return tuple(dict.fromkeys(each.request for each in senders if each.request is not None))
 

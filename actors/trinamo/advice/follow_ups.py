@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 
 from trinamo.access.accesses import Action
 from trinamo.access.pages import changed_member, reads_one_item
-from trinamo.advice.exchanges import Exchange, TableFacts, Tree, as_json, shown, text_of
+from trinamo.advice.exchanges import SeenExchange, TableFacts, Tree, as_json, shown, text_of
 from trinamo.advice.findings import Finding, Recent, Report, Rule
 
 PATIENCE_S: Final = 10.0  # a program may work on a page, or back off
@@ -28,20 +28,20 @@ class FollowUps:
         self._debts: Recent[Hashable, _Debt] = Recent()
         self._pages: Recent[Hashable, Tree] = Recent(PAGES_MAX)  # the requests, by call and cursor
 
-    def see_failure(self, exchange: Exchange) -> None:
+    def see_failure(self, exchange: SeenExchange) -> None:
         error, table = exchange.error, exchange.table
         if table is None or error is None or error.code != "ValidationException" or not exchange.is_page:
             return
         if self._pages.get((exchange.sender.scope, as_json(exchange.request.get("ExclusiveStartKey")))):
             self._wrong_page(exchange, table, f"was rejected: {shown(error.message or error.code)}")
 
-    def _wrong_page(self, exchange: Exchange, table: TableFacts, what: str) -> None:
+    def _wrong_page(self, exchange: SeenExchange, table: TableFacts, what: str) -> None:
         evidence = f"{exchange.operation} with the LastEvaluatedKey of an earlier page {what}"
         self._report(
             Finding(Rule.WRONG_NEXT_PAGE, table.address, exchange.operation, exchange.sender, evidence)
         )
 
-    def see(self, exchange: Exchange) -> None:
+    def see(self, exchange: SeenExchange) -> None:
         if exchange.is_page:
             self._see_page(exchange)
         for access in exchange.items if self._debts.entries else ():
@@ -62,7 +62,7 @@ class FollowUps:
                 )
                 self._debts.set((access.item_id, access.action is Action.GET), _Debt(exchange.ended, finding))
 
-    def _see_page(self, exchange: Exchange) -> None:
+    def _see_page(self, exchange: SeenExchange) -> None:
         request, answer, table = exchange.request, exchange.answer, exchange.table
         if table is None:
             return

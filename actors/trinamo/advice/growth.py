@@ -6,10 +6,10 @@ It reports an item that `GROWTHS_MIN` writes have made larger. A test makes only
 from typing import Final, NamedTuple
 
 from trinamo.access.accesses import Action
-from trinamo.advice.exchanges import Exchange, ItemAccess, ItemId, attribute_of
+from trinamo.advice.exchanges import ItemAccess, ItemName, SeenExchange, attribute_of
 from trinamo.advice.findings import Finding, Recent, Report, Rule
 from trinamo.advice.updates import Effect, condition_nodes, effects_of
-from trinamo.expressions.syntax import Call, Path
+from trinamo.expressions.syntax import FunctionCall, Path
 from trinamo.model.requests.limits import ITEM_SIZE_MAX
 from trinamo.model.values.sizes import item_size, value_size
 
@@ -30,9 +30,9 @@ class Growth:
 
     def __init__(self, report: Report) -> None:
         self._report = report
-        self._streaks: Recent[ItemId, _Streak] = Recent()
+        self._streaks: Recent[ItemName, _Streak] = Recent()
 
-    def see(self, exchange: Exchange) -> None:
+    def see(self, exchange: SeenExchange) -> None:
         for access in exchange.writes:
             if access.action is Action.DELETE or not exchange.sender.judged:
                 self._streaks.pop(access.item_id)
@@ -40,7 +40,7 @@ class Growth:
             effects = effects_of(access) if access.action is Action.UPDATE else []
             self._count(exchange, access, effects)
 
-    def _count(self, exchange: Exchange, access: ItemAccess, effects: list[Effect]) -> None:
+    def _count(self, exchange: SeenExchange, access: ItemAccess, effects: list[Effect]) -> None:
         before = self._streaks.get(access.item_id) or _Streak()
         if access.action is Action.PUT:
             size = item_size(dict(access.attributes))
@@ -64,7 +64,7 @@ class Growth:
             streak = _Streak(size=size)
         self._streaks.set(access.item_id, streak)
 
-    def _add(self, exchange: Exchange, access: ItemAccess, evidence: str, size: float) -> None:
+    def _add(self, exchange: SeenExchange, access: ItemAccess, evidence: str, size: float) -> None:
         cost = (
             f"without a limit, the item would reach 400 KB after about {ITEM_SIZE_MAX / max(size, 1):,.0f} such "
             "writes, and the last writes would consume 400 units each"
@@ -77,6 +77,6 @@ def _measured(access: ItemAccess) -> set[str]:
     found = set()
     for node in condition_nodes(access):
         match node:
-            case Call("size", (Path() as path,)) | Call(_, (Path((*_, int())) as path,)):
+            case FunctionCall("size", (Path() as path,)) | FunctionCall(_, (Path((*_, int())) as path,)):
                 found.add(attribute_of(path, access.members))
     return found

@@ -15,7 +15,7 @@ import attrs
 
 from trinamo.access.accesses import Action
 from trinamo.access.pages import has_filter
-from trinamo.advice.exchanges import Exchange, ItemAccess, ItemId, Sender, TableFacts, Tree, item_id_of
+from trinamo.advice.exchanges import ItemAccess, ItemName, SeenExchange, Sender, TableFacts, Tree, item_id_of
 from trinamo.advice.findings import Finding, Recent, Report, Rule
 from trinamo.advice.interleavings import RaceStep, Sent, lagging_index, lost_update, outdated_check
 from trinamo.advice.updates import Effect, effects_of, holds, item_after, tested_attributes
@@ -58,7 +58,7 @@ class _Range(NamedTuple):
 
 
 @attrs.define
-class _Call:
+class _CallState:
     ranges: deque[_Range] = attrs.Factory(lambda: deque(maxlen=RANGES_MAX))
     has_guard: bool = False
     has_lock: bool = False
@@ -74,16 +74,16 @@ class Races:
 
     def __init__(self, report: Report) -> None:
         self._report = report
-        self._reads: Recent[tuple[Hashable, ItemId], _Read] = Recent(ITEMS_MAX)
-        self._calls: Recent[Hashable, _Call] = Recent(ITEMS_MAX)
-        self._last = _Call()  # has the check of the last request, if its call is unknown
+        self._reads: Recent[tuple[Hashable, ItemName], _Read] = Recent(ITEMS_MAX)
+        self._calls: Recent[Hashable, _CallState] = Recent(ITEMS_MAX)
+        self._last = _CallState()  # has the check of the last request, if its call is unknown
 
-    def see(self, exchange: Exchange) -> None:
+    def see(self, exchange: SeenExchange) -> None:
         name = exchange.sender.call
-        last, self._last = self._last, _Call()
+        last, self._last = self._last, _CallState()
         if not exchange.sender.judged:
             return
-        call = last if name is None else self._calls.get(name) or self._calls.set(name, _Call())
+        call = last if name is None else self._calls.get(name) or self._calls.set(name, _CallState())
         if exchange.writes:
             self._see_writes(exchange, call)
         elif name is not None or exchange.operation == "GetItem":
@@ -91,7 +91,7 @@ class Races:
         elif exchange.sender.scope is not None and _reads_gsi(exchange.table, exchange.request):
             _note_check(exchange, self._last)
 
-    def _see_read(self, exchange: Exchange, call: _Call) -> None:
+    def _see_read(self, exchange: SeenExchange, call: _CallState) -> None:
         sender = exchange.sender
         is_consistent = any(part.members.get("ConsistentRead") for part in exchange.accesses)
         read = _Read(exchange.ended, sender, exchange.operation, None, is_consistent)
@@ -104,7 +104,7 @@ class Races:
                 self._reads.set((sender.call, item_id), read._replace(item=item))
         _note_check(exchange, call)
 
-    def _see_writes(self, exchange: Exchange, call: _Call) -> None:
+    def _see_writes(self, exchange: SeenExchange, call: _CallState) -> None:
         writes = [(access, self._take_read(exchange, access)) for access in exchange.writes]
         guards = [(access, read) for access, read in writes if _is_guard(access, read)]
         call.has_guard |= any(not _has_new_key(access, call) for access, _ in guards)
@@ -122,13 +122,13 @@ class Races:
                 for checked in call.ranges:
                     self._check_range(exchange, access, read, checked)
 
-    def _take_read(self, exchange: Exchange, access: ItemAccess) -> _Read | None:
+    def _take_read(self, exchange: SeenExchange, access: ItemAccess) -> _Read | None:
         read = self._reads.pop((exchange.sender.call, access.item_id))
         is_anonymous = exchange.sender.call is None
         return None if read and is_anonymous and exchange.began - read.at > READ_BEFORE_S else read
 
     def _check_range(
-        self, exchange: Exchange, access: ItemAccess, read: _Read | None, checked: _Range
+        self, exchange: SeenExchange, access: ItemAccess, read: _Read | None, checked: _Range
     ) -> None:
         before = None if read is None else read.item
         if checked.table.address != access.table.address or _covers(checked, before):
@@ -167,7 +167,7 @@ class Races:
             )
 
 
-def _note_check(exchange: Exchange, call: _Call) -> None:
+def _note_check(exchange: SeenExchange, call: _CallState) -> None:
     request, table = exchange.request, exchange.table
     if exchange.is_page and table is not None and (exchange.operation == "Query" or has_filter(request)):
         is_check = (
@@ -202,7 +202,7 @@ def _is_guard(access: ItemAccess, read: _Read | None) -> bool:
     return not holds(access.members, CONDITION, item_after(access, None if read is None else read.item))
 
 
-def _has_new_key(access: ItemAccess, call: _Call) -> bool:
+def _has_new_key(access: ItemAccess, call: _CallState) -> bool:
     """Whether it puts an item that a check would find, under a key that a second caller need not have.
 
     Its condition then stops no other caller.

@@ -6,7 +6,7 @@ from typing import Any, Final
 import attrs
 
 from trinamo.access.pages import equated
-from trinamo.advice.exchanges import Exchange, ItemId, Sender, TableFacts, as_json, shown
+from trinamo.advice.exchanges import ItemName, SeenExchange, Sender, TableFacts, as_json, shown
 from trinamo.advice.findings import Finding, Report, Rule, money
 from trinamo.model.requests.capacity import read_units
 from trinamo.model.values.sizes import item_size
@@ -26,7 +26,7 @@ class _Gets:
 
     sender: Sender
     ended: float
-    items: set[ItemId]
+    items: set[ItemName]
     last_answer: bytes
 
 
@@ -38,7 +38,7 @@ class Reads:
         self._prices = prices
         self._gets: _Gets | None = None
 
-    def see(self, exchange: Exchange) -> None:
+    def see(self, exchange: SeenExchange) -> None:
         table = exchange.table
         gets, self._gets = self._gets, None
         if table is None or not exchange.sender.judged:
@@ -48,7 +48,7 @@ class Reads:
         elif exchange.is_page:
             self._see_page(exchange, table)
 
-    def _see_get(self, exchange: Exchange, table: TableFacts, gets: _Gets | None) -> None:
+    def _see_get(self, exchange: SeenExchange, table: TableFacts, gets: _Gets | None) -> None:
         item, answer = exchange.items[0].item_id, as_json(exchange.answer.get("Item"))
         if gets is None or not _continues(gets, exchange, item):
             gets = _Gets(exchange.sender, exchange.ended, set(), answer)
@@ -63,7 +63,7 @@ class Reads:
                 cost = "a round trip for each item"
                 self._report(Finding(Rule.GETS_FOR_BATCH, table.address, "", exchange.sender, evidence, cost))
 
-    def _see_page(self, exchange: Exchange, table: TableFacts) -> None:
+    def _see_page(self, exchange: SeenExchange, table: TableFacts) -> None:
         request, answer = exchange.request, exchange.answer
         scanned, kept = answer.get("ScannedCount", 0), answer.get("Count", 0)
         filter_ = shown(
@@ -83,7 +83,7 @@ class Reads:
             Finding(rule, table.address, subject, exchange.sender, evidence, self._waste(exchange, table))
         )
 
-    def _waste(self, exchange: Exchange, table: TableFacts) -> str | None:
+    def _waste(self, exchange: SeenExchange, table: TableFacts) -> str | None:
         """Estimate what the dropped items cost. Their sizes are not in the answer."""
         request, answer = exchange.request, exchange.answer
         sample = (answer.get("Items") or [])[:10]
@@ -98,7 +98,7 @@ class Reads:
         return f"about {paid:g} read units instead of {needed:g}: {waste} wasted per million such requests"
 
 
-def _continues(gets: _Gets, exchange: Exchange, item: ItemId) -> bool:
+def _continues(gets: _Gets, exchange: SeenExchange, item: ItemName) -> bool:
     """Requests that overlap come from several tasks, and a key that was in the last item could not be known earlier.
 
     That item may have it without a prefix such as `USER#`.

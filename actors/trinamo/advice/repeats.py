@@ -10,7 +10,7 @@ from typing import Final
 import attrs
 
 from trinamo.access.accesses import Action
-from trinamo.advice.exchanges import Exchange, ItemAccess, ItemId, Tree, shown
+from trinamo.advice.exchanges import ItemAccess, ItemName, SeenExchange, Tree, shown
 from trinamo.advice.findings import Finding, Recent, Report, Rule
 from trinamo.advice.updates import effects_of, fails_when_repeated, item_after
 
@@ -32,9 +32,9 @@ class Repeats:
 
     def __init__(self, report: Report) -> None:
         self._report = report
-        self._doubts: Recent[tuple[Hashable, ItemId], _Doubt] = Recent(DOUBTS_MAX)
+        self._doubts: Recent[tuple[Hashable, ItemName], _Doubt] = Recent(DOUBTS_MAX)
 
-    def see_failure(self, exchange: Exchange) -> None:
+    def see_failure(self, exchange: SeenExchange) -> None:
         is_unknown = exchange.error is not None and exchange.error.status >= 500
         for access in exchange.writes if is_unknown else ():
             written = item_after(access, None) or {}
@@ -43,14 +43,14 @@ class Repeats:
                     (exchange.sender.scope, access.item_id), _Doubt(exchange.sender.line, written)
                 )
 
-    def see(self, exchange: Exchange) -> None:
+    def see(self, exchange: SeenExchange) -> None:
         for access in exchange.items if exchange.sender.judged else ():
             if self._doubts.entries:
                 self._check_loop(exchange, access)
             if access.action is Action.UPDATE and not exchange.request.get("ClientRequestToken"):
                 self._check_update(exchange, access)
 
-    def _check_loop(self, exchange: Exchange, access: ItemAccess) -> None:
+    def _check_loop(self, exchange: SeenExchange, access: ItemAccess) -> None:
         key = exchange.sender.scope, access.item_id
         if (doubt := self._doubts.get(key)) is None:
             return
@@ -70,7 +70,7 @@ class Repeats:
             )
             self._report(Finding(Rule.APPLIED_TWICE, access.table.address, "", exchange.sender, evidence))
 
-    def _check_update(self, exchange: Exchange, access: ItemAccess) -> None:
+    def _check_update(self, exchange: SeenExchange, access: ItemAccess) -> None:
         effects = effects_of(access)
         relative = next((each for each in effects if each.how in ("adds to", "appends to")), None)
         if relative is None or fails_when_repeated(access, effects):

@@ -9,7 +9,18 @@ from trinamo.access.accesses import Action as Write
 from trinamo.advice.exchanges import ItemAccess, Tree, as_json, attribute_of
 from trinamo.expressions import compile_condition
 from trinamo.expressions.parser import parse_condition_text, parse_update_text
-from trinamo.expressions.syntax import Action, Between, Call, Comparison, In, Node, Path, Sum, Value, nodes
+from trinamo.expressions.syntax import (
+    Action,
+    Between,
+    Comparison,
+    FunctionCall,
+    In,
+    Node,
+    Path,
+    Sum,
+    Value,
+    nodes,
+)
 from trinamo.model.values.items import Item
 from trinamo.model.values.validation import read_attributes
 
@@ -62,7 +73,7 @@ def _effect(action: Action, members: Mapping[str, Any]) -> Effect:
         return effect._replace(how="sets", value=values[0])
     if is_relative and isinstance(operand, Sum):
         return effect._replace(how="adds to", subtracts=is_negative != (operand.operator == "-"))
-    if is_relative and isinstance(operand, Call) and operand.function == "list_append":
+    if is_relative and isinstance(operand, FunctionCall) and operand.function == "list_append":
         return effect._replace(
             how="appends to", value=max(values, key=lambda each: len(each.get("L", ())), default=None)
         )
@@ -123,10 +134,10 @@ def fails_when_repeated(access: ItemAccess, effects: list[Effect]) -> bool:
     changed = {each.attribute for each in effects}
     counted = {each.attribute for each in effects if each.how in ("adds to", "appends to")}
     for node in condition_nodes(access):
-        if not isinstance(node, Call | Comparison | In | Between):
+        if not isinstance(node, FunctionCall | Comparison | In | Between):
             continue
         named = {attribute_of(each, access.members) for each in nodes(node) if isinstance(each, Path)}
-        if not isinstance(node, Call):
+        if not isinstance(node, FunctionCall):
             is_exact = isinstance(node, In) or (isinstance(node, Comparison) and node.operator == "=")
             if named & (changed if is_exact else changed - counted):
                 return True

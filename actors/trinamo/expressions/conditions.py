@@ -20,9 +20,9 @@ from trinamo.expressions.paths import Operand, Values, path_operand, resolve
 from trinamo.expressions.syntax import (
     And,
     Between,
-    Call,
     Comparison,
     ConditionTree,
+    FunctionCall,
     In,
     Node,
     Not,
@@ -67,7 +67,7 @@ def predicate(tree: ConditionTree, names: Names) -> Predicate:
 
 def _comparison_count(node: Node) -> int:
     match node:
-        case Comparison(operator="=" | "<>") | Call(function="contains"):
+        case Comparison(operator="=" | "<>") | FunctionCall(function="contains"):
             return 1
         case In():
             return len(node.candidates)
@@ -92,7 +92,7 @@ def _predicate(tree: ConditionTree, names: Names, comparisons: Comparisons) -> P
         case In():
             candidates = [operand(candidate, names) for candidate in tree.candidates]
             return _in(operand(tree.operand, names), candidates, comparisons)
-        case Call():
+        case FunctionCall():
             return _call(tree, names, comparisons)
 
 
@@ -104,7 +104,7 @@ def operand(tree: OperandTree, names: Names) -> Operand:
         case Value():
             placeholder = tree.placeholder
             return lambda _item, values: values[placeholder]
-        case Call():
+        case FunctionCall():
             assert tree.function == "size", "no other function is an operand of a condition"
             return _size(operand(tree.arguments[0], names))
         case Sum():
@@ -190,7 +190,7 @@ def _in(sought: Operand, candidates: Sequence[Operand], comparisons: Comparisons
 # --- functions
 
 
-def _call(tree: Call, names: Names, comparisons: Comparisons) -> Predicate:
+def _call(tree: FunctionCall, names: Names, comparisons: Comparisons) -> Predicate:
     match tree.function, tree.arguments:
         case "attribute_exists", (Path() as path,):
             return _exists(path, names)

@@ -19,9 +19,9 @@ from trinamo.expressions.paths import Values, resolve
 from trinamo.expressions.syntax import (
     And,
     Between,
-    Call,
     Comparison,
     ConditionTree,
+    FunctionCall,
     In,
     Node,
     Not,
@@ -76,7 +76,7 @@ class KeyCondition:
 def key_terms(tree: ConditionTree, names: Mapping[str, str]) -> tuple[KeyTerm, ...]:
     """Return the terms of a key condition. Raises `ExpressionError`."""
     for node in nodes(tree):
-        if isinstance(node, Call) and node.function == "size":
+        if isinstance(node, FunctionCall) and node.function == "size":
             raise errors.nested_key_operation()
         operator = _forbidden_operator(node)
         if operator is not None:
@@ -94,7 +94,7 @@ def _forbidden_operator(node: Node) -> str | None:
             return type(node).__name__.upper()
         case Comparison() if node.operator == "<>":
             return "<>"
-        case Call() if node.function != "begins_with":
+        case FunctionCall() if node.function != "begins_with":
             return node.function
         case _:
             return None
@@ -115,9 +115,9 @@ def _term(leaf: ConditionTree, names: Mapping[str, str]) -> KeyTerm:
             return _term_of(left, cast(SortOperator, leaf.operator), (right,), names)
         case Between():
             return _term_of(leaf.operand, "BETWEEN", (leaf.lower, leaf.upper), names)
-        case Call(arguments=(Value(), Path())):
+        case FunctionCall(arguments=(Value(), Path())):
             raise errors.misplaced_key()
-        case Call():
+        case FunctionCall():
             return _term_of(leaf.arguments[0], "begins_with", leaf.arguments[1:], names)
     raise AssertionError(f"the checks refuse {leaf}")
 

@@ -22,10 +22,10 @@ from trinamo.expressions.placeholders import Placeholders
 from trinamo.expressions.syntax import (
     And,
     Between,
-    Call,
     Comparator,
     Comparison,
     ConditionTree,
+    FunctionCall,
     In,
     Not,
     Or,
@@ -188,19 +188,21 @@ def _term(test: AttributeTest, placeholders: Placeholders) -> ConditionTree:
     values = [placeholders.value(argument) for argument in test.arguments]
     match test.operator:
         case "NULL":
-            return Call("attribute_not_exists", (path,))
+            return FunctionCall("attribute_not_exists", (path,))
         case "NOT_NULL":
-            return Call("attribute_exists", (path,))
+            return FunctionCall("attribute_exists", (path,))
         case "IN":
             return _in(path, values)
         case "BETWEEN":
             return Between(path, *values)
         case "BEGINS_WITH":
-            return Call("begins_with", (path, *values))
+            return FunctionCall("begins_with", (path, *values))
         case "CONTAINS":
-            return Call("contains", (path, *values))
+            return FunctionCall("contains", (path, *values))
         case "NOT_CONTAINS":
-            return And((Call("attribute_exists", (path,)), Not(Call("contains", (path, *values)))))
+            return And(
+                (FunctionCall("attribute_exists", (path,)), Not(FunctionCall("contains", (path, *values))))
+            )
         case operator:
             return Comparison(path, _COMPARATORS[operator], *values)
 

@@ -13,7 +13,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Final, TypeAlias
 
 from trinamo.expressions.placeholders import Placeholders
-from trinamo.expressions.syntax import Action, Call, Operand, Path, UpdateTree
+from trinamo.expressions.syntax import Action, FunctionCall, Operand, Path, UpdateTree
 from trinamo.model.requests.errors import INVALID_PARAMETERS, ApiError, request_error
 from trinamo.model.requests.limits import ATTRIBUTE_NAME_SIZE_MAX
 from trinamo.model.values.items import AttributeValue, type_of
@@ -71,8 +71,8 @@ def _action(attribute: str, entry: Entry, placeholders: Placeholders) -> Action:
 
 
 def _appended(path: Path, value: AttributeValue, placeholders: Placeholders) -> Operand:
-    old = Call("if_not_exists", (path, placeholders.value(_NO_ELEMENTS)))
-    return Call("list_append", (old, placeholders.value(value)))
+    old = FunctionCall("if_not_exists", (path, placeholders.value(_NO_ELEMENTS)))
+    return FunctionCall("list_append", (old, placeholders.value(value)))
 
 
 def _by_section(actions: list[Action]) -> Iterator[Action]:

@@ -11,8 +11,8 @@ from trinamo.expressions.paths import Values
 from trinamo.expressions.syntax import (
     Action,
     Between,
-    Call,
     Comparison,
+    FunctionCall,
     Node,
     Operand,
     Path,
@@ -75,7 +75,7 @@ def check_distinct(found: Sequence[Node], paths: dict[Path, ResolvedPath]) -> No
                 operator = node.operator
             case Between():
                 operator = "BETWEEN"
-            case Call() if node.function in _DISTINCT_CALLS:
+            case FunctionCall() if node.function in _DISTINCT_CALLS:
                 operator = node.function
             case _:
                 continue
@@ -93,7 +93,7 @@ def _checks_of(node: Node) -> list[Check]:
         case Between():
             checks = _types("BETWEEN", (node.operand, node.lower, node.upper), _ORDERED)
             return [*checks, *_bounds(node.lower, node.upper)]
-        case Call():
+        case FunctionCall():
             return _checks_of_call(node)
         case Sum():
             return _types(node.operator, (node.left, node.right), _NUMBER)
@@ -103,7 +103,7 @@ def _checks_of(node: Node) -> list[Check]:
             return []
 
 
-def _checks_of_call(call: Call) -> list[Check]:
+def _checks_of_call(call: FunctionCall) -> list[Check]:
     match call.function:
         case "size":
             return _types("size", call.arguments, _SIZED)
@@ -124,7 +124,9 @@ def _types(operator: str, operands: Sequence[Operand], allowed: frozenset[str]) 
 
 
 def _has_known_type(operand: Operand) -> bool:
-    return isinstance(operand, Value | Sum) or (isinstance(operand, Call) and operand.function in _RESULTS)
+    return isinstance(operand, Value | Sum) or (
+        isinstance(operand, FunctionCall) and operand.function in _RESULTS
+    )
 
 
 def _type(operator: str, operand: Operand, allowed: frozenset[str]) -> Check:
@@ -139,7 +141,7 @@ def _type(operator: str, operand: Operand, allowed: frozenset[str]) -> Check:
 def _known_type(operand: Operand, values: Values) -> str:
     if isinstance(operand, Value):
         return type_of(values[operand.placeholder])
-    return _RESULTS[operand.function] if isinstance(operand, Call) else "N"
+    return _RESULTS[operand.function] if isinstance(operand, FunctionCall) else "N"
 
 
 def _attribute_type(operand: Operand) -> list[Check]:

@@ -32,10 +32,10 @@ from trinamo.expressions.syntax import (
     Action,
     And,
     Between,
-    Call,
     Comparator,
     Comparison,
     ConditionTree,
+    FunctionCall,
     In,
     Not,
     Operand,
@@ -173,7 +173,7 @@ class _Parser(TokenReader):
     def simple(self) -> Path | Value:
         return self.value() if self.token.kind == VALUE else self.path()
 
-    def call(self, argument: Callable[[], Operand]) -> Call:
+    def call(self, argument: Callable[[], Operand]) -> FunctionCall:
         if self.next_keyword() is not None:
             raise self.unexpected_token()
         function = self.token.text
@@ -184,7 +184,7 @@ class _Parser(TokenReader):
             arguments.append(argument())
         self.expect_symbol(")")
         self.nesting -= 1
-        return Call(function, tuple(arguments))
+        return FunctionCall(function, tuple(arguments))
 
     # --- conditions
 
@@ -217,7 +217,7 @@ class _Parser(TokenReader):
             self.close_group(start)
         else:
             found = self.operand()
-        if isinstance(found, Path | Value | Call):
+        if isinstance(found, Path | Value | FunctionCall):
             found = self.comparison(found)
         if negations and isinstance(found, Path | Value):
             raise self.unexpected_token()

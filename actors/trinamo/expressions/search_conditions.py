@@ -11,7 +11,18 @@ from typing import Final, NamedTuple
 from trinamo.expressions.errors import ExpressionError
 from trinamo.expressions.paths import resolve
 from trinamo.expressions.plans import Condition, parse_condition
-from trinamo.expressions.syntax import And, Between, Call, Comparison, ConditionTree, In, Not, Or, Path, Value
+from trinamo.expressions.syntax import (
+    And,
+    Between,
+    Comparison,
+    ConditionTree,
+    FunctionCall,
+    In,
+    Not,
+    Or,
+    Path,
+    Value,
+)
 from trinamo.expressions.syntax import Operand as OperandTree
 from trinamo.model.requests.errors import ApiError, validation
 from trinamo.model.tables.keys import KeyAttribute
@@ -70,7 +81,7 @@ def _terms(tree: ConditionTree, condition: Condition, *, is_required: bool) -> I
             yield _term(tree.operand, "BETWEEN", (tree.lower, tree.upper), condition, is_required)
         case In():
             yield _term(tree.operand, "IN", tree.candidates, condition, is_required)
-        case Call():
+        case FunctionCall():
             if tree.function not in _EXISTENCE:
                 raise _misplaced_function(tree.function)
             yield _term(tree.arguments[0], tree.function, (), condition, is_required)
@@ -80,7 +91,7 @@ def _term(
     first: OperandTree, operator: str, others: Sequence[OperandTree], condition: Condition, is_required: bool
 ) -> _Term:
     for operand in (first, *others):
-        if isinstance(operand, Call):
+        if isinstance(operand, FunctionCall):
             raise _misplaced_function(operand.function)
         if isinstance(operand, Path) and len(operand.elements) > 1:
             raise ExpressionError(f"{_NAME} cannot have conditions on nested attributes")

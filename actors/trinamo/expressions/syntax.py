@@ -33,7 +33,7 @@ class Value:
 
 
 @frozen
-class Call:
+class FunctionCall:
     """A function call, which is a condition or an operand."""
 
     function: str
@@ -49,7 +49,7 @@ class Sum:
     right: "Operand"
 
 
-Operand: TypeAlias = Path | Value | Call | Sum
+Operand: TypeAlias = Path | Value | FunctionCall | Sum
 
 
 @frozen
@@ -87,7 +87,7 @@ class Or:
     terms: "tuple[ConditionTree, ...]"
 
 
-ConditionTree: TypeAlias = Comparison | Between | In | Not | And | Or | Call
+ConditionTree: TypeAlias = Comparison | Between | In | Not | And | Or | FunctionCall
 
 
 @frozen
@@ -120,7 +120,7 @@ def children(node: Node) -> "tuple[Node, ...]":
     match node:
         case Path() | Value():
             return ()
-        case Call():
+        case FunctionCall():
             return node.arguments
         case Comparison() | Sum():
             return node.left, node.right
@@ -179,7 +179,7 @@ def _print_operand(operand: Operand) -> str:
             return _print_path(operand)
         case Value():
             return operand.placeholder
-        case Call():
+        case FunctionCall():
             return f"{operand.function}({_print_operands(operand.arguments)})"
         case Sum():
             return f"{_print_addend(operand.left)} {operand.operator} {_print_addend(operand.right)}"
@@ -196,7 +196,7 @@ def _print_operands(operands: tuple[Operand, ...]) -> str:
 
 def _print_condition(tree: ConditionTree) -> str:
     match tree:
-        case Call():
+        case FunctionCall():
             return _print_operand(tree)
         case Comparison():
             return f"{_print_operand(tree.left)} {tree.operator} {_print_operand(tree.right)}"

@@ -15,8 +15,8 @@ from trinamo.expressions.reserved import is_reserved
 from trinamo.expressions.syntax import (
     And,
     Between,
-    Call,
     Comparison,
+    FunctionCall,
     In,
     Node,
     Not,
@@ -37,7 +37,7 @@ def check_syntax_tree(tree: Tree) -> None:
     """Check a tree. Raises `ExpressionError` for the first error."""
     found = nodes(tree)
     _check_paths(found)
-    calls = [node for node in found if isinstance(node, Call)]
+    calls = [node for node in found if isinstance(node, FunctionCall)]
     if calls:
         _check_functions(tree, found, calls)
     check_counts(found)
@@ -63,7 +63,7 @@ def _check_paths(found: list[Node]) -> None:
                 raise errors.path_too_long(len(node.elements))
 
 
-def _check_functions(tree: Tree, found: list[Node], calls: list[Call]) -> None:
+def _check_functions(tree: Tree, found: list[Node], calls: list[FunctionCall]) -> None:
     for call in calls:
         if call.function not in FUNCTIONS:
             raise errors.unknown_function(call.function)
@@ -82,16 +82,16 @@ def _check_functions(tree: Tree, found: list[Node], calls: list[Call]) -> None:
             raise errors.path_required(call.function)
 
 
-def _uses(tree: Tree, found: list[Node]) -> Iterator[tuple[Call, Use]]:
+def _uses(tree: Tree, found: list[Node]) -> Iterator[tuple[FunctionCall, Use]]:
     """Yield each call and where it stands."""
-    if isinstance(tree, Call):
+    if isinstance(tree, FunctionCall):
         yield tree, "condition"
     for node in found:
-        use: Use = "argument" if isinstance(node, Call) else "operand"
+        use: Use = "argument" if isinstance(node, FunctionCall) else "operand"
         if isinstance(node, _CONNECTIVES):
             use = "condition"
         for child in children(node):
-            if isinstance(child, Call):
+            if isinstance(child, FunctionCall):
                 yield child, use
 
 
@@ -100,7 +100,7 @@ def _operators(node: Node) -> int:
     match node:
         case And() | Or():
             return len(node.terms) - 1
-        case Comparison() | Between() | In() | Not() | Call() | Sum():
+        case Comparison() | Between() | In() | Not() | FunctionCall() | Sum():
             return 1
         case _:
             return 0

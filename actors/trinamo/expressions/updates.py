@@ -21,7 +21,7 @@ from trinamo.expressions.conditions import operand as path_or_value
 from trinamo.expressions.paths import PathTree, Values, path_tree, project_item, resolve
 from trinamo.expressions.syntax import (
     Action,
-    Call,
+    FunctionCall,
     Operand,
     Path,
     ResolvedPath,
@@ -157,9 +157,9 @@ def _right_side(tree: Operand, names: Names) -> RightSide:
             return lambda _item, values: values[placeholder]
         case Sum():
             return _sum(tree, names)
-        case Call(function="if_not_exists", arguments=(path, otherwise)):
+        case FunctionCall(function="if_not_exists", arguments=(path, otherwise)):
             return _if_not_exists(path, otherwise, names)
-        case Call(arguments=(first, second)):
+        case FunctionCall(arguments=(first, second)):
             return _list_append(_right_side(first, names), _right_side(second, names))
     raise AssertionError(f"the checks refuse {tree}")
 

@@ -33,11 +33,11 @@ def isolated(database: Database, request: ApiRequest, *, in_sandbox: bool) -> Da
 
 def _refusal(request: ApiRequest, address: TableAddress) -> ApiError:
     from trinamo.permissions.decisions import foreign_refusal
-    from trinamo.permissions.needs import Call, Need, needs_of
+    from trinamo.permissions.needs import ApiCall, Need, needs_of
     from trinamo.permissions.principals import root_of
 
     needs = needs_of(
-        Call(request.operation, request.parameters, request.account, request.region), request.accesses
+        ApiCall(request.operation, request.parameters, request.account, request.region), request.accesses
     )
     on_table = (need for need in needs if isinstance(need, Need) and need.table == address)
     return foreign_refusal(

@@ -7,7 +7,7 @@ new form are the needs found, by the code that judges requests.
 from collections.abc import Callable, Hashable, Sequence
 from typing import Any, Final, Protocol
 
-from trinamo.access.accesses import Access, Call
+from trinamo.access.accesses import Access, ApiCall
 from trinamo.access.namespaces import SEPARATE, Namespace
 from trinamo.access.operations import Trait, operations_with
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
@@ -61,7 +61,7 @@ class SeenActions:
         """Return whether the request is valid enough to tell all that it needs. The valid statements of a batch count."""
         from trinamo.permissions.needs import Need, needs_of
 
-        call = Call(request.operation, request.parameters, request.account, request.region)
+        call = ApiCall(request.operation, request.parameters, request.account, request.region)
         found = needs_of(call, request.accesses, self._namespace.of(request.account))
         needs = [each for each in found if isinstance(each, Need)]
         for need in needs:

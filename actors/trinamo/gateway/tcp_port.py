@@ -43,12 +43,12 @@ from trinamo.wire.calls import (
     FROM_CALLERS,
     GREETING_SIZE_MAX,
     Answer,
-    Call,
     Challenge,
     Farewell,
     Hello,
     Lost,
     MessageReader,
+    OperationCall,
     Proof,
     Refusal,
     Welcome,
@@ -253,7 +253,7 @@ class CallServer(ConnectionServer[CallConnection]):
         self, messages: list[Message], connection: CallConnection, caller: Caller, tasks: trio.Nursery
     ) -> None:
         for message in messages:
-            if not isinstance(message, Call):
+            if not isinstance(message, OperationCall):
                 raise WireError(f"a caller may only send calls, not {type(message).__name__}")
             if connection.ending:
                 return
@@ -283,7 +283,9 @@ class CallServer(ConnectionServer[CallConnection]):
                     connection.held -= size
         return size
 
-    async def _perform(self, call: Call, connection: CallConnection, caller: Caller, held: int) -> None:
+    async def _perform(
+        self, call: OperationCall, connection: CallConnection, caller: Caller, held: int
+    ) -> None:
         """Perform a call, which has `held` bytes of memory already."""
         answer: Answer | Refusal | Lost
 

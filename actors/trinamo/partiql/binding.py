@@ -12,8 +12,8 @@ import attrs
 from trinamo.expressions import errors as expression_errors
 from trinamo.expressions.syntax import (
     Action,
-    Call,
     ConditionTree,
+    FunctionCall,
     Operand,
     Path,
     Section,
@@ -47,7 +47,7 @@ class Binding:
                 self.values[node.placeholder] = value_of(
                     self.statement.literals[node.placeholder], self.parameters
                 )
-            elif isinstance(node, Call) and node.function in _SECTIONS:
+            elif isinstance(node, FunctionCall) and node.function in _SECTIONS:
                 raise errors.misplaced_set_function(node.function)
 
     def update(self, actions: Sequence[Action]) -> UpdateTree:
@@ -59,7 +59,7 @@ class Binding:
         match action.operand:
             case None:
                 return action
-            case Call(function, arguments) if function in _SECTIONS:
+            case FunctionCall(function, arguments) if function in _SECTIONS:
                 members = self._members(action.path, function, arguments)
                 return Action(_SECTIONS[function], action.path, members)
             case operand:

@@ -29,10 +29,10 @@ from typing import Final, Literal, NamedTuple, TypeAlias, TypeVar, cast
 from trinamo.expressions.syntax import (
     And,
     Between,
-    Call,
     Comparator,
     Comparison,
     ConditionTree,
+    FunctionCall,
     In,
     Not,
     Operand,
@@ -108,7 +108,7 @@ _T = TypeVar("_T")
 class _Is(NamedTuple):
     """`a IS MISSING`, `a IS NULL` or `attribute_exists(a) = TRUE`. It becomes a function call, but is no operand, as other calls may be."""
 
-    call: Call
+    call: FunctionCall
 
 
 Expression: TypeAlias = ConditionTree | Operand | _Is
@@ -313,7 +313,7 @@ class ConditionParser(TokenReader):
             return self.value()
         return self.call() if self.next_is_call() else self.path_operand()
 
-    def call(self) -> Call:
+    def call(self) -> FunctionCall:
         function = self.token.text.lower()
         if function.upper() in _OPERATOR_WORDS:
             raise self.unexpected_token()
@@ -323,7 +323,7 @@ class ConditionParser(TokenReader):
         self.descend()
         arguments = self.series_until(")", self.argument)
         self.nesting -= 1
-        return Call(function, arguments)
+        return FunctionCall(function, arguments)
 
     def argument(self) -> Operand:
         return self.sum() if self.functions is _SET_FUNCTIONS else self.operand()
@@ -352,11 +352,11 @@ class ConditionParser(TokenReader):
         self.functions = _SET_FUNCTIONS
         operand = self.sum()
         self.functions = _CONDITION_FUNCTIONS
-        if isinstance(operand, Call) and operand.function in _CHANGES_OF_SETS:
+        if isinstance(operand, FunctionCall) and operand.function in _CHANGES_OF_SETS:
             self.check_change_of_set(operand, target, function, argument)
         return operand
 
-    def check_change_of_set(self, call: Call, target: Path, function: Token, argument: Token) -> None:
+    def check_change_of_set(self, call: FunctionCall, target: Path, function: Token, argument: Token) -> None:
         """Check the arguments of `set_add` or `set_delete`. The tokens are the function's name and first argument."""
         if len(call.arguments) != 2:
             self.refuse(errors.set_function_arguments(call.function, self.here(function)))
@@ -441,7 +441,7 @@ class ConditionParser(TokenReader):
         if self.next_is(*_COMPARATORS):
             self.at += 1
             if (
-                isinstance(left, Call)
+                isinstance(left, FunctionCall)
                 and left.function in _EXISTENCE
                 and token.text == "="
                 and self.keyword("TRUE")
@@ -470,9 +470,9 @@ class ConditionParser(TokenReader):
             raise self.unexpected_token(start)
         negated = self.keyword("NOT")
         if self.keyword("MISSING"):
-            call = Call("attribute_not_exists", (left,))
+            call = FunctionCall("attribute_not_exists", (left,))
         else:
-            call = Call("attribute_type", (left, self.value_of(Scalar("S", self.type_name()))))
+            call = FunctionCall("attribute_type", (left, self.value_of(Scalar("S", self.type_name()))))
         return Not(call) if negated else _Is(call)
 
     def type_name(self) -> str:

@@ -21,7 +21,7 @@ from trinamo.expressions import Update as BoundUpdate
 from trinamo.expressions.key_conditions import KeyTerm, key_condition
 from trinamo.expressions.paths import path_operand
 from trinamo.expressions.plans import checked_expression, update_plan
-from trinamo.expressions.syntax import And, Call, Comparison, ConditionTree, Not, Or, ResolvedPath
+from trinamo.expressions.syntax import And, Comparison, ConditionTree, FunctionCall, Not, Or, ResolvedPath
 from trinamo.model.requests.errors import ApiError, validation
 from trinamo.model.values.items import AttributeValue, Item, order, type_of
 from trinamo.model.values.validation import Attributes
@@ -207,7 +207,7 @@ class UpdatePlan:
         if self.where is None:
             raise errors.key_not_fixed()
         key, rest = self.where.fixed_key(keys)
-        exists = Call("attribute_exists", (self.where.placeholder_of(keys[0].name),))
+        exists = FunctionCall("attribute_exists", (self.where.placeholder_of(keys[0].name),))
         tree = And((exists, *rest)) if rest else exists
         return key, checked_expression(tree, self.where.names, self.where.values)
 
@@ -225,7 +225,7 @@ class DeletePlan:
         key, rest = self.where.fixed_key(keys)
         if not rest:
             return key, None
-        missing = Call("attribute_not_exists", (self.where.placeholder_of(keys[0].name),))
+        missing = FunctionCall("attribute_not_exists", (self.where.placeholder_of(keys[0].name),))
         tree = Or((missing, rest[0] if len(rest) == 1 else And(tuple(rest))))
         return key, checked_expression(tree, self.where.names, self.where.values)
 

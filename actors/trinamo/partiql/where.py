@@ -14,9 +14,9 @@ from trinamo.expressions.plans import condition_plan
 from trinamo.expressions.syntax import (
     And,
     Between,
-    Call,
     Comparison,
     ConditionTree,
+    FunctionCall,
     In,
     Operand,
     Or,
@@ -70,7 +70,7 @@ class Where:
                 return self._term_of(left, cast(SortOperator, operator), placeholder)
             case Between(operand, Value(lower), Value(upper)):
                 return self._term_of(operand, "BETWEEN", lower, upper)
-            case Call("begins_with", (operand, Value(placeholder))):
+            case FunctionCall("begins_with", (operand, Value(placeholder))):
                 return self._term_of(operand, "begins_with", placeholder)
             case _:
                 return None

@@ -17,7 +17,7 @@ from trinamo.model.requests.errors import ApiError, foreign_resource, owner_only
 from trinamo.permissions.condition_keys import PARTITION_KEYS
 from trinamo.permissions.conditions import FOR_ALL, Condition
 from trinamo.permissions.errors import Undecided
-from trinamo.permissions.needs import ON_POLICIES, Call, Need
+from trinamo.permissions.needs import ON_POLICIES, ApiCall, Need
 from trinamo.permissions.patterns import Values, in_namespace_of, is_like
 from trinamo.permissions.policies import Policy, Statement
 from trinamo.permissions.principals import Principal
@@ -62,7 +62,7 @@ class _Findings:
 class Case:
     """One need of a request, with all that decides it."""
 
-    call: Call
+    call: ApiCall
     need: Need
     principal: Principal
     resource: Resource

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Final
 import attrs
 
 from trinamo.access.accesses import PARTS_MAX, Access, Action, accesses
-from trinamo.access.accesses import Call as Call
+from trinamo.access.accesses import ApiCall as ApiCall
 from trinamo.access.namespaces import SEPARATE, Namespace
 from trinamo.access.operations import ROWS, Trait, operations_with
 from trinamo.base import frozen
@@ -118,7 +118,7 @@ def member(tree: Any, name: str, kind: type, default: Any = None) -> Any:
 
 
 def needs_of(
-    call: Call, parts: Sequence[Access] | None = None, namespace: Namespace = SEPARATE
+    call: ApiCall, parts: Sequence[Access] | None = None, namespace: Namespace = SEPARATE
 ) -> list[Need | Undecided]:
     """Return all that a request needs, or why that cannot be told. BatchExecuteStatement has an element for each statement.
 
@@ -153,24 +153,24 @@ def _on(action: str, part: Access) -> Need:
     )
 
 
-def _of_operation(call: Call, parts: Sequence[Access]) -> Iterator[Need]:
+def _of_operation(call: ApiCall, parts: Sequence[Access]) -> Iterator[Need]:
     if not parts:
         yield Need(f"dynamodb:{call.operation}")
     yield from (_on(call.operation, part) for part in parts)
 
 
-def _without_resource(call: Call, _: Sequence[Access]) -> Iterator[Need]:
+def _without_resource(call: ApiCall, _: Sequence[Access]) -> Iterator[Need]:
     yield Need(f"dynamodb:{call.operation}")
 
 
-def _of_list(call: Call, parts: Sequence[Access]) -> Iterator[Need]:
+def _of_list(call: ApiCall, parts: Sequence[Access]) -> Iterator[Need]:
     """A list has only the caller's own resources, whatever the ARN of its table says."""
     table = _on(call.operation, parts[0]).table if parts else None
     resource = f"table/{'*' if table is None else table.name}{_LISTED[call.operation]}"
     yield Need(f"dynamodb:{call.operation}", arn=make_arn("dynamodb", call.region, call.account, resource))
 
 
-def _of_bulk_operation(call: Call, _: Sequence[Access]) -> Iterator[Need]:
+def _of_bulk_operation(call: ApiCall, _: Sequence[Access]) -> Iterator[Need]:
     """Its ARN names no table. The operations find it only by exactly that ARN."""
     arn = member(call.parameters, "BulkOperationArn", str)
     if len(arn) > TABLE_ARN_LENGTH_MAX:
@@ -178,7 +178,7 @@ def _of_bulk_operation(call: Call, _: Sequence[Access]) -> Iterator[Need]:
     yield Need(f"dynamodb:{call.operation}", arn=arn)
 
 
-def _of_scaling(call: Call, _: Sequence[Access]) -> Iterator[Need]:
+def _of_scaling(call: ApiCall, _: Sequence[Access]) -> Iterator[Need]:
     """Only the catalog knows the ARN of a target that is named by its table. Until then it has a star for its id."""
     name = call.operation.removeprefix(AUTO_SCALING_PREFIX)
     if name.startswith(("Describe", "Get")):
@@ -192,7 +192,7 @@ def _of_scaling(call: Call, _: Sequence[Access]) -> Iterator[Need]:
     yield Need(call.operation, part=call.parameters, arn=arn, scaled_in=(call.account, call.region))
 
 
-def _of_global_table(call: Call, parts: Sequence[Access]) -> Iterator[Need]:
+def _of_global_table(call: ApiCall, parts: Sequence[Access]) -> Iterator[Need]:
     table = _on(call.operation, parts[0])
     arn = f"arn:{aws_partition(call.region)}:dynamodb::{call.account}:global-table/{parts[0].name}"
     yield Need(table.action, arn=arn)
@@ -200,7 +200,7 @@ def _of_global_table(call: Call, parts: Sequence[Access]) -> Iterator[Need]:
         yield table
 
 
-def _of_batch(call: Call, parts: Sequence[Access]) -> Iterator[Need]:
+def _of_batch(call: ApiCall, parts: Sequence[Access]) -> Iterator[Need]:
     """A batch has one need for each table, so a condition sees all keys of that table together."""
     for _, grouped in groupby(parts, lambda part: part.name):
         of_table = list(grouped)
@@ -209,7 +209,7 @@ def _of_batch(call: Call, parts: Sequence[Access]) -> Iterator[Need]:
         yield attrs.evolve(_on(call.operation, of_table[0]), items=[part.attributes for part in of_table])
 
 
-def _of_transaction(_: Call, parts: Sequence[Access]) -> Iterator[Need]:
+def _of_transaction(_: ApiCall, parts: Sequence[Access]) -> Iterator[Need]:
     return (_on(f"{part.action}Item", part) for part in parts)
 
 
@@ -217,7 +217,7 @@ def _of_statement(part: Access) -> Need:
     return _on(f"PartiQL{_IN_PARTIQL.get(part.action, 'Select')}", part)
 
 
-def _of_statements(call: Call, parts: Sequence[Access]) -> Iterator[Need]:
+def _of_statements(call: ApiCall, parts: Sequence[Access]) -> Iterator[Need]:
     for part in parts:
         if part.problem is not None and part.members is not call.parameters:
             raise malformed(
@@ -226,7 +226,7 @@ def _of_statements(call: Call, parts: Sequence[Access]) -> Iterator[Need]:
         yield _of_statement(part)
 
 
-def _of_new_table(call: Call, parts: Sequence[Access]) -> Iterator[Need]:
+def _of_new_table(call: ApiCall, parts: Sequence[Access]) -> Iterator[Need]:
     yield _on("CreateTable", parts[0])
     if call.parameters.get("ResourcePolicy"):
         yield _on("PutResourcePolicy", parts[0])
@@ -234,7 +234,7 @@ def _of_new_table(call: Call, parts: Sequence[Access]) -> Iterator[Need]:
         yield _on("TagResource", parts[0])
 
 
-def _of_table_update(call: Call, parts: Sequence[Access]) -> Iterator[Need]:
+def _of_table_update(call: ApiCall, parts: Sequence[Access]) -> Iterator[Need]:
     own = _on("UpdateTable", parts[0])
     yield own
     assert own.table is not None
@@ -252,7 +252,7 @@ def _of_table_update(call: Call, parts: Sequence[Access]) -> Iterator[Need]:
                     yield from (Need(f"dynamodb:{action}", replica, part=None) for action in actions)
 
 
-def _of_restore(call: Call, parts: Sequence[Access]) -> Iterator[Need]:
+def _of_restore(call: ApiCall, parts: Sequence[Access]) -> Iterator[Need]:
     target, *sources = (_on(call.operation, part) for part in parts)
     yield from sources
     if call.operation == "RestoreTableFromBackup":
@@ -260,7 +260,7 @@ def _of_restore(call: Call, parts: Sequence[Access]) -> Iterator[Need]:
     yield from (Need(f"dynamodb:{action}", target.table, part=None) for action in _TO_FILL)
 
 
-_FINDERS: Final[Mapping[str, Callable[[Call, Sequence[Access]], Iterator[Need]]]] = {
+_FINDERS: Final[Mapping[str, Callable[[ApiCall, Sequence[Access]], Iterator[Need]]]] = {
     **dict.fromkeys(operations_with(Trait.BATCH), _of_batch),
     **dict.fromkeys(operations_with(Trait.TRANSACTION), _of_transaction),
     **dict.fromkeys(operations_with(Trait.STATEMENTS), _of_statements),

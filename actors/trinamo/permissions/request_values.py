@@ -30,7 +30,7 @@ from trinamo.permissions.condition_keys import (
     RESOURCE_TAG,
 )
 from trinamo.permissions.errors import Undecided
-from trinamo.permissions.needs import Call, Need, malformed, member
+from trinamo.permissions.needs import ApiCall, Need, malformed, member
 from trinamo.permissions.policies import Policy
 from trinamo.permissions.principals import Principal
 
@@ -81,7 +81,9 @@ class Resource:
 class RequestValues:
     """The values of all condition keys for one need. An instance is a `Values`."""
 
-    def __init__(self, call: Call, need: Need, principal: Principal, resource: Resource, now: float) -> None:
+    def __init__(
+        self, call: ApiCall, need: Need, principal: Principal, resource: Resource, now: float
+    ) -> None:
         self._call = call
         self._need = need
         self._principal = principal

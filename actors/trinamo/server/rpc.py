@@ -51,7 +51,7 @@ class Answer(Message):
 
 
 @attrs.frozen
-class Call(Request[Answer]):
+class ProcessCall(Request[Answer]):
     """A call of a function in another process."""
 
     WIRE = "process.call"
@@ -124,7 +124,7 @@ class Processes:
     async def call(self, node: NodeId, function: str, /, **parameters: Any) -> Any:
         """Call a function in the process of a node. Raises `BadControlRequest`, or an `OperatingError`."""
         deadline = math.inf if function == CONTROL else self._world.clock.monotonic() + CALL_MAX_S
-        request = Call(function, cbor2.dumps(parameters))
+        request = ProcessCall(function, cbor2.dumps(parameters))
         answer = await self._system.ask(node, _ACTOR, request, deadline).wait()
         if answer.refusal is not None:
             raise BadControlRequest(answer.refusal)
@@ -182,7 +182,7 @@ class Processes:
 
     async def _answer(self, envelope: Envelope) -> None:
         call, reply = envelope.message, envelope.reply
-        if not isinstance(call, Call) or reply is None:
+        if not isinstance(call, ProcessCall) or reply is None:
             return
         function = self.functions.get(call.function)
         if function is None:

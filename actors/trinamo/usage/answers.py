@@ -6,7 +6,7 @@ from typing import Any
 
 import orjson
 
-from trinamo.access.accesses import Access, Call, accesses
+from trinamo.access.accesses import Access, ApiCall, accesses
 from trinamo.access.operations import Trait, row_of
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.specs import TableAddress, table_address
@@ -66,7 +66,7 @@ def count_answer(
     """
     if operation not in COUNTED_OPERATIONS:
         return []
-    parts = accesses(Call(operation, parameters, *caller))
+    parts = accesses(ApiCall(operation, parameters, *caller))
     table = named_table(parts, *caller)
     if isinstance(answer, ApiError):
         if answer.code == "ResourceNotFoundException":

@@ -5,8 +5,8 @@
                                          ←   Challenge(nonce)          where keys are checked
     Proof(digest)                        →
                                          ←   Welcome(version)
-    Call(1, operation, body)             →
-    Call(2, operation, body)             →
+    OperationCall(1, operation, body)    →
+    OperationCall(2, operation, body)    →
                                          ←   Answer(2, body)
                                          ←   Refusal(1, status, body)
                                          ←   Farewell(reason)          and the stream ends
@@ -83,7 +83,7 @@ class Welcome(Message):
 
 
 @frozen
-class Call(Message):
+class OperationCall(Message):
     """A request for an operation."""
 
     WIRE = "call.call"
@@ -136,7 +136,7 @@ class Farewell(Message):
     reason: str
 
 
-FROM_CALLERS: Final = frozenset[type[Message]]({Hello, Proof, Call})
+FROM_CALLERS: Final = frozenset[type[Message]]({Hello, Proof, OperationCall})
 FROM_SERVICES: Final = frozenset[type[Message]]({Challenge, Welcome, Part, Answer, Refusal, Lost, Farewell})
 
 
@@ -157,7 +157,7 @@ def encode_frames(messages: Iterable[Message]) -> Iterator[bytes]:
     for message in _divided(messages):
         batch.append(to_wire(message))
         size += _MESSAGE_SIZE
-        if isinstance(message, Call | Part | Answer | Refusal):
+        if isinstance(message, OperationCall | Part | Answer | Refusal):
             size += len(message.body)
         if size > FRAME_SIZE:
             yield encode_frame(cbor2.dumps(batch))

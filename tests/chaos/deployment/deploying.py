@@ -1,7 +1,7 @@
 """Writes a project, and checks single requests against its templates."""
 
 from templates.declaring import KEYED, Project
-from trinamo.access.accesses import Call, accesses
+from trinamo.access.accesses import ApiCall, accesses
 from trinamo.access.schemas import TableSchema
 from trinamo.chaos.rules import KINDS
 from trinamo.chaos.runs import Address, Request, Sender, Site
@@ -68,7 +68,7 @@ def check(
     lines = tuple(
         Location(path, int(line), name) for path, line, name in (each.split(":") for each in at.split())
     )
-    parts = accesses(Call(operation, parameters, "111122223333", "eu-north-1"))
+    parts = accesses(ApiCall(operation, parameters, "111122223333", "eu-north-1"))
     suite.observe(
         [
             Request(

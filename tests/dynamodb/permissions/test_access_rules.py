@@ -7,7 +7,7 @@ from permissions.requests import ACCOUNT, ARN, allow, deny, get, key, policy, pu
 from trinamo.model.requests.operations import SERVICES
 from trinamo.permissions.decisions import Case
 from trinamo.permissions.errors import Undecided
-from trinamo.permissions.needs import Call, needs_of
+from trinamo.permissions.needs import ApiCall, needs_of
 from trinamo.permissions.policies import read_policy
 from trinamo.permissions.principals import read_principal, root_of
 from trinamo.permissions.request_values import RequestValues, Resource
@@ -20,7 +20,7 @@ NOW = 1_800_000_000  # 2027-01-15
 
 
 def call(operation, parameters):
-    return Call(operation, parameters, ACCOUNT, "us-east-1")
+    return ApiCall(operation, parameters, ACCOUNT, "us-east-1")
 
 
 def needs(operation, parameters):

@@ -10,7 +10,7 @@ import attrs
 
 from trinamo.access.accesses import Access
 from trinamo.chaos.contrasts import contrasted
-from trinamo.chaos.experiments import Call, Verdict
+from trinamo.chaos.experiments import ExaminedCall, Verdict
 from trinamo.chaos.facts import shortened, untyped
 from trinamo.chaos.kinds import GROWING_ITEM, Explanation
 from trinamo.chaos.runs import Request, Run
@@ -27,7 +27,7 @@ _TOKEN: Final = re.compile(r"""'(?:[^'\\]|\\.)*'?|"(?:[^"\\]|\\.)*"?|raises .*|[
 """A string, which may have been cut off, an error with its message, or a word."""
 
 
-def finding_of(call: Call, kind: str, explanation: Explanation, verdict: Verdict) -> Finding:
+def finding_of(call: ExaminedCall, kind: str, explanation: Explanation, verdict: Verdict) -> Finding:
     request, compared = verdict.request, verdict.compared
     lines = request.sender.lines
     origin = verdict.origin.sender.lines if verdict.origin else ()

@@ -88,11 +88,11 @@ class Check(NamedTuple):
 class Rule(NamedTuple):
     """`kinds` explains the kinds of findings that the rule introduces. It may also report the kinds of other rules."""
 
-    checks: Callable[["Call"], Iterator[Check]]
+    checks: Callable[["ExaminedCall"], Iterator[Check]]
     kinds: Mapping[str, Explanation] = {}
 
 
-class Call:
+class ExaminedCall:
     """A subject with its runs. An experiment sees one run of each plan, and other runs in the next `round`."""
 
     def __init__(self, suite: Suite, subject: Subject) -> None:

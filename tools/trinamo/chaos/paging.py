@@ -12,7 +12,7 @@ import attrs
 from trinamo.access.accesses import Action, table_of
 from trinamo.access.pages import CURSORS, count_of, fixed_attributes, has_cursor, limits_ending_at, start_of
 from trinamo.access.statements import attributes_of
-from trinamo.chaos.experiments import Call, Trial, Verdict
+from trinamo.chaos.experiments import ExaminedCall, Trial, Verdict
 from trinamo.chaos.fillers import Likeness, filler, varied
 from trinamo.chaos.plans import Ask, Genuine, Perform, Plan, Steps
 from trinamo.chaos.ranges import covers, cursor_attributes, made_up_item, reads_range
@@ -43,7 +43,7 @@ def pages_of(address: Address, run: Run) -> list[Request]:
     return found
 
 
-def first_pages(call: Call) -> Iterator[Request]:
+def first_pages(call: ExaminedCall) -> Iterator[Request]:
     """Yield one read of a range for each site, if possible one that has found items."""
     requests = call.usual.requests
     cursors = list(filter(None, map(cursor_of, requests)))
@@ -143,7 +143,7 @@ def _cursor_after(read: Request, page: Tree) -> Generator[Ask, Answer, Tree]:
     return {name: page[name] for name in CURSORS if page.get(name)}
 
 
-def ignores_cursor(call: Call, pages: Pages) -> Trial[bool]:
+def ignores_cursor(call: ExaminedCall, pages: Pages) -> Trial[bool]:
     served = pages.served((yield from call.run(Plan(pages))))
     if served is None or served == len(pages.layout):
         return False
@@ -154,7 +154,7 @@ def ignores_cursor(call: Call, pages: Pages) -> Trial[bool]:
     )
 
 
-def uses_later_items(call: Call, read: Request) -> Trial[bool]:
+def uses_later_items(call: ExaminedCall, read: Request) -> Trial[bool]:
     """Whether the call loses something if the first page has only fillers. The last filler is the largest.
 
     So the first item, the top ten and an existence check are correct.
@@ -183,7 +183,7 @@ def uses_later_items(call: Call, read: Request) -> Trial[bool]:
     return is_unclear and (yield from acts_on_each_item(call, read))
 
 
-def acts_on_each_item(call: Call, read: Request) -> Trial[bool]:
+def acts_on_each_item(call: ExaminedCall, read: Request) -> Trial[bool]:
     first = REAL if read.found else 2
     fewer = call.usual if read.found else (yield from call.run(Plan(Pages(read.address, ((first,),)))))
     return _work((yield from call.run(Plan(Pages(read.address, ((first, 1),)))))) > _work(fewer)
@@ -201,7 +201,7 @@ def drains(run: Run, address: Address) -> bool:
     return bool(again and written(requests[: again[0]]))
 
 
-def graded_by_growth(call: Call, verdict: Verdict) -> Verdict:
+def graded_by_growth(call: ExaminedCall, verdict: Verdict) -> Verdict:
     """A bug that needs more than 1 MB of items is confirmed only if the code under test adds items to the range."""
     read = verdict.request
     is_whole = not any(map(read.parameters.get, ("ProjectionExpression", "AttributesToGet"))) and all(
@@ -219,7 +219,7 @@ def graded_by_growth(call: Call, verdict: Verdict) -> Verdict:
     return attrs.evolve(verdict, text=text, confirmed=verdict.confirmed and bool(added))
 
 
-def _added_items(call: Call, read: Request) -> Iterator[Tree]:
+def _added_items(call: ExaminedCall, read: Request) -> Iterator[Tree]:
     for part in call.suite.writes_to(table_of(read.accesses[0]).name, Action.PUT):
         condition = str(part.members.get("ConditionExpression") or "attribute_not_exists")
         if (item := attributes_of(part)) and "attribute_not_exists" in condition:

@@ -7,7 +7,7 @@ import attrs
 
 from trinamo.chaos.coverage import name_of
 from trinamo.chaos.evidence import finding_of
-from trinamo.chaos.experiments import Call, Check, Experiment, Trial, Verdict
+from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Trial, Verdict
 from trinamo.chaos.kinds import MAY_HOLD_LOCK, RACE
 from trinamo.chaos.plans import USUAL
 from trinamo.chaos.rules import KINDS, RULES
@@ -21,7 +21,7 @@ TRIES_MAX: Final = {"call": 2, "test": 1, "command": 1}
 CHEAP_RUNS_MAX: Final = 2
 
 
-def examine(call: Call) -> Trial[bool]:
+def examine(call: ExaminedCall) -> Trial[bool]:
     """Add the findings of a call to its suite. Return whether the call could be examined."""
     if not (yield from control(call)):
         return False
@@ -30,7 +30,7 @@ def examine(call: Call) -> Trial[bool]:
     return True
 
 
-def control(call: Call) -> Trial[bool]:
+def control(call: ExaminedCall) -> Trial[bool]:
     """Run a call twice without a disturbance. Return whether it has taken its original path to its original ending.
 
     One run is enough if other calls have left nothing to check.
@@ -54,7 +54,7 @@ def control(call: Call) -> Trial[bool]:
     return True
 
 
-def checks_of(call: Call) -> Iterator[Check]:
+def checks_of(call: ExaminedCall) -> Iterator[Check]:
     """Yield the checks that are still open when their turn comes."""
     for rule in RULES:
         try:
@@ -63,13 +63,13 @@ def checks_of(call: Call) -> Iterator[Check]:
             call.suite.coverage.errors.add(f"{rule.checks.__module__} in {call.subject.entry}: {error!r}")
 
 
-def is_open(call: Call, check: Check) -> bool:
+def is_open(call: ExaminedCall, check: Check) -> bool:
     is_wanted = check.kind in call.subject.kinds and check.kind not in check.request.sender.accepted
     is_new = call.suite.tried[check.key] < TRIES_MAX[call.subject.unit]
     return is_wanted and is_new and not call.suite.is_proven(check.kind, check.request.site)
 
 
-def make(call: Call, check: Check) -> Trial[None]:
+def make(call: ExaminedCall, check: Check) -> Trial[None]:
     """Make one check, and add its finding to the suite. A call makes one check at a time."""
     suite, name = call.suite, f"{check.kind} for {name_of(check.request.site)}"
     suite.tried[check.key] += 1
@@ -100,7 +100,7 @@ def _graded_by_locks(verdict: Verdict) -> Verdict:
     return attrs.evolve(verdict, text=f"{verdict.text}. {MAY_HOLD_LOCK}", confirmed=False)
 
 
-def _proven(call: Call, check: Check) -> Experiment:
+def _proven(call: ExaminedCall, check: Check) -> Experiment:
     first = yield from check.experiment()
     if first is None or any(
         check.kind in each.sender.accepted for each in (first.request, first.origin) if each

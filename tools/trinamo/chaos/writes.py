@@ -25,7 +25,7 @@ def is_relative(part: Access) -> bool:
 def _depends_on_the_item(action: syntax.Action) -> bool:
     if action.section == "REMOVE":
         return isinstance(action.path.elements[-1], int)
-    appends = isinstance(action.operand, syntax.Call) and action.operand.function == "list_append"
+    appends = isinstance(action.operand, syntax.FunctionCall) and action.operand.function == "list_append"
     return action.section == "ADD" or appends or isinstance(action.operand, syntax.Sum)
 
 

@@ -11,7 +11,7 @@ from typing import Final, Literal, TypeVar
 import attrs
 
 from trinamo.chaos import schedule
-from trinamo.chaos.experiments import Call, Check, Experiment, Subject, Trial
+from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Subject, Trial
 from trinamo.chaos.plans import USUAL, Plan
 from trinamo.chaos.runs import Address, Run, Site, written
 from trinamo.chaos.suite import Suite
@@ -53,7 +53,7 @@ def examine(
     for address, traced in reversed(usual.calls.items()):
         if any(each.site in sites for each in traced.requests):
             entry = "".join(each.function or str(each) for each in address.site.lines[-1:])
-            call = Call(
+            call = ExaminedCall(
                 suite,
                 Subject(
                     usual.name,
@@ -83,7 +83,7 @@ def examine(
 class _Subject:
     """`models` are the undisturbed traces, by the position in the history at which the call begins."""
 
-    call: Call
+    call: ExaminedCall
     address: Address
     models: dict[int | None, Trace]
     is_guessed: bool

@@ -11,7 +11,7 @@ import orjson
 import trio
 
 from trinamo.chaos import schedule
-from trinamo.chaos.experiments import Call, Partner, Subject
+from trinamo.chaos.experiments import ExaminedCall, Partner, Subject
 from trinamo.chaos.plans import Edits, Plan, outage
 from trinamo.chaos.results import Result
 from trinamo.chaos.runs import Abandoned, Run, Sender, path_of
@@ -53,7 +53,7 @@ class Session:
         make_call: Callable[[Order], Awaitable[Result]],
     ) -> None:
         history, partners = history_of(journal.entries), _with_replayed(suite, subject)
-        self.call = Call(suite, attrs.evolve(subject, history=history, partners=partners))
+        self.call = ExaminedCall(suite, attrs.evolve(subject, history=history, partners=partners))
         self._journal = journal
         self._make_call = make_call
         self._began_at = journal.now()

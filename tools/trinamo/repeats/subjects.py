@@ -64,7 +64,7 @@ def only_creates(write: Entry) -> bool:
 
 
 @attrs.define(eq=False)
-class _Call:
+class _OpenCall:
     """`epoch` and `position` are those of the journal before its first request."""
 
     id: str
@@ -95,8 +95,8 @@ class _Sandbox:
         self.journal.engine = engine
         self.seeds = 0
         """How many entries of the journal come from setup code that all tests share."""
-        self.open: dict[str, _Call] = {}
-        self.offered: list[_Call] = []
+        self.open: dict[str, _OpenCall] = {}
+        self.offered: list[_OpenCall] = []
         self.in_flight = 0
         self.repeating: _Repeating | None = None
         self.examination: trio.CancelScope | None = None
@@ -243,16 +243,16 @@ class Subjects:
     def forget_ended(self, live: Container[str]) -> None:
         self._sandboxes = {id_: box for id_, box in self._sandboxes.items() if id_ in live}
 
-    def _hazard_of(self, call: _Call) -> str:
+    def _hazard_of(self, call: _OpenCall) -> str:
         if (safe := self._safe_sites.get(call.test)) is None:
             return ""
         return "" if all(name_of(each.site) in safe for each in call.requests[:1]) else "beside effects"
 
-    def _skip(self, call: _Call, reason: str) -> None:
+    def _skip(self, call: _OpenCall, reason: str) -> None:
         if call.test in self.tests:
             self.suite.coverage.skip((each.site for each in call.requests if each.schema), reason)
 
-    def _skip_for_effect(self, call: _Call, effect: Effect) -> None:
+    def _skip_for_effect(self, call: _OpenCall, effect: Effect) -> None:
         effect = effect._replace(call=call.id, entry=call.entry)
         self.effects.add(call.test, [effect])
         if call.test in self.tests:
@@ -295,20 +295,20 @@ class Subjects:
             self.orders.pop(id_).close()
 
 
-def _call_of(box: _Sandbox, caller: Caller) -> _Call | None:
+def _call_of(box: _Sandbox, caller: Caller) -> _OpenCall | None:
     if caller.test_code or not caller.call:
         return None
     if caller.call not in box.open:
         if len(box.open) >= OPEN_CALLS_MAX:
             del box.open[next(iter(box.open))]
         journal = box.journal
-        box.open[caller.call] = _Call(
+        box.open[caller.call] = _OpenCall(
             caller.call, caller.test, Stage(journal), journal.epoch, len(journal.entries)
         )
     return box.open[caller.call]
 
 
-def _obstacle_of(box: _Sandbox, call: _Call) -> str:
+def _obstacle_of(box: _Sandbox, call: _OpenCall) -> str:
     """Return why a call cannot be undone and repeated, or "" if it can."""
     if box.in_flight or box.examination or not call.is_alone:
         return "concurrent"

@@ -14,7 +14,7 @@ _MANIFEST: Final = "manifest.json"
 _ENVIRONMENT: Final = re.compile(r"aws://(?:([0-9]{12})|[^/]*)/(?:unknown-region|(.+))")
 
 
-class Stack(NamedTuple):
+class CdkStack(NamedTuple):
     """A template, with the account and the Region of its stack if the app names them."""
 
     path: Path
@@ -28,14 +28,14 @@ def is_assembly(directory: Path) -> bool:
     return has_output and (directory / _MANIFEST).is_file()
 
 
-def stacks_of(directory: Path) -> Iterator[Stack]:
+def stacks_of(directory: Path) -> Iterator[CdkStack]:
     """Yield the stacks of an assembly and of its stages. Raises `ValueError`."""
     artifacts = None
     if (directory / _MANIFEST).is_file():
         source = read_source(directory / _MANIFEST)
         artifacts = members(members(parse(source), source).get("artifacts"), source.at("artifacts"))
     if not artifacts:  # nothing tells leftovers apart
-        yield from map(Stack, sorted(directory.glob(TEMPLATES)))
+        yield from map(CdkStack, sorted(directory.glob(TEMPLATES)))
         for stage in _stages(directory):
             yield from stacks_of(stage)
         return
@@ -43,11 +43,11 @@ def stacks_of(directory: Path) -> Iterator[Stack]:
         match artifact:
             case {"properties": {"templateFile": str(name)}}:
                 named = _ENVIRONMENT.fullmatch(str(artifact.get("environment")))
-                yield Stack(directory / name, *(named.groups() if named else ()))
+                yield CdkStack(directory / name, *(named.groups() if named else ()))
             case {"properties": {"directoryName": str(name)}} if directory / name in _stages(directory):
                 yield from stacks_of(directory / name)
             case {"properties": {"directoryName": str(name)}}:
-                yield Stack(directory / name / _MANIFEST)  # it is missing, which its reader reports
+                yield CdkStack(directory / name / _MANIFEST)  # it is missing, which its reader reports
 
 
 def templates_in(directory: Path) -> list[Path]:

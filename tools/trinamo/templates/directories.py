@@ -81,7 +81,7 @@ def _read_dump(reading: Reading, directory: Path) -> None:
             )
 
 
-def _read_stack(reading: Reading, stack: cdk.Stack) -> None:
+def _read_stack(reading: Reading, stack: cdk.CdkStack) -> None:
     read_file(reading, stack.path, stack.region)
     if stack.account is not None:
         reading.found.accounts += [(table.source, stack.account) for table in reading.found.tables]

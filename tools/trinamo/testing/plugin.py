@@ -167,9 +167,9 @@ def pytest_configure(config: pytest.Config) -> None:
     ):
         headers = _caller_headers(config, url)
         if _reports_effects():
-            from trinamo.testing.pytest_hooks.effect_reports import EffectReports
+            from trinamo.testing.pytest_hooks.effect_reports import EffectReporter
 
-            reports = EffectReports(_side_effects_of(config), headers, url)
+            reports = EffectReporter(_side_effects_of(config), headers, url)
             config.pluginmanager.register(reports, "trinamo-effect-reports")
     _configure_finders(config)
 
@@ -269,9 +269,11 @@ def calls_of(config: pytest.Config) -> "Calls":
     """Return what knows the senders of this run's requests."""
     if _CALLS not in config.stash:
         from trinamo.testing.callers.senders import Calls
-        from trinamo.testing.callers.stacks import Sources
+        from trinamo.testing.callers.stacks import ProjectSources
 
-        sources = Sources(config.rootpath, config.getini("python_files"), config.getini("dynamodb_test_code"))
+        sources = ProjectSources(
+            config.rootpath, config.getini("python_files"), config.getini("dynamodb_test_code")
+        )
         calls = config.stash[_CALLS] = Calls(sources)
         config.add_cleanup(calls.close)
         config.pluginmanager.register(calls.sources, "trinamo-sources")

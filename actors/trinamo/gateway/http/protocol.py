@@ -24,7 +24,7 @@ from weakref import WeakSet
 import attrs
 import orjson
 
-from trinamo.access.accesses import Access, Call, accesses
+from trinamo.access.accesses import Access, ApiCall, accesses
 from trinamo.access.namespaces import SEPARATE, Namespace
 from trinamo.base.collector import pause_collector, resume_collector
 from trinamo.gateway import large_requests
@@ -119,7 +119,7 @@ class ApiRequest:
     def accesses(self) -> Sequence[Access]:
         """What it touches, read on first use. A layer that changes the parts passes on a copy (`attrs.evolve`)."""
         if self._accesses is None:
-            self._accesses = accesses(Call(self.operation, self.parameters, self.account, self.region))
+            self._accesses = accesses(ApiCall(self.operation, self.parameters, self.account, self.region))
         return self._accesses
 
     def add_receipt(self, units: float | None, keys: KeySchema | None) -> None:

@@ -14,7 +14,7 @@ from typing import Any, Final, NamedTuple
 
 import orjson
 
-from trinamo.access.accesses import Access, Call, accesses
+from trinamo.access.accesses import Access, ApiCall, accesses
 from trinamo.access.key_texts import index_text, key_text
 from trinamo.access.operations import Trait, row_of
 from trinamo.gateway.http.durations import Durations
@@ -246,7 +246,7 @@ def _parts_of(subject: Subject, request: bytes) -> Sequence[Access]:
     if not subject.account or Trait.ITEMS not in row_of(subject.operation).traits:
         return ()
     parameters = _parse(request)
-    return accesses(Call(subject.operation, parameters, "", "")) if isinstance(parameters, dict) else ()
+    return accesses(ApiCall(subject.operation, parameters, "", "")) if isinstance(parameters, dict) else ()
 
 
 def _describe(outcome: ApiError | None) -> Failure:

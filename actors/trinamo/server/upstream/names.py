@@ -7,7 +7,7 @@ import re
 from collections.abc import Callable, Sequence
 from typing import Any, Final, NamedTuple
 
-from trinamo.access.accesses import Access, Action, Call, accesses
+from trinamo.access.accesses import Access, Action, ApiCall, accesses
 from trinamo.access.operations import Effect, row_of
 from trinamo.model.requests.errors import ApiError, validation
 from trinamo.model.requests.limits import TRANSACTION_ITEMS_MAX
@@ -68,7 +68,7 @@ def name_of(table: str) -> str:
 
 def accesses_of(operation: str, parameters: Tree) -> Sequence[Access]:
     """Return the parts of a request. At another engine, tables have only names."""
-    return accesses(Call(operation, parameters, "", ""))
+    return accesses(ApiCall(operation, parameters, "", ""))
 
 
 def created_table(operation: str, parameters: Tree) -> str | None:

@@ -24,11 +24,11 @@ from trinamo.wire.calls import (
     CALLS_VERSION,
     FROM_SERVICES,
     Answer,
-    Call,
     Challenge,
     Farewell,
     Hello,
     MessageReader,
+    OperationCall,
     Proof,
     Refusal,
     Welcome,
@@ -79,7 +79,7 @@ class _Connection:
         self._stream = stream
         self._reader = reader
         self._waiting: dict[int, _Pending] = {}
-        self._outbox: list[Call] = []
+        self._outbox: list[OperationCall] = []
         self._to_send = anyio.Event()
         self._calls = 0
         self._receives = 0  # how many times something was received
@@ -92,7 +92,7 @@ class _Connection:
         """Send a call and return the answer. Raises `Unsent` and `Lost`."""
         self._calls += 1
         waiting = self._waiting[self._calls] = _Pending()
-        call = Call(self._calls, operation, body)
+        call = OperationCall(self._calls, operation, body)
         self._outbox.append(call)
         self._to_send.set()
         receives = self._receives

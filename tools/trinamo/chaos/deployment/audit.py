@@ -4,7 +4,7 @@ from collections.abc import Collection, Iterator, Mapping
 from functools import lru_cache
 from typing import Final
 
-from trinamo.access.accesses import Access, Action, Call
+from trinamo.access.accesses import Access, Action, ApiCall
 from trinamo.access.schemas import TableSchema
 from trinamo.chaos.coverage import Coverage
 from trinamo.chaos.deployment.differences import TablePair
@@ -138,7 +138,7 @@ class Audit:
             if function.role.gap:
                 self._skip(f"the role of {function.name} ({function.role.gap})")
         need, *_ = needs_of(
-            Call(request.operation, request.parameters, part.table.account, part.table.region), [part]
+            ApiCall(request.operation, request.parameters, part.table.account, part.table.region), [part]
         )
         for table in match.tables:
             index = (

@@ -6,12 +6,12 @@ from typing import Final
 
 from trinamo.chaos.deployment.audit import EXPLANATIONS, PERMISSION, TABLE
 from trinamo.chaos.deployment.model import DeployedTable
-from trinamo.chaos.experiments import Call, Check, Experiment, Rule, Verdict
+from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
 from trinamo.chaos.plans import FailedCondition, NothingFound, Outage, Plan, Projected
 from trinamo.chaos.runs import Request, Sender, path_of
 
 
-def checks(call: Call) -> Iterator[Check]:
+def checks(call: ExaminedCall) -> Iterator[Check]:
     audit = call.suite.audit
     for request in call.first_requests() if audit.kinds else ():
         if call.knows_results and audit.runners(request.site.lines).functions:
@@ -29,7 +29,7 @@ def checks(call: Call) -> Iterator[Check]:
                 yield Check(TABLE, request, experiment, path_of(call.usual.requests))
 
 
-def _take_error_paths(call: Call, request: Request) -> Experiment:
+def _take_error_paths(call: ExaminedCall, request: Request) -> Experiment:
     """The suite checks the requests of every run, so this needs no verdict."""
     plans = [Plan(Outage(request.site))]
     if request.is_read and request.found:
@@ -42,7 +42,7 @@ def _take_error_paths(call: Call, request: Request) -> Experiment:
 
 
 def _project(
-    call: Call, read: Request, names: frozenset[str], table: DeployedTable, is_certain: bool
+    call: ExaminedCall, read: Request, names: frozenset[str], table: DeployedTable, is_certain: bool
 ) -> Experiment:
     plan = Plan(Projected(read.site, names))
     if not (yield from call.compare(plan)):

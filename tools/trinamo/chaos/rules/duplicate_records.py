@@ -5,21 +5,21 @@ from functools import partial
 from typing import Final
 
 from trinamo.chaos import hints
-from trinamo.chaos.experiments import Call, Check, Experiment, Rule, Verdict
+from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
 from trinamo.chaos.kinds import Explanation
 from trinamo.chaos.plans import Plan
 from trinamo.chaos.runs import DELIVERY, Request, changes_of, path_of, written
 from trinamo.faults.behaviours import Behaviour
 
 
-def checks(call: Call) -> Iterator[Check]:
+def checks(call: ExaminedCall) -> Iterator[Check]:
     requests, kind = call.usual.requests, Behaviour.DUPLICATE_RECORDS
     if not any(kind in each.sender.accepted for each in requests):
         for delivery in (each for each in requests if each.operation == DELIVERY):
             yield Check(kind, delivery, partial(_examine, call, delivery), path_of(requests))
 
 
-def _examine(call: Call, delivery: Request) -> Experiment:
+def _examine(call: ExaminedCall, delivery: Request) -> Experiment:
     plan, usual = Plan(redelivers=True), call.usual
     run, difference = (yield from call.run(plan)), (yield from call.compare(plan))
     # A write from another site may only record that the function has seen the duplicate.

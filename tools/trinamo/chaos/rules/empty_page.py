@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
-from trinamo.chaos.experiments import Call, Check, Experiment, Rule, Verdict
+from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
 from trinamo.chaos.facts import shortened
 from trinamo.chaos.kinds import Explanation
 from trinamo.chaos.paging import (
@@ -24,13 +24,13 @@ from trinamo.chaos.runs import (
 from trinamo.faults.behaviours import Behaviour
 
 
-def checks(call: Call) -> Iterator[Check]:
+def checks(call: ExaminedCall) -> Iterator[Check]:
     for read in first_pages(call):
         if is_filtered(read):
             yield Check(Behaviour.EMPTY_PAGES, read, partial(_examine, call, read), read.amount)
 
 
-def _examine(call: Call, read: Request) -> Experiment:
+def _examine(call: ExaminedCall, read: Request) -> Experiment:
     pages, limit = Pages(read.address, ((), (), (REAL,))), read.parameters.get("Limit")
     run = yield from call.run(Plan(pages))
     text, compared = "a page had no items and a cursor", (call.usual, run)

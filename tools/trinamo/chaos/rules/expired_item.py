@@ -6,7 +6,7 @@ from typing import Final
 
 import attrs
 
-from trinamo.chaos.experiments import Call, Check, Experiment, Rule, Verdict
+from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
 from trinamo.chaos.fillers import aged
 from trinamo.chaos.kinds import Explanation
 from trinamo.chaos.plans import (
@@ -40,7 +40,7 @@ class _Aged:
         return answer | {"Item": aged(answer["Item"], self.years)} if "Item" in answer else answer
 
 
-def checks(call: Call) -> Iterator[Check]:
+def checks(call: ExaminedCall) -> Iterator[Check]:
     usual = call.usual
     if usual.result.failed or (usual.result.is_empty and not usual.changes):
         return
@@ -57,7 +57,7 @@ def _looks_up_an_item_with_ttl(read: Request) -> bool:
     return aged(read.found[0], 4).get(read.expiry) != read.found[0].get(read.expiry)
 
 
-def _examine(call: Call, read: Request) -> Experiment:
+def _examine(call: ExaminedCall, read: Request) -> Experiment:
     old, older = Plan(_Aged(read.site, 4)), Plan(_Aged(read.site, 3))
     run = yield from call.run(old)
     if run.result.failed or path_of(run.requests) != path_of(call.usual.requests):

@@ -11,7 +11,7 @@ import orjson
 from trinamo.access.accesses import Action
 from trinamo.chaos.arguments import scalars
 from trinamo.chaos.compare import Path
-from trinamo.chaos.experiments import Call, Check, Experiment, Rule, Verdict
+from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
 from trinamo.chaos.fillers import varied
 from trinamo.chaos.kinds import GROWING_ITEM, Explanation
 from trinamo.chaos.plans import (
@@ -46,7 +46,7 @@ class _Padded:
         return (yield Perform())
 
 
-def checks(call: Call) -> Iterator[Check]:
+def checks(call: ExaminedCall) -> Iterator[Check]:
     for write in call.first_requests():
         for id_, (before, after) in islice(write.changes.items(), 2):
             is_blind_put = write.operation == "PutItem" and not call.usual.before(write.address)
@@ -61,7 +61,7 @@ def checks(call: Call) -> Iterator[Check]:
                     )
 
 
-def _addition(call: Call, path: Path, old: Tree | None, new: Tree) -> Tree | None:
+def _addition(call: ExaminedCall, path: Path, old: Tree | None, new: Tree) -> Tree | None:
     """Return a value with one entry that the call has added."""
     ((code, content),) = new.items()
     earlier = (old or {}).get(code)
@@ -85,7 +85,7 @@ def _addition(call: Call, path: Path, old: Tree | None, new: Tree) -> Tree | Non
     return {code: {keys[0]: content[keys[0]]}} if keys else None
 
 
-def _is_bounded_elsewhere(call: Call, write: Request, table: str, name: str) -> bool:
+def _is_bounded_elsewhere(call: ExaminedCall, write: Request, table: str, name: str) -> bool:
     """Whether other code removes entries, or the write has a condition on a counter that may count them."""
     updates = call.suite.writes_to(table, Action.UPDATE)
     is_trimmed = any(name in updated_attributes(each, "REMOVE", "DELETE") for each in updates)
@@ -110,7 +110,7 @@ def _padding(added: Tree) -> Tree:
     return {code: [varied({code[0]: content[0]}, number)[code[0]] for number in numbers]}
 
 
-def _examine(call: Call, id_: ItemId, name: str, added: Tree) -> Experiment:
+def _examine(call: ExaminedCall, id_: ItemId, name: str, added: Tree) -> Experiment:
     if id_ not in call.usual.changes:
         return None
     (before, after), padding = call.usual.changes[id_], _padding(added)

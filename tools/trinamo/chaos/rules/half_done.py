@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
-from trinamo.chaos.experiments import Call, Check, Experiment, Rule, Verdict
+from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
 from trinamo.chaos.facts import shortened
 from trinamo.chaos.kinds import Explanation
 from trinamo.chaos.plans import Outage, Plan, Second
@@ -19,7 +19,7 @@ HALF_DONE: Final = "half_done"
 WRITES_MAX: Final = 3
 
 
-def checks(call: Call) -> Iterator[Check]:
+def checks(call: ExaminedCall) -> Iterator[Check]:
     writes = [each for each in call.first_requests() if changes_of([each])]
     if call.knows_results and not call.usual.result.failed:
         for write in writes[1:WRITES_MAX]:
@@ -28,7 +28,7 @@ def checks(call: Call) -> Iterator[Check]:
                 yield Check(HALF_DONE, write, partial(_examine, call, writes[0], write))
 
 
-def _examine(call: Call, first: Request, write: Request) -> Experiment:
+def _examine(call: ExaminedCall, first: Request, write: Request) -> Experiment:
     run = yield from call.run_if_it_ends(Plan(Outage(write.site), Second("after")))
     if run is None:
         return None  # it tries again until the write succeeds

@@ -8,7 +8,7 @@ from functools import partial
 from typing import Final
 
 from trinamo.chaos import hints
-from trinamo.chaos.experiments import Call, Check, Experiment, Rule, Trial, Verdict
+from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Trial, Verdict
 from trinamo.chaos.kinds import Explanation
 from trinamo.chaos.plans import (
     FailedCondition,
@@ -29,7 +29,7 @@ from trinamo.faults.behaviours import Behaviour, fitting
 SWALLOWED_ERROR: Final = "swallowed_error"
 
 
-def checks(call: Call) -> Iterator[Check]:
+def checks(call: ExaminedCall) -> Iterator[Check]:
     for request in call.first_requests():
         fits, situation = (
             fitting(request),
@@ -48,7 +48,7 @@ def checks(call: Call) -> Iterator[Check]:
             yield Check(SWALLOWED_ERROR, request, partial(_outage, call, request), situation)
 
 
-def _throttle(call: Call, request: Request) -> Experiment:
+def _throttle(call: ExaminedCall, request: Request) -> Experiment:
     plan = Plan(Once(request.address, Behaviour.THROTTLE))
     if (harm := (yield from _hidden(call, request, plan))) is None:
         return None
@@ -57,7 +57,7 @@ def _throttle(call: Call, request: Request) -> Experiment:
     return Verdict(request, text, call.knows_results and not run.result.error, (call.usual, run))
 
 
-def _outage(call: Call, request: Request) -> Experiment:
+def _outage(call: ExaminedCall, request: Request) -> Experiment:
     plan = Plan(Outage(request.site))
     run = yield from call.run_if_it_ends(plan)
     if run is None:
@@ -69,7 +69,7 @@ def _outage(call: Call, request: Request) -> Experiment:
     return None if harm is None else Verdict(request, text, False, (call.usual, run))
 
 
-def _conflict(call: Call, request: Request) -> Experiment:
+def _conflict(call: ExaminedCall, request: Request) -> Experiment:
     plan = Plan(Once(request.address, Behaviour.TRANSACTION_CONFLICT))
     run = yield from call.run(plan)
     harm, is_certain = (yield from _hidden(call, request, plan)), call.knows_results
@@ -101,7 +101,7 @@ def _passes_on(result: Result) -> bool:
     return has_code or (result.status or 0) >= 429 or result.passed is False
 
 
-def _hidden(call: Call, request: Request, plan: Plan) -> Trial[str | None]:
+def _hidden(call: ExaminedCall, request: Request, plan: Plan) -> Trial[str | None]:
     """Say how a call hides that a request has failed, if it does."""
     run = yield from call.run(plan)
     if _passes_on(run.result) or run.result.is_crash or not (difference := (yield from call.compare(plan))):
@@ -121,7 +121,7 @@ def _hidden(call: Call, request: Request, plan: Plan) -> Trial[str | None]:
     return "wrote different data" if has_acted else None
 
 
-def _ends_as_if_rejected(call: Call, request: Request, plan: Plan) -> Trial[bool]:
+def _ends_as_if_rejected(call: ExaminedCall, request: Request, plan: Plan) -> Trial[bool]:
     if not call.knows_results or request.is_read or not has_condition(request):
         return False
     run = yield from call.run(plan)

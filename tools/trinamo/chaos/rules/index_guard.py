@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
-from trinamo.chaos.experiments import Call, Check, Experiment, Rule, Verdict
+from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
 from trinamo.chaos.paging import Pages
 from trinamo.chaos.plans import Plan
 from trinamo.chaos.ranges import reads_range
@@ -12,7 +12,7 @@ from trinamo.chaos.runs import Request, written
 from trinamo.faults.behaviours import Behaviour
 
 
-def checks(call: Call) -> Iterator[Check]:
+def checks(call: ExaminedCall) -> Iterator[Check]:
     for read in call.first_requests():
         index = read.schema and read.schema.indexes.get(read.accesses[0].index or "")
         is_always_empty = reads_range(read) and read.site not in call.suite.finding_items
@@ -20,7 +20,7 @@ def checks(call: Call) -> Iterator[Check]:
             yield Check(Behaviour.INDEX_LAG, read, partial(_examine, call, read), "made-up item")
 
 
-def _examine(call: Call, read: Request) -> Experiment:
+def _examine(call: ExaminedCall, read: Request) -> Experiment:
     run = yield from call.run(Plan(Pages(read.address, ((1,),))))
     if call.crashes(run) or not all(each.is_read for each in run.since(read.address)):
         return None

@@ -8,7 +8,7 @@ import attrs
 
 from trinamo.chaos import hints
 from trinamo.chaos.compare import Difference
-from trinamo.chaos.experiments import Call, Check, Experiment, Rule, Verdict
+from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
 from trinamo.chaos.facts import untyped
 from trinamo.chaos.kinds import Explanation
 from trinamo.chaos.plans import Genuine, Once, Perform, Plan, Steps, outage
@@ -37,7 +37,7 @@ class _FailsAfterwards(Genuine):
         return outage() if request.address == self.address else answer
 
 
-def checks(call: Call) -> Iterator[Check]:
+def checks(call: ExaminedCall) -> Iterator[Check]:
     kind = Behaviour.LOST_ANSWER
     for write in (each for each in call.first_requests() if each.wrote):
         has_token = (
@@ -49,11 +49,11 @@ def checks(call: Call) -> Iterator[Check]:
         yield Check(kind, write, partial(_retried_by_the_code, call, write), "own retry")
 
 
-def _retried_by_the_sdk(call: Call, write: Request) -> Experiment:
+def _retried_by_the_sdk(call: ExaminedCall, write: Request) -> Experiment:
     return (yield from _applied_twice(call, write.address, Plan(Once(write.address, Behaviour.LOST_ANSWER))))
 
 
-def _retried_by_the_code(call: Call, write: Request) -> Experiment:
+def _retried_by_the_code(call: ExaminedCall, write: Request) -> Experiment:
     """With the SDK's retries on, this needs a long outage, so it is advice."""
     plan = Plan(_FailsAfterwards(write.address))
     if written((yield from call.run(plan)).requests)[write.site] <= written(call.usual.requests)[write.site]:
@@ -67,7 +67,7 @@ def _retried_by_the_code(call: Call, write: Request) -> Experiment:
     )
 
 
-def _applied_twice(call: Call, address: Address, plan: Plan) -> Experiment:
+def _applied_twice(call: ExaminedCall, address: Address, plan: Plan) -> Experiment:
     run, usual = (yield from call.run(plan)), call.usual
     write, extra = run.find(address), written(run.requests) - written(usual.requests)
     if write is None or not extra:
@@ -94,7 +94,7 @@ def _applied_twice(call: Call, address: Address, plan: Plan) -> Experiment:
     return None
 
 
-def _versions(call: Call, write: Request) -> set[str]:
+def _versions(call: ExaminedCall, write: Request) -> set[str]:
     """Return the attributes that only lock an item: the write tests them, adds 1 to them, and has other data to store."""
     found: set[str] = set()
     random = call.noise.attributes
@@ -108,7 +108,9 @@ def _versions(call: Call, write: Request) -> set[str]:
     return found
 
 
-def _draws_a_number(call: Call, write: Request, later: Sequence[Request], difference: Difference) -> bool:
+def _draws_a_number(
+    call: ExaminedCall, write: Request, later: Sequence[Request], difference: Difference
+) -> bool:
     """Whether a write is the counter of a sequence, in which a gap is usually harmless. The call then uses the number."""
     response = (call.usual.find(write.address) or write).response
     if not (response.get("Attributes") or response.get("Items")):

@@ -10,7 +10,7 @@ from typing import Final
 import attrs
 
 from trinamo.chaos.arguments import Place, places
-from trinamo.chaos.experiments import Call, Check, Experiment, Rule, Verdict
+from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
 from trinamo.chaos.plans import Perform, Plan, Steps
 from trinamo.chaos.rules.result_order import RESULT_ORDER
 from trinamo.chaos.runs import Address, Request, Run
@@ -33,7 +33,7 @@ class _Missing:
         }
 
 
-def checks(call: Call) -> Iterator[Check]:
+def checks(call: ExaminedCall) -> Iterator[Check]:
     for read in (each for each in call.first_requests() if each.operation == "BatchGetItem"):
         batches = [each for each in call.usual.requests if each.site == read.site]
         keys = sum(len(each.accesses) for each in batches)
@@ -51,7 +51,7 @@ def _lengths(run: Run) -> dict[Place, int]:
     return {place: len(each) for place, each in lists if int not in map(type, place)}
 
 
-def _examine(call: Call, batches: list[Request], place: Place) -> Experiment:
+def _examine(call: ExaminedCall, batches: list[Request], place: Place) -> Experiment:
     first, keys = batches[0], _lengths(call.usual)[place]
     emptied = yield from call.run(Plan(_Missing(first.address, len(first.found))))
     if emptied.result.failed or _lengths(emptied).get(place) != keys:

@@ -11,7 +11,7 @@ from typing import Final
 
 from trinamo.access.accesses import Access, Action, table_of
 from trinamo.chaos.arguments import scalars
-from trinamo.chaos.experiments import Call, Check, Experiment, Rule, Verdict
+from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
 from trinamo.chaos.facts import untyped
 from trinamo.chaos.kinds import Explanation
 from trinamo.chaos.plans import Plan, Second
@@ -24,7 +24,7 @@ from trinamo.chaos.writes import updated_attributes
 OVERWRITTEN_ITEM: Final = "overwritten_item"
 
 
-def checks(call: Call) -> Iterator[Check]:
+def checks(call: ExaminedCall) -> Iterator[Check]:
     for write in call.first_requests() if call.knows_results else ():
         is_known = any(each.is_read and each.items & write.items for each in call.usual.requests)
         created = [after for before, after in write.changes.values() if after.item and not before.item]
@@ -40,7 +40,7 @@ def checks(call: Call) -> Iterator[Check]:
                 yield Check(OVERWRITTEN_ITEM, write, partial(_examine, call, write, row, sign))
 
 
-def _sign(call: Call, put: Access, row: Row) -> str | None:
+def _sign(call: ExaminedCall, put: Access, row: Row) -> str | None:
     if call.usual.result.status == 201:
         return "the call responds with 201"
     names = (row.item or {}).keys()
@@ -56,7 +56,7 @@ def _sign(call: Call, put: Access, row: Row) -> str | None:
     return None
 
 
-def _examine(call: Call, write: Request, row: Row, sign: str) -> Experiment:
+def _examine(call: ExaminedCall, write: Request, row: Row, sign: str) -> Experiment:
     run = yield from call.run(Plan(second=Second("before")))
     again = run.find(write.address)
     if again is None or run.result.failed:

@@ -6,7 +6,7 @@ from itertools import pairwise
 from typing import Final
 
 from trinamo.access.pages import changed_member, start_of
-from trinamo.chaos.experiments import Call, Check, Experiment, Rule, Verdict
+from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
 from trinamo.chaos.facts import shortened
 from trinamo.chaos.fillers import Likeness
 from trinamo.chaos.paging import REAL, LastCursor, Pages, cursor_of, first_pages, ignores_cursor, pages_of
@@ -19,7 +19,7 @@ from trinamo.chaos.runs import (
 from trinamo.faults.behaviours import LOOP_LIMIT_MIN, Behaviour
 
 
-def checks(call: Call) -> Iterator[Check]:
+def checks(call: ExaminedCall) -> Iterator[Check]:
     for read in first_pages(call):
         if read.found or read.response.get("ScannedCount"):
             situation = "loop", read.amount, min(len(pages_of(read.address, call.usual)), 2)
@@ -28,7 +28,7 @@ def checks(call: Call) -> Iterator[Check]:
             yield Check(Behaviour.SHORT_PAGES, read, partial(_without_items, call, read), "empty loop")
 
 
-def _without_items(call: Call, read: Request) -> Experiment:
+def _without_items(call: ExaminedCall, read: Request) -> Experiment:
     """The cursor is made up, and the range may always stay small, so this is advice."""
     pages = pages_of(read.address, (yield from call.run(Plan(Pages(read.address, ((), ()))))))
     if len(pages) <= len(pages_of(read.address, call.usual)) or pages[1].error:
@@ -37,7 +37,7 @@ def _without_items(call: Call, read: Request) -> Experiment:
     return Verdict(pages[1], f"a page had a cursor, and {mistake}", confirmed=False) if mistake else None
 
 
-def _examine(call: Call, read: Request) -> Experiment:
+def _examine(call: ExaminedCall, read: Request) -> Experiment:
     plan = Plan(LastCursor(read.address))
     run = yield from call.run(plan)
     pages, compared = pages_of(read.address, run), (call.usual, run)
@@ -77,7 +77,7 @@ def _mistake(page: Request, later: Request, *, is_extra: bool) -> str | None:
     )
 
 
-def _lost_page(call: Call, read: Request) -> Experiment:
+def _lost_page(call: ExaminedCall, read: Request) -> Experiment:
     """Divide the same items in two ways. Both have three pages, so that the code may count them."""
     for likeness in Likeness.OTHER_KEY, Likeness.COPY:
         early = Pages(read.address, ((1, 2), (3,), (4,)), likeness)

@@ -10,7 +10,7 @@ import orjson
 
 from trinamo.access.pages import start_of
 from trinamo.chaos.arguments import edit, places
-from trinamo.chaos.experiments import Call, Check, Experiment, Rule, Verdict
+from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
 from trinamo.chaos.paging import LastCursor, cursor_of, first_pages
 from trinamo.chaos.plans import Plan
 from trinamo.chaos.runs import (
@@ -22,13 +22,13 @@ from trinamo.faults.behaviours import Behaviour
 ARGUMENTS_MAX: Final = 4
 
 
-def checks(call: Call) -> Iterator[Check]:
+def checks(call: ExaminedCall) -> Iterator[Check]:
     for read in first_pages(call) if call.knows_results else ():
         if read.found and read.site not in call.suite.resumed and not cursor_of(read):
             yield Check(Behaviour.SHORT_PAGES, read, partial(_examine, call, read), "token")
 
 
-def _examine(call: Call, read: Request) -> Experiment:
+def _examine(call: ExaminedCall, read: Request) -> Experiment:
     first = yield from call.run(Plan(LastCursor(read.address)))
     if first.result.failed or len(first.requests) != len(call.usual.requests):
         return None

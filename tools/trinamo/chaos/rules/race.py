@@ -13,7 +13,7 @@ from typing import Any, Final
 import attrs
 
 from trinamo.access.accesses import Action
-from trinamo.chaos.experiments import Call, Check, Experiment, Rule, Verdict
+from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
 from trinamo.chaos.facts import untyped
 from trinamo.chaos.fillers import aged
 from trinamo.chaos.kinds import MAY_HOLD_LOCK, RACE, Explanation
@@ -63,7 +63,7 @@ class _Pair:
         return [self.plan("before")] + [self.plan("after")] * (self.first != self.second)
 
 
-def checks(call: Call) -> Iterator[Check]:
+def checks(call: ExaminedCall) -> Iterator[Check]:
     requests = call.usual.requests
     situation = path_of(requests), frozenset(each.amount for each in requests)
     if _pauses(requests):
@@ -94,7 +94,7 @@ def _pauses(requests: Sequence[Request]) -> list[Address]:
     return [each.address for each in sorted(found.values(), key=lambda each: not each.wrote)][:PAUSES_MAX]
 
 
-def _before_rejection(call: Call) -> int | None:
+def _before_rejection(call: ExaminedCall) -> int | None:
     """Return the position of the write that may be why a call rejects its caller, such as the write that reaches a limit."""
     result = call.usual.result
     if call.knows_results and not (result.failed or result.is_empty):
@@ -104,7 +104,7 @@ def _before_rejection(call: Call) -> int | None:
     return max((at for at, write in history if any(id_.table in tables for id_ in write.items)), default=None)
 
 
-def _with_partners(call: Call) -> Iterator[Check]:
+def _with_partners(call: ExaminedCall) -> Iterator[Check]:
     own = call.usual.requests
     own_items, own_writes = {id_ for each in own for id_ in each.items}, items_written(own)
     ranges = {part.table for each in own for part in each.accesses if part.action is Action.SELECT}
@@ -129,7 +129,7 @@ def _with_partners(call: Call) -> Iterator[Check]:
                     yield Check(RACE, _last_write(first), partial(_examine, call, pair), situation)
 
 
-def _with_replays(call: Call) -> Iterator[Check]:
+def _with_replays(call: ExaminedCall) -> Iterator[Check]:
     """Yield the races with the calls of other tests. The opposite order is tried when that other call is examined."""
     own = call.usual.requests
     for partner in call.subject.partners if _pauses(own) else ():
@@ -139,7 +139,7 @@ def _with_replays(call: Call) -> Iterator[Check]:
             yield Check(RACE, _last_write(own), partial(_examine_with_replay, call, pair), situation)
 
 
-def _examine_with_replay(call: Call, pair: _Pair) -> Experiment:
+def _examine_with_replay(call: ExaminedCall, pair: _Pair) -> Experiment:
     try:
         verdict = yield from _examine(call, pair)
     except Abandoned as reason:
@@ -160,7 +160,7 @@ def _examine_with_replay(call: Call, pair: _Pair) -> Experiment:
     return verdict
 
 
-def _examine(call: Call, pair: _Pair) -> Experiment:
+def _examine(call: ExaminedCall, pair: _Pair) -> Experiment:
     alone = (yield from call.run(pair.plan(), 0)).requests
     if any(call.suite.is_proven(RACE, each.site) for each in alone):
         return None
@@ -181,7 +181,7 @@ def _unnoticed_writes(late: Sequence[Request], alone: Sequence[Request]) -> list
     return [] if gave_way else [each for each in late if each.wrote]
 
 
-def _judge(call: Call, pair: _Pair, pause: Address, late: list[Request]) -> Experiment:
+def _judge(call: ExaminedCall, pair: _Pair, pause: Address, late: list[Request]) -> Experiment:
     raced, serial = (yield from call.run(pair.plan(pause))), []
     for plan in pair.serial():
         serial.append((yield from call.run(plan)))
@@ -294,7 +294,7 @@ def _clears_a_range(read: Request, late: Sequence[Request]) -> bool:
     return is_bulk and only_delete(late) and read.accesses[0].action is Action.SELECT
 
 
-def _is_rejected(call: Call, after_b: Run, raced: Run) -> bool:
+def _is_rejected(call: ExaminedCall, after_b: Run, raced: Run) -> bool:
     """Whether A is turned away if it runs after B. It is not if it gets what B has stored, or if only a count differs."""
     if after_b.result.failed or not call.knows_results:
         return after_b.result.failed

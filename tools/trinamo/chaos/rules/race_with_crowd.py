@@ -5,7 +5,7 @@ from decimal import Decimal
 from functools import partial
 from typing import Final
 
-from trinamo.chaos.experiments import Call, Check, Experiment, Rule, Trial, Verdict
+from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Trial, Verdict
 from trinamo.chaos.kinds import RACE
 from trinamo.chaos.paging import Pages
 from trinamo.chaos.plans import Plan
@@ -26,7 +26,7 @@ ITEMS: Final = 30  # more than most limits on the items of one owner
 _HARM: Final = "A rejects the call if it reads that state, but its write does not check the limit"
 
 
-def checks(call: Call) -> Iterator[Check]:
+def checks(call: ExaminedCall) -> Iterator[Check]:
     for read, write, before, after in read_then_written(call.usual):
         old, new = before.item or {}, after.item or {}
         numbers = [
@@ -55,7 +55,7 @@ def checks(call: Call) -> Iterator[Check]:
                 yield Check(RACE, first, partial(_full_range, call, read, first), "crowd")
 
 
-def _exhausted_number(call: Call, rival: Rival) -> Experiment:
+def _exhausted_number(call: ExaminedCall, rival: Rival) -> Experiment:
     in_order, between = rival.plans()
     if not (yield from _rejects(call, in_order)):
         return None
@@ -67,7 +67,7 @@ def _exhausted_number(call: Call, rival: Rival) -> Experiment:
     return Verdict(write, text, origin=raced.find(rival.read))
 
 
-def _full_range(call: Call, read: Request, write: Request) -> Experiment:
+def _full_range(call: ExaminedCall, read: Request, write: Request) -> Experiment:
     most = min(ITEMS, read.parameters.get("Limit") or ITEMS)
     many, few = (Plan(Pages(read.address, (tuple(range(1, count + 1)),))) for count in (most, 1))
     # If one filler is enough, the check is not about a limit, or the code cannot use fillers.
@@ -80,7 +80,7 @@ def _full_range(call: Call, read: Request, write: Request) -> Experiment:
     return None if has_own_guard else Verdict(write, text, origin=read)
 
 
-def _rejects(call: Call, plan: Plan) -> Trial[bool]:
+def _rejects(call: ExaminedCall, plan: Plan) -> Trial[bool]:
     run = yield from call.run(plan)
     if not all(each.is_read for each in run.of("A")) or call.crashes(run):
         return False

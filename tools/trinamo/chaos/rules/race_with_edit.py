@@ -8,7 +8,7 @@ from typing import Final
 import attrs
 
 from trinamo.access.accesses import Action
-from trinamo.chaos.experiments import Call, Check, Experiment, Rule, Verdict
+from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
 from trinamo.chaos.fillers import varied
 from trinamo.chaos.kinds import RACE
 from trinamo.chaos.rivals import Rival, read_then_written
@@ -19,7 +19,7 @@ ATTRIBUTES_MAX: Final = 3
 NEW_ATTRIBUTE: Final = "another_attribute"
 
 
-def checks(call: Call) -> Iterator[Check]:
+def checks(call: ExaminedCall) -> Iterator[Check]:
     for read, write, before, after in read_then_written(call.usual):
         assert read.schema is not None
         # A real second caller would also raise the version that such a condition compares.
@@ -44,7 +44,7 @@ def checks(call: Call) -> Iterator[Check]:
             )
 
 
-def _examine(call: Call, rival: Rival, edits: Tree) -> Experiment:
+def _examine(call: ExaminedCall, rival: Rival, edits: Tree) -> Experiment:
     if verdict := (yield from _lost(call, rival, NEW_ATTRIBUTE, {"S": "set by B"})):
         return verdict
     # An ORM drops attributes that it does not know. One attribute that is carried over may be constant, such as a creation date.
@@ -57,7 +57,7 @@ def _examine(call: Call, rival: Rival, edits: Tree) -> Experiment:
     return attrs.evolve(lost[-1], confirmed=len(lost) == len(found) > 1)
 
 
-def _lost(call: Call, rival: Rival, name: str, value: Tree) -> Experiment:
+def _lost(call: ExaminedCall, rival: Rival, name: str, value: Tree) -> Experiment:
     def keeps_edit(run: Run) -> bool:
         changes = [run.changes.get(id_) for id_ in items_written(run.of("B"))]
         return any(rows and (rows[1].item or {}).get(name) == value for rows in changes)

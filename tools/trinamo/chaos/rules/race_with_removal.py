@@ -5,21 +5,21 @@ from functools import partial
 from typing import Final
 
 from trinamo.access.accesses import Action, table_of
-from trinamo.chaos.experiments import Call, Check, Experiment, Rule, Verdict
+from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
 from trinamo.chaos.kinds import RACE
 from trinamo.chaos.rivals import Rival, read_then_written
 from trinamo.chaos.runs import written
 from trinamo.chaos.writes import has_condition
 
 
-def checks(call: Call) -> Iterator[Check]:
+def checks(call: ExaminedCall) -> Iterator[Check]:
     for read, write, before, _ in read_then_written(call.usual):
         is_ever_deleted = any(call.suite.writes_to(table_of(read.accesses[0]).name, Action.DELETE))
         if is_ever_deleted and len(read.found) == 1 and not has_condition(write):
             yield Check(RACE, write, partial(_examine, call, Rival.between(read, write, before)), "removal")
 
 
-def _examine(call: Call, rival: Rival) -> Experiment:
+def _examine(call: ExaminedCall, rival: Rival) -> Experiment:
     in_order, between = rival.plans()
     serial = yield from call.run(in_order)
     if written(serial.of("A")) or call.crashes(serial):

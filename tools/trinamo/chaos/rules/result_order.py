@@ -8,7 +8,7 @@ from typing import Final
 import attrs
 
 from trinamo.chaos.arguments import places, scalars
-from trinamo.chaos.experiments import Call, Check, Experiment, Rule, Verdict
+from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
 from trinamo.chaos.facts import untyped
 from trinamo.chaos.kinds import Explanation
 from trinamo.chaos.paging import (
@@ -42,7 +42,7 @@ class _Rearranged:
         return answer | {"Responses": {table: items[cut] for table, items in answer["Responses"].items()}}
 
 
-def checks(call: Call) -> Iterator[Check]:
+def checks(call: ExaminedCall) -> Iterator[Check]:
     for read in call.first_requests() if call.knows_results else ():
         if len(read.found) < 2 or not all(read.found):
             continue
@@ -54,7 +54,7 @@ def checks(call: Call) -> Iterator[Check]:
             yield Check(RESULT_ORDER, read, partial(_scan, call, read))
 
 
-def _scan(call: Call, read: Request) -> Experiment:
+def _scan(call: ExaminedCall, read: Request) -> Experiment:
     plan = Plan(_Rearranged(read.address))
     difference, run = (yield from call.compare(plan)), (yield from call.run(plan))
     letters = [
@@ -70,7 +70,7 @@ def _scan(call: Call, read: Request) -> Experiment:
     )
 
 
-def _batch(call: Call, read: Request) -> Experiment:
+def _batch(call: ExaminedCall, read: Request) -> Experiment:
     if _mixes_items(call, read, call.usual):  # it relates the items to each other
         return None
     for omits, event in (False, "the items came in another order"), (True, "one item did not exist"):
@@ -81,7 +81,7 @@ def _batch(call: Call, read: Request) -> Experiment:
     return None
 
 
-def _mixes_items(call: Call, read: Request, run: Run) -> bool:
+def _mixes_items(call: ExaminedCall, read: Request, run: Run) -> bool:
     """Whether the outcome has a value of one item under the key of another, in the place where that item's own value belongs."""
     assert read.schema is not None
     items = [untyped(each) for each in read.found]

@@ -11,7 +11,7 @@ from typing import Final
 import attrs
 
 from trinamo.access.accesses import Action, table_of
-from trinamo.chaos.experiments import Call, Check, Experiment, Rule, Trial, Verdict
+from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Trial, Verdict
 from trinamo.chaos.kinds import Explanation
 from trinamo.chaos.plans import (
     Genuine,
@@ -34,7 +34,7 @@ class _Lag(Genuine):
         return (yield Perform(behaviour=self.kind if lags else None))
 
 
-def checks(call: Call) -> Iterator[Check]:
+def checks(call: ExaminedCall) -> Iterator[Check]:
     for read in call.first_requests():
         for kind in [each for each in fitting(read) if each in LAGS and not read.error]:
             if (writer := _last_writer(call, read, kind)) is not None:
@@ -43,7 +43,7 @@ def checks(call: Call) -> Iterator[Check]:
                 yield Check(kind, read, partial(_examine, call, Plan(_Lag(read.site, kind)), kind), situation)
 
 
-def _last_writer(call: Call, read: Request, kind: Behaviour) -> Sender | None:
+def _last_writer(call: ExaminedCall, read: Request, kind: Behaviour) -> Sender | None:
     """Return who has made the latest write that the reads of a site could miss."""
     reads = [each for each in call.usual.requests if each.site == read.site]
     own = [(each.changes, each.sender) for each in call.usual.before(reads[-1].address)]
@@ -58,7 +58,7 @@ def _last_writer(call: Call, read: Request, kind: Behaviour) -> Sender | None:
     return None
 
 
-def _examine(call: Call, plan: Plan, kind: Behaviour) -> Experiment:
+def _examine(call: ExaminedCall, plan: Plan, kind: Behaviour) -> Experiment:
     run = yield from call.run(plan)
     read = next((each for each in run.requests if each.missed is not None), None)
     if read is None or read.missed is None:
@@ -86,7 +86,7 @@ def _examine(call: Call, plan: Plan, kind: Behaviour) -> Experiment:
 
 
 def _harm(
-    call: Call, plan: Plan, read: Request, writer: Sender, *, is_index: bool
+    call: ExaminedCall, plan: Plan, read: Request, writer: Sender, *, is_index: bool
 ) -> Trial[tuple[str, bool] | None]:
     """Say what a call has done wrong after it missed an earlier write, and whether that is certain."""
     run, usual = (yield from call.run(plan)), call.usual
@@ -115,7 +115,7 @@ def _harm(
     return None if is_report else ("the call wrote different data", overwrites and writes == expected)
 
 
-def _is_read_only(call: Call, run: Run, read: Request) -> bool:
+def _is_read_only(call: ExaminedCall, run: Run, read: Request) -> bool:
     """Whether the code never writes to a table, as with settings. Its items are then much older in production than in a test."""
     table = table_of(read.accesses[0])
     elsewhere = call.suite.writes_to(table.name, Action.PUT, Action.UPDATE, Action.DELETE)

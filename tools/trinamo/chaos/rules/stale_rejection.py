@@ -8,7 +8,7 @@ from functools import partial
 from typing import Final
 
 from trinamo.chaos.arguments import scalars
-from trinamo.chaos.experiments import Call, Check, Experiment, Rule, Verdict
+from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
 from trinamo.chaos.plans import (
     Once,
     Plan,
@@ -16,7 +16,7 @@ from trinamo.chaos.plans import (
 from trinamo.faults.behaviours import Behaviour, fitting
 
 
-def checks(call: Call) -> Iterator[Check]:
+def checks(call: ExaminedCall) -> Iterator[Check]:
     usual, history = call.usual, call.subject.history
     if (
         not call.knows_results
@@ -37,7 +37,7 @@ def checks(call: Call) -> Iterator[Check]:
                 yield Check(kind, read, partial(_examine, call, Once(read.address, kind)), "issued")
 
 
-def _examine(call: Call, lag: Once) -> Experiment:
+def _examine(call: ExaminedCall, lag: Once) -> Experiment:
     run = yield from call.run(Plan(lag))
     read, result = run.find(lag.address), run.result
     if read is None or read.found or not result.failed or result.is_crash or result.status == 404:

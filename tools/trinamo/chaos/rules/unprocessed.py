@@ -11,7 +11,7 @@ from typing import Final
 import attrs
 
 from trinamo.access.batches import add_unprocessed, has_tables, split_batch
-from trinamo.chaos.experiments import Call, Check, Experiment, Rule, Trial, Verdict
+from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Trial, Verdict
 from trinamo.chaos.facts import shortened
 from trinamo.chaos.kinds import Explanation
 from trinamo.chaos.plans import Genuine, Perform, Plan, Steps
@@ -71,13 +71,13 @@ def _member(batch: Request) -> str:
     return "UnprocessedKeys" if batch.is_read else "UnprocessedItems"
 
 
-def checks(call: Call) -> Iterator[Check]:
+def checks(call: ExaminedCall) -> Iterator[Check]:
     for batch in call.first_requests():
         for kind in () if batch.error else BATCHES.intersection(fitting(batch)):
             yield Check(kind, batch, partial(_examine, call, batch), batch.amount)
 
 
-def _examine(call: Call, batch: Request) -> Experiment:
+def _examine(call: ExaminedCall, batch: Request) -> Experiment:
     hold = _Hold(batch.address)
     run = yield from call.run(Plan(hold))
     attempts, is_certain = len(hold.attempts(run)), True
@@ -100,12 +100,12 @@ def _examine(call: Call, batch: Request) -> Experiment:
     return Verdict(batch, text, is_certain, (call.usual, run))
 
 
-def _is_always_empty(call: Call, batch: Request) -> bool:
+def _is_always_empty(call: ExaminedCall, batch: Request) -> bool:
     """No test can then show what the dropped keys cost."""
     return batch.is_read and not batch.found and batch.site not in call.suite.finding_items
 
 
-def _drops(call: Call, hold: _Hold, run: Run) -> Trial[bool]:
+def _drops(call: ExaminedCall, hold: _Hold, run: Run) -> Trial[bool]:
     batch, *later = run.since(hold.address)
     is_resent_singly = any(
         hold.held(each, batch)
@@ -126,7 +126,7 @@ def _drops(call: Call, hold: _Hold, run: Run) -> Trial[bool]:
     )
 
 
-def _loses(call: Call, batch: Request, hold: _Hold) -> Trial[bool]:
+def _loses(call: ExaminedCall, batch: Request, hold: _Hold) -> Trial[bool]:
     """Values are only compared between runs with equally many attempts, since a result may count them."""
     run = yield from call.run(Plan(hold))
     if run.result.failed or not (difference := (yield from call.compare(Plan(hold)))):

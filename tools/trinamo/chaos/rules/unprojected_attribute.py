@@ -5,7 +5,7 @@ from functools import partial
 from typing import Final
 
 from trinamo.chaos.deployment.differences import named_attributes
-from trinamo.chaos.experiments import Call, Check, Experiment, Rule, Verdict
+from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
 from trinamo.chaos.kinds import Explanation
 from trinamo.chaos.plans import Plan, Projected
 from trinamo.chaos.runs import Request, path_of
@@ -31,13 +31,13 @@ def _projection(read: Request) -> frozenset[str]:
         return frozenset()
 
 
-def checks(call: Call) -> Iterator[Check]:
+def checks(call: ExaminedCall) -> Iterator[Check]:
     for read in call.first_requests():
         if names := surplus(read):
             yield Check(UNPROJECTED, read, partial(_examine, call, read), names)
 
 
-def _examine(call: Call, read: Request) -> Experiment:
+def _examine(call: ExaminedCall, read: Request) -> Experiment:
     """A call that only passes the items on returns fewer attributes. That is no bug, so values are not compared."""
     run = yield from call.run(Plan(Projected(read.site, _projection(read))))
     decisions = {

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
-from trinamo.chaos.experiments import Call, Check, Experiment, Rule, Verdict
+from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
 from trinamo.chaos.fillers import Likeness
 from trinamo.chaos.kinds import Explanation
 from trinamo.chaos.paging import (
@@ -26,7 +26,7 @@ from trinamo.chaos.runs import (
 from trinamo.faults.behaviours import LIMIT_MAX, Behaviour
 
 
-def checks(call: Call) -> Iterator[Check]:
+def checks(call: ExaminedCall) -> Iterator[Check]:
     for read in first_pages(call):
         if call.suite.is_proven(Behaviour.EMPTY_PAGES, read.site):
             continue
@@ -37,7 +37,7 @@ def checks(call: Call) -> Iterator[Check]:
             yield Check(Behaviour.SHORT_PAGES, read, partial(_empty_cursor, call, read), "empty cursor")
 
 
-def _unread(call: Call, read: Request) -> Experiment:
+def _unread(call: ExaminedCall, read: Request) -> Experiment:
     pages = Pages(read.address, ((REAL if read.found else 1,), ()))
     if not (yield from ignores_cursor(call, pages)):
         call.suite.attentive.add(read.site)
@@ -60,7 +60,7 @@ def _unread(call: Call, read: Request) -> Experiment:
     return graded_by_growth(call, verdict)
 
 
-def _empty_cursor(call: Call, read: Request) -> Experiment:
+def _empty_cursor(call: ExaminedCall, read: Request) -> Experiment:
     """A small Limit is correct, unless the result has a field beside its list that stays empty after a full page."""
     pages = Pages(read.address, (tuple(range(1, read.parameters["Limit"] + 1)), (REAL,)), Likeness.COPY)
     full = (yield from call.run(Plan(pages))).result

@@ -8,7 +8,7 @@ from typing import Final
 from trinamo.access.batches import length_of
 from trinamo.access.operations import Trait, row_of
 from trinamo.chaos.arguments import scalars
-from trinamo.chaos.experiments import Call, Check, Experiment, Rule, Verdict
+from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
 from trinamo.chaos.kinds import GROWING_ITEM, REJECTED_REQUEST
 from trinamo.chaos.paging import Pages, first_pages
 from trinamo.chaos.plans import NothingFound, Plan
@@ -24,7 +24,7 @@ from trinamo.model.values.sizes import item_size
 COPIES_MAX: Final = 3_000  # more fillers would cost seconds
 
 
-def checks(call: Call) -> Iterator[Check]:
+def checks(call: ExaminedCall) -> Iterator[Check]:
     for read in (each for each in first_pages(call) if each.found and all(each.found)):
         for later in call.usual.since(read.address)[1:]:
             if later.error or later.address.ordinal:
@@ -39,7 +39,7 @@ def _with_fillers(read: Request, count: int) -> Plan:
     return Plan(Pages(read.address, (tuple(range(1, count + 1)),)))
 
 
-def _batch(call: Call, read: Request, batch: Request) -> Experiment:
+def _batch(call: ExaminedCall, read: Request, batch: Request) -> Experiment:
     most = BATCH_WRITES_MAX if batch.operation == "BatchWriteItem" else TRANSACTION_ITEMS_MAX
     count = min(read.parameters.get("Limit") or most + 1, most + 1)
     with suppress(Abandoned):  # it sends a request for each item
@@ -67,7 +67,7 @@ def _copies(write: Request, read: Request) -> bool:
     return write.items.isdisjoint(read.items) and not scalars(collections).isdisjoint(scalars(read.found))
 
 
-def _copy(call: Call, read: Request, write: Request) -> Experiment:
+def _copy(call: ExaminedCall, read: Request, write: Request) -> Experiment:
     sizes = []
     for count in 1, 2, 200, 400:
         run = yield from call.run(_with_fillers(read, count))

@@ -10,7 +10,7 @@ from typing import Any, Final
 
 from trinamo.access.operations import Trait, row_of
 from trinamo.chaos.arguments import Place, edit, places, scalars
-from trinamo.chaos.experiments import Call, Check, Experiment, Rule, Verdict
+from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
 from trinamo.chaos.fillers import varied
 from trinamo.chaos.kinds import REJECTED_REQUEST, Explanation
 from trinamo.chaos.plans import (
@@ -31,7 +31,7 @@ INPUTS_MAX: Final = 3  # of one request
 _SMALL_BATCHES: Final = ("BatchWriteItem", "BatchExecuteStatement")
 
 
-def checks(call: Call) -> Iterator[Check]:
+def checks(call: ExaminedCall) -> Iterator[Check]:
     if call.usual.result.failed:
         return
     for request in (each for each in call.first_requests() if not each.error):
@@ -67,7 +67,7 @@ def _follows(request: Request, value: Any) -> bool:
     return scalars(value) <= scalars([*sets, *(each for each in operands if not each.keys() & {"L", "M"})])
 
 
-def _collection(call: Call, request: Request, place: Place, value: Any) -> Experiment:
+def _collection(call: ExaminedCall, request: Request, place: Place, value: Any) -> Experiment:
     variants: dict[str, Any] = {}
     if isinstance(value, list):
         most = BATCH_WRITES_MAX if request.operation in _SMALL_BATCHES else TRANSACTION_ITEMS_MAX
@@ -90,7 +90,7 @@ def _collection(call: Call, request: Request, place: Place, value: Any) -> Exper
     return None
 
 
-def _loss(call: Call, request: Request, run: Run, value: Any, variant: Any) -> str | None:
+def _loss(call: ExaminedCall, request: Request, run: Run, value: Any, variant: Any) -> str | None:
     count, usually = written(run.requests)[request.site], written(call.usual.requests)[request.site]
     is_cut = (
         usually == len(value)
@@ -102,7 +102,7 @@ def _loss(call: Call, request: Request, run: Run, value: Any, variant: Any) -> s
     return f"the call wrote only {count} items" if is_cut and is_silent and not is_returned else None
 
 
-def _optional_key(call: Call, request: Request, place: Place, value: str) -> Experiment:
+def _optional_key(call: ExaminedCall, request: Request, place: Place, value: str) -> Experiment:
     """An empty string is only a plausible input if the value is optional."""
     missing = yield from call.run(Plan(arguments=edit(call.subject.arguments, place, None)))
     if missing.result.failed or not written(missing.requests)[request.site]:

@@ -9,7 +9,7 @@ import attrs
 from trinamo.access.accesses import Access
 from trinamo.chaos.coverage import Coverage, name_of
 from trinamo.chaos.evidence import finding_of
-from trinamo.chaos.experiments import Call, Subject, Verdict
+from trinamo.chaos.experiments import ExaminedCall, Subject, Verdict
 from trinamo.chaos.rules import KINDS
 from trinamo.chaos.rules.invalid_request import INVALID
 from trinamo.chaos.rules.unprojected_attribute import UNPROJECTED, surplus
@@ -103,7 +103,7 @@ class MockedSuite(Suite):
             # DynamoDB's message may quote the whole request before it names the constraint.
             reason = (error.message or error.code).rpartition("failed to satisfy constraint: ")[2]
             verdict = Verdict(request, f"the {request.operation} passed, but DynamoDB rejects it: {reason}")
-            self.add(request.site, finding_of(Call(self, subject), INVALID, KINDS[INVALID], verdict))
+            self.add(request.site, finding_of(ExaminedCall(self, subject), INVALID, KINDS[INVALID], verdict))
 
 
 def needs_repeats(exchanges: Sequence[Exchange]) -> bool:

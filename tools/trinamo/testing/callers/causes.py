@@ -28,7 +28,7 @@ _SHARED_WORKERS: Final = ("concurrent.", "multiprocessing.", "anyio.", "trio.", 
 """The threads and tasks that these modules start also work for later calls."""
 
 current_caller: ContextVar[Any] = ContextVar("current_caller", default=None)
-"""The `Caller`, in the threads in which chaos repeats a call of the code under test."""
+"""The `RepeatCaller`, in the threads in which chaos repeats a call of the code under test."""
 
 before_thread_start: list[Callable[[threading.Thread], None]] = []
 
@@ -37,7 +37,7 @@ _tasks: dict[Any, Stack] = {}
 ReadStack = Callable[[], Stack | None]
 
 
-class Work:
+class ThreadWork:
     """A function that the code under test hands to another thread."""
 
     def __init__(self, function: Callable[..., Any], cause: Stack, *, is_thread: bool = False) -> None:
@@ -75,8 +75,8 @@ class Work:
 
 def cause_at(frame: FrameType, module: str) -> Stack | None:
     """Return the stack that continues that of this thread or task, if a frame is where its work begins."""
-    if frame.f_code is Work.__call__.__code__:
-        work: Work = frame.f_locals["self"]
+    if frame.f_code is ThreadWork.__call__.__code__:
+        work: ThreadWork = frame.f_locals["self"]
         # A thread that outlives its call is a background worker.
         return None if work.is_thread and not _is_running(work.cause.entry) else work.cause
     if module == "asyncio.events" and _tasks:
@@ -130,7 +130,7 @@ def _patch_threads(read_stack: ReadStack) -> None:
         cause = None if is_replaced or _starts_shared_worker() else read_stack()
         if cause is None:
             return original(thread)
-        work = vars(thread)["run"] = Work(thread.run, cause, is_thread=True)
+        work = vars(thread)["run"] = ThreadWork(thread.run, cause, is_thread=True)
         original(thread)
         return work.on_started()
 
@@ -145,7 +145,7 @@ def _patch_pool(read_stack: ReadStack, pool_class: type, name: str) -> None:
         cause = read_stack() if arguments else None
         if cause is None:
             return original(pool, *arguments, **named)
-        work = Work(arguments[0], cause)
+        work = ThreadWork(arguments[0], cause)
         result = original(pool, work, *arguments[1:], **named)
         work.on_started()
         return result

@@ -16,7 +16,7 @@ import attrs
 import orjson
 
 from trinamo.testing.callers.causes import cause_at, current_caller, follow_work
-from trinamo.testing.callers.stacks import Sources, Stack
+from trinamo.testing.callers.stacks import ProjectSources, Stack
 from trinamo.testing.patches.import_hooks import when_imported
 from trinamo.testing.patches.support import patch_when_imported, version_of
 
@@ -25,7 +25,7 @@ READS: Final = ("Get", "BatchGet", "AdminGet", "List", "AdminList", "Describe", 
 """Begin the names of the operations of other AWS services that change nothing."""
 _MAKER: Final = "_trinamo_made_under_test"
 
-latest_call: ContextVar["Call | None"] = ContextVar("latest_call", default=None)
+latest_call: ContextVar["SdkCall | None"] = ContextVar("latest_call", default=None)
 """That of this thread or task."""
 
 other_aws_operation: ContextVar[str | None] = ContextVar("other_aws_operation", default=None)
@@ -38,7 +38,7 @@ _calls: "Calls | None" = None
 
 
 @attrs.define(eq=False)
-class Call:
+class SdkCall:
     """One call of an SDK, with all its attempts."""
 
     operation: str
@@ -49,7 +49,7 @@ class Call:
     may_back_off: bool = False
     """Whether chaos has given the caller a reason for its next sleep."""
     caller: Any = None
-    """The `Caller` of a repeat."""
+    """The `RepeatCaller` of a repeat."""
     may_hold_lock: bool = False
     moment: int = attrs.Factory(next_moment)
 
@@ -57,17 +57,17 @@ class Call:
 class Calls:
     """The calls in progress."""
 
-    def __init__(self, sources: Sources) -> None:
+    def __init__(self, sources: ProjectSources) -> None:
         global _calls
         self.sources = sources
         sources.cause_at = cause_at
         self.repeating = False
         """Whether a test is running again, for chaos."""
-        self.headers_for: Callable[[Call, str], Mapping[str, str]] = lambda _call, _endpoint: {}
+        self.headers_for: Callable[[SdkCall, str], Mapping[str, str]] = lambda _call, _endpoint: {}
         """Returns the headers to add to a request of botocore, for a server in another process."""
-        self.before_send: Callable[[Call], None] = lambda _call: None
+        self.before_send: Callable[[SdkCall], None] = lambda _call: None
         """Is called in the sender's thread, and may complete the call."""
-        self._open: dict[Call, None] = {}
+        self._open: dict[SdkCall, None] = {}
         _patch_clients()
         _calls = self
 
@@ -76,7 +76,7 @@ class Calls:
         if _calls is self:
             _calls = None
 
-    def find(self, operation: str, parameters: Mapping[str, Any]) -> Call | None:
+    def find(self, operation: str, parameters: Mapping[str, Any]) -> SdkCall | None:
         """Return the call of a request that no engine has changed yet. Of several, that of a test comes first.
 
         Then comes that of caller B, since the same request of A is being held.
@@ -94,14 +94,14 @@ class Calls:
         return any(each.caller is caller for each in list(self._open))
 
     @contextmanager
-    def noted(self, operation: str, body: bytes, *, retries_off: bool = False) -> Iterator[Call]:
+    def noted(self, operation: str, body: bytes, *, retries_off: bool = False) -> Iterator[SdkCall]:
         try:
             parameters = orjson.loads(body)
         except orjson.JSONDecodeError:  # the cluster will refuse it
             parameters = {}
         stack, caller = self.sources.stack(), current_caller.get()
         stack = stack if caller is None else caller.before_request(stack)
-        call = Call(operation, parameters, stack, retries_off, caller=caller)
+        call = SdkCall(operation, parameters, stack, retries_off, caller=caller)
         self.before_send(call)
         latest_call.set(call)
         self._open[call] = None

@@ -34,7 +34,7 @@ _TEST_CLIENTS: Final = ("starlette.", "anyio._backends.")
 _TRIGGERS: Final = "trinamo.server.triggers.functions"
 
 
-class Origin(Enum):
+class CodeOrigin(Enum):
     LIBRARY = auto()
     TEST = auto()
     UNDER_TEST = auto()
@@ -90,7 +90,7 @@ class Stack:
         return self.entry is not None and not self.arranges
 
 
-class Sources:
+class ProjectSources:
     """Tells the files of a project apart. It is a plugin of pytest.
 
     `patterns` are pytest's `python_files`, and `changes` is the setting `dynamodb_test_code`.
@@ -108,7 +108,7 @@ class Sources:
         self._packages = {
             each.parent.name for place in ("", "src") for each in (self._root / place).glob("*/__init__.py")
         }
-        self._files: dict[str, tuple[Origin, str]] = {}
+        self._files: dict[str, tuple[CodeOrigin, str]] = {}
         self._modules: dict[str, bool] = {}
         self._fixtures: set[CodeType] = set()
         self.cause_at: Callable[[FrameType, str], Stack | None] = lambda _frame, _module: None
@@ -160,7 +160,9 @@ class Sources:
         """Whether the module with a name belongs to the project, as test code or as code under test."""
         if module not in self._modules:
             filename = getattr(sys.modules.get(module), "__dict__", {}).get("__file__") or ""
-            self._modules[module] = bool(filename) and self._read(filename, module)[0] is not Origin.LIBRARY
+            self._modules[module] = (
+                bool(filename) and self._read(filename, module)[0] is not CodeOrigin.LIBRARY
+            )
         return self._modules[module]
 
     def line(self, code: CodeType, number: int, globals_: dict[str, Any]) -> Line | None:
@@ -171,25 +173,29 @@ class Sources:
                 code.co_filename, str(globals_.get("__name__"))
             )
         origin, path = known
-        return None if origin is Origin.LIBRARY else Line(path, number, origin is Origin.TEST, code, globals_)
+        return (
+            None
+            if origin is CodeOrigin.LIBRARY
+            else Line(path, number, origin is CodeOrigin.TEST, code, globals_)
+        )
 
-    def _read(self, filename: str, module: str) -> tuple[Origin, str]:
+    def _read(self, filename: str, module: str) -> tuple[CodeOrigin, str]:
         package = module.partition(".")[0]
         is_standard = package in sys.stdlib_module_names and filename.startswith(_STANDARD_LIBRARY)
         is_dependency = package not in self._packages and not _INSTALLED.isdisjoint(filename.split(os.sep))
         if filename.startswith("<") or package in _SDKS or is_standard or is_dependency:
-            return Origin.LIBRARY, filename
+            return CodeOrigin.LIBRARY, filename
         path = Path(os.path.realpath(filename))
         if not _INSTALLED.isdisjoint(path.parts) or _is_installed(path, module):
             if package not in self._packages:
-                return Origin.LIBRARY, filename
+                return CodeOrigin.LIBRARY, filename
         elif path.is_relative_to(os.path.realpath(_STANDARD_LIBRARY)):
-            return Origin.LIBRARY, filename
+            return CodeOrigin.LIBRARY, filename
         inside = path.is_relative_to(self._root)
         shown = path.relative_to(self._root) if inside else path
         # The folders above a file outside the project say nothing about it.
         is_test = (str(shown) if inside else f"../{path.parent.name}/{path.name}") in self._test_code
-        return Origin.TEST if is_test else Origin.UNDER_TEST, str(shown)
+        return CodeOrigin.TEST if is_test else CodeOrigin.UNDER_TEST, str(shown)
 
 
 def _runs_fixture(frame: FrameType | None) -> bool:

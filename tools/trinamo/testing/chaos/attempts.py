@@ -21,7 +21,7 @@ def check_pytest(item: pytest.Function) -> None:
             raise pytest.UsageError(changed("pytest", name, "chaos cannot run tests again"))
 
 
-class Outcome:
+class PhaseOutcome:
     """What a phase of a test would have told pytest. Subtests have reports too."""
 
     def __init__(self) -> None:
@@ -57,7 +57,7 @@ class _Hooks:
 
     def __init__(self, hooks: Any) -> None:
         self._hooks = hooks
-        self.outcome = Outcome()
+        self.outcome = PhaseOutcome()
 
     def __getattr__(self, name: str) -> Any:
         if name not in _HELD:
@@ -65,7 +65,7 @@ class _Hooks:
         return lambda **arguments: self.outcome.held.append((name, arguments))
 
 
-class Attempts:
+class ItemAttempts:
     """The attempts at a test. Each has a `set_up` and a `tear_down`."""
 
     def __init__(self, item: Any) -> None:
@@ -80,7 +80,7 @@ class Attempts:
     def repeats(self) -> int:
         return self._count - 1
 
-    def set_up(self) -> Outcome:
+    def set_up(self) -> PhaseOutcome:
         item = self._item
         if self._count:
             self._forget()
@@ -90,7 +90,7 @@ class Attempts:
         self._is_set_up = True
         return self._phase("setup")
 
-    def call(self, context: AbstractContextManager[object], *, is_shown: bool = True) -> Outcome:
+    def call(self, context: AbstractContextManager[object], *, is_shown: bool = True) -> PhaseOutcome:
         """A traceback through an SDK takes longer than most tests, so it is only made if it may be shown."""
         option = self._item.config.option
         style = getattr(option, "tbstyle", "auto")
@@ -101,7 +101,7 @@ class Attempts:
         finally:
             option.tbstyle = style
 
-    def tear_down(self, nextitem: Any) -> Outcome:
+    def tear_down(self, nextitem: Any) -> PhaseOutcome:
         item = self._item
         stops = item.session.shouldfail or item.session.shouldstop
         try:
@@ -109,7 +109,7 @@ class Attempts:
                 return self._phase("teardown", nextitem=None if stops else nextitem)
             with suppress(Exception):  # as for a phase of a hidden run
                 item.session._setupstate.teardown_exact(None if stops else nextitem)
-            return Outcome()
+            return PhaseOutcome()
         finally:
             item._request, item.funcargs = False, None
 
@@ -130,8 +130,8 @@ class Attempts:
         else:
             item.obj = self._function  # plugins for async tests wrap it
 
-    def _phase(self, when: Any, **arguments: Any) -> Outcome:
-        self._hooks.outcome = outcome = Outcome()
+    def _phase(self, when: Any, **arguments: Any) -> PhaseOutcome:
+        self._hooks.outcome = outcome = PhaseOutcome()
         self._item.session.gethookproxy = lambda _: self._hooks
         try:
             runner.call_and_report(self._item, when, **arguments)
@@ -139,7 +139,7 @@ class Attempts:
             del self._item.session.gethookproxy
         return outcome
 
-    def publish(self, outcome: Outcome) -> None:
+    def publish(self, outcome: PhaseOutcome) -> None:
         """Tell pytest of a phase."""
         if not outcome.failed and self.repeats and outcome.reports[-1].when == "call":
             self._forget_subtests()

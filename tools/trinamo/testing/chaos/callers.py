@@ -15,7 +15,7 @@ import attrs
 from trinamo.chaos.results import Result
 from trinamo.chaos.runs import Abandoned
 from trinamo.repeats.sessions import Order
-from trinamo.testing.callers.causes import Work, current_caller
+from trinamo.testing.callers.causes import ThreadWork, current_caller
 from trinamo.testing.callers.senders import Calls
 from trinamo.testing.callers.stacks import Stack
 from trinamo.testing.chaos.invocations import Invocation
@@ -29,7 +29,7 @@ POLLS_MAX: Final = 120
 YIELDS_MAX: Final = 10_000
 
 
-class Caller:
+class RepeatCaller:
     """Two callers are like two processes: neither sees what the other does to Python objects."""
 
     def __init__(self, order: Order, invocation: Invocation, services: Services, calls: Calls) -> None:
@@ -45,7 +45,7 @@ class Caller:
         self._invocation = invocation
         self._calls = calls
         self._requests = 0
-        self._work: list[Work] = []
+        self._work: list[ThreadWork] = []
         self._result: Result | None = None
 
     def run(self) -> Result:
@@ -120,7 +120,7 @@ class Caller:
         if self.abandoned is not None or self._result is not None:
             raise Abandoned(self.abandoned or "background")
 
-    def follow(self, work: Work) -> None:
+    def follow(self, work: ThreadWork) -> None:
         """Let the work of another thread run first, until it ends or blocks. So each repeat has the same order of requests."""
         self._work.append(work)
         state = None

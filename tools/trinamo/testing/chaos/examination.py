@@ -25,10 +25,10 @@ from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.repeats.journal import Journal
 from trinamo.repeats.sessions import Order, Session
-from trinamo.testing.callers.senders import Call, Calls
+from trinamo.testing.callers.senders import Calls, SdkCall
 from trinamo.testing.callers.stacks import Stack
 from trinamo.testing.chaos.arguments import as_json
-from trinamo.testing.chaos.callers import Caller
+from trinamo.testing.chaos.callers import RepeatCaller
 from trinamo.testing.chaos.endings import Endings
 from trinamo.testing.chaos.invocations import Invocation
 from trinamo.testing.chaos.leaks import Leaks
@@ -42,7 +42,7 @@ TRIES_MAX: Final = 20  # for one name, which the calls without requests share wi
 RECORDS_MAX: Final = 200
 
 
-class Record(NamedTuple):
+class CallRecord(NamedTuple):
     """An earlier call of the test, which can be a caller of a race. `position` is where it began in an `epoch` of the journal."""
 
     invocation: Invocation
@@ -52,7 +52,7 @@ class Record(NamedTuple):
 
 
 @attrs.frozen
-class Process:
+class ChaosProcess:
     """What the tests of one process share. `wait` runs a coroutine function in the cluster's thread."""
 
     suite: Suite
@@ -80,7 +80,7 @@ class Examination:
 
     def __init__(
         self,
-        process: Process,
+        process: ChaosProcess,
         subject: Subject,
         choice: Choice,
         journal: Journal,
@@ -96,15 +96,17 @@ class Examination:
         self._on_pause = on_pause
         self._lock = threading.Lock()
         self._tries: Counter[Name] = Counter()
-        self._entered: dict[FrameType, Record] = {}
-        self._records: dict[Hashable, Record] = {}
+        self._entered: dict[FrameType, CallRecord] = {}
+        self._records: dict[Hashable, CallRecord] = {}
         """The latest call of each path that writes."""
         self._endings = Endings(process.suite)
         self._session: Session | None = None
         self._run = 0
         self._control = Run()
 
-    def answer(self, call: Call | None, handle: Handle, request: ApiRequest) -> Awaitable[bytes | ApiError]:
+    def answer(
+        self, call: SdkCall | None, handle: Handle, request: ApiRequest
+    ) -> Awaitable[bytes | ApiError]:
         if self._session is None:
             return self.visits.answer(call, handle, request)
         if call is not None and call.caller is not None:
@@ -160,7 +162,7 @@ class Examination:
             return
         self._record_calls()
         invocation = Invocation(frame, stack.lines, self._choice.modules, self._process.calls.sources)
-        self._entered[frame] = Record(invocation, self.journal.epoch, len(self.journal.entries))
+        self._entered[frame] = CallRecord(invocation, self.journal.epoch, len(self.journal.entries))
         if name not in self._choice.calls or self._tries[name] >= TRIES_MAX:
             return
         self._tries[name] += 1
@@ -234,7 +236,7 @@ class Examination:
         if order.run != self._run:
             self._run = order.run
             services.restore()
-        return Caller(order, invocation, services, self._process.calls).run()
+        return RepeatCaller(order, invocation, services, self._process.calls).run()
 
 
 def _differs_in_reads(one: Sequence[Request], other: Sequence[Request]) -> bool:

@@ -8,12 +8,12 @@ from typing import Any
 import pytest
 
 from trinamo.chaos import evidence, rules
-from trinamo.chaos.experiments import Call, Subject
+from trinamo.chaos.experiments import ExaminedCall, Subject
 from trinamo.chaos.runs import Site
 from trinamo.faults.behaviours import Behaviour
 from trinamo.repeats.mocked.suite import MockedSuite
-from trinamo.testing.chaos.attempts import Attempts, Outcome
-from trinamo.testing.chaos.examination import Process
+from trinamo.testing.chaos.attempts import ItemAttempts, PhaseOutcome
+from trinamo.testing.chaos.examination import ChaosProcess
 from trinamo.testing.chaos.hazards import Hazards
 from trinamo.testing.chaos.kinds import NOTE, accepted_kinds
 from trinamo.testing.chaos.mock_visits import MockVisits, watched_by
@@ -31,7 +31,7 @@ from trinamo.testing.side_effects.watch import Watch
 
 class FirstPass:
     def __init__(
-        self, process: Process, mocked: MockedSuite, tap: Tap, kinds: list[str], number: int | None
+        self, process: ChaosProcess, mocked: MockedSuite, tap: Tap, kinds: list[str], number: int | None
     ) -> None:
         self._suite = process.suite
         self._calls = process.calls
@@ -47,7 +47,7 @@ class FirstPass:
     def run(self, item: pytest.Function, nextitem: pytest.Item | None) -> WatchedTest:
         accepted, watch = accepted_kinds(item), Watch(allows_effects(item))
         kinds = [each for each in self._kinds if each not in accepted]
-        test = self._tap.test = WatchedTest(item, Attempts(item), kinds, watch, Hazards(item.nodeid, ()))
+        test = self._tap.test = WatchedTest(item, ItemAttempts(item), kinds, watch, Hazards(item.nodeid, ()))
         try:
             with self._effects.watching(watch):
                 self._run_first(test, nextitem)
@@ -113,13 +113,13 @@ class FirstPass:
         if teardown.failed or outcome.failed or not test.is_open:
             test.release()
 
-    def _tear_down(self, test: WatchedTest, nextitem: pytest.Item | None) -> Outcome:
+    def _tear_down(self, test: WatchedTest, nextitem: pytest.Item | None) -> PhaseOutcome:
         test.held.append(teardown := test.attempts.tear_down(nextitem))
         self._leaks.end_test()
         test.fixtures_s = max(test.fixtures_s, teardown.seconds)
         return teardown
 
-    def _call_first(self, test: WatchedTest) -> Outcome:
+    def _call_first(self, test: WatchedTest) -> PhaseOutcome:
         if self._number is not None and test.kinds:
             return self._run_once(test, self._number)
         test.has_faults = False  # those of a fixture may have ended
@@ -129,7 +129,7 @@ class FirstPass:
         test.shares_data = in_block or fresh_blocks == self._tap.shared.fresh_blocks
         return outcome
 
-    def _choose_calls(self, test: WatchedTest, visits: Visits, outcome: Outcome) -> None:
+    def _choose_calls(self, test: WatchedTest, visits: Visits, outcome: PhaseOutcome) -> None:
         test.note["unknown"] = visits.unknown
         test.hazards = Hazards(test.item.nodeid, test.watch.effects, repeatable(visits))
         obstacle = None if test.can_repeat_calls else "environment"
@@ -165,7 +165,7 @@ class FirstPass:
             (self._arranged if visit.stack.arranges else self._tested).update(visit.sites)
         return choose(self._suite, visits, kinds, obstacle, item.nodeid, hazards or Hazards(item.nodeid, ()))
 
-    def _run_once(self, test: WatchedTest, number: int) -> Outcome:
+    def _run_once(self, test: WatchedTest, number: int) -> PhaseOutcome:
         kind, waiting = self._kinds[0], Waiting(self._calls.sources, skips_back_off=False)
         numbered = self._tap.whole = Numbered(Behaviour(kind), number, partial(self._tap.seconds, waiting))
         try:
@@ -176,7 +176,7 @@ class FirstPass:
             test.note["examined"] = True
             self._suite.coverage.kinds.add(kind)
             if outcome.failed:
-                call = Call(self._suite, Subject(test.item.nodeid, "", [kind], "test"))
+                call = ExaminedCall(self._suite, Subject(test.item.nodeid, "", [kind], "test"))
                 found = evidence.finding_of(call, kind, rules.KINDS[kind], numbered.verdict)
                 test.note["findings"] = [finding_of(found, test.item).tree()]
         return outcome
@@ -193,7 +193,7 @@ class FirstPass:
             on_read.remove(note_usage)
 
 
-def _reason_to_skip(test: WatchedTest, outcome: Outcome) -> str | None:
+def _reason_to_skip(test: WatchedTest, outcome: PhaseOutcome) -> str | None:
     if not test.kinds:
         return "exempt"
     if test.has_faults:
@@ -203,7 +203,7 @@ def _reason_to_skip(test: WatchedTest, outcome: Outcome) -> str | None:
     return "stopped" if _is_urgent(outcome, test.item) else None
 
 
-def _is_urgent(outcome: Outcome, item: pytest.Item) -> bool:
+def _is_urgent(outcome: PhaseOutcome, item: pytest.Item) -> bool:
     """Whether pytest must learn of a failure now, to stop the run or to start the debugger."""
     return outcome.failed and any(
         item.config.getoption(name, None) for name in ("maxfail", "usepdb", "stepwise")

@@ -13,14 +13,14 @@ from collections.abc import Iterable, Sequence
 
 from trinamo.chaos.coverage import Coverage
 from trinamo.chaos.runs import Site
-from trinamo.testing.callers.senders import Call
+from trinamo.testing.callers.senders import SdkCall
 from trinamo.testing.side_effects.watch import SideEffect
 
 
 class Hazards:
     """A call is given by its first request. `calls` are those of the test that chaos could repeat."""
 
-    def __init__(self, test: str, effects: Sequence[SideEffect], calls: Iterable[Call] = ()) -> None:
+    def __init__(self, test: str, effects: Sequence[SideEffect], calls: Iterable[SdkCall] = ()) -> None:
         self.forbidden = [each for each in effects if not each.is_allowed]
         """The effects that keep the whole test from being rerun."""
         self._test = test
@@ -37,7 +37,7 @@ class Hazards:
         """Whether the test has its side effects once more when it runs again."""
         return bool(self._lasting) and not self._stops_early
 
-    def skips(self, call: Call, sites: Iterable[Site], coverage: Coverage) -> bool:
+    def skips(self, call: SdkCall, sites: Iterable[Site], coverage: Coverage) -> bool:
         """Return whether a call must not be repeated, and list it in that case."""
         if effect := self._effect_of(call):
             self.list_effect(effect, sites, coverage)
@@ -48,7 +48,7 @@ class Hazards:
         coverage.skip(sites, "beside effects")
         return True
 
-    def has_allowed_effects(self, call: Call) -> bool:
+    def has_allowed_effects(self, call: SdkCall) -> bool:
         """Whether made-up input of a call could reach an allowed effect, also a later one."""
         return any(each.is_of(call) or each.last > call.moment for each in self._allowed)
 
@@ -58,11 +58,11 @@ class Hazards:
         text = f"{effect}, which chaos stopped" if effect.was_stopped else str(effect)
         coverage.skip_for_effect(effect.subject(self._test), text, sites)
 
-    def _effect_of(self, call: Call) -> SideEffect | None:
+    def _effect_of(self, call: SdkCall) -> SideEffect | None:
         return next((each for each in self._carriers if each.is_of(call)), None)
 
-    def _is_before_effects(self, call: Call) -> bool:
+    def _is_before_effects(self, call: SdkCall) -> bool:
         return all(call.moment < each.first for each in self._lasting)
 
-    def _is_after_carriers(self, call: Call) -> bool:
+    def _is_after_carriers(self, call: SdkCall) -> bool:
         return all(call.moment > each.last for each in self._carriers)

@@ -15,8 +15,8 @@ from trinamo.repeats import reruns
 from trinamo.repeats.journal import Journal
 from trinamo.repeats.mocked.suite import MockedSuite
 from trinamo.repeats.traces import Target, Trace
-from trinamo.testing.chaos.attempts import Outcome
-from trinamo.testing.chaos.examination import Examination, Process
+from trinamo.testing.chaos.attempts import PhaseOutcome
+from trinamo.testing.chaos.examination import ChaosProcess, Examination
 from trinamo.testing.chaos.files import temporary_folder
 from trinamo.testing.chaos.invocations import Tracer
 from trinamo.testing.chaos.leftovers import daemon_threads
@@ -30,7 +30,7 @@ from trinamo.testing.side_effects.watch import Guard, Watch
 
 
 class HiddenRuns:
-    def __init__(self, process: Process, mocked: MockedSuite, tap: Tap) -> None:
+    def __init__(self, process: ChaosProcess, mocked: MockedSuite, tap: Tap) -> None:
         self.fixtures_s = 0.0
         """The longest time that fixtures have taken for a test. Any test may be the first to need a shared fixture."""
         self._process = process
@@ -93,7 +93,7 @@ class HiddenRuns:
     def _limited_fixtures(self) -> AbstractContextManager[None]:
         return self._process.watchdog.limited(self.fixtures_s * HANG_FACTOR + FIXTURES_EXTRA_S)
 
-    def _attempt(self, test: WatchedTest, context: AbstractContextManager[object]) -> Outcome:
+    def _attempt(self, test: WatchedTest, context: AbstractContextManager[object]) -> PhaseOutcome:
         """Set up a test, and call it in a context. Return the outcome of the last phase that has run."""
         self._process.leaks.restore(test.leaks)
         with self._limited_fixtures():
@@ -103,7 +103,7 @@ class HiddenRuns:
         with self._process.watchdog.limited(test.call_s * HANG_FACTOR + HANG_EXTRA_S):
             return test.attempts.call(context, is_shown=False)
 
-    def _examine(self, test: WatchedTest, kinds: Collection[str], watch: Watch) -> Outcome:
+    def _examine(self, test: WatchedTest, kinds: Collection[str], watch: Watch) -> PhaseOutcome:
         """Run a test again, and repeat its chosen calls."""
         calls = self._suite.coverage.calls
 
@@ -159,7 +159,7 @@ class HiddenRuns:
             examination.close()
 
     def _search(
-        self, test: WatchedTest, kinds: Collection[str], outcome: Outcome, later: Collection[Site]
+        self, test: WatchedTest, kinds: Collection[str], outcome: PhaseOutcome, later: Collection[Site]
     ) -> str | None:
         """Examine by whole runs the sites that no repeat of a call covers. Return the reason if that is impossible."""
         coverage = self._suite.coverage
@@ -190,7 +190,7 @@ class HiddenRuns:
         test.note["examined"] |= coverage.calls > calls and not usual.flaw
         return "not repeatable" if usual.flaw == "flaky" else None
 
-    def _why_not_rerun(self, test: WatchedTest, outcome: Outcome, sites: Collection[Site]) -> str | None:
+    def _why_not_rerun(self, test: WatchedTest, outcome: PhaseOutcome, sites: Collection[Site]) -> str | None:
         coverage, watch = self._suite.coverage, self._process.effects.watch
         assert watch is not None
         if effects := watch.forbidden + test.hazards.forbidden:

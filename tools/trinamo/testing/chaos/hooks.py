@@ -16,7 +16,7 @@ from trinamo.repeats.mocked.suite import MockedSuite
 from trinamo.testing.callers.senders import Calls
 from trinamo.testing.chaos.attempts import check_pytest
 from trinamo.testing.chaos.deployed import deploy
-from trinamo.testing.chaos.examination import Process
+from trinamo.testing.chaos.examination import ChaosProcess
 from trinamo.testing.chaos.first_pass import FirstPass
 from trinamo.testing.chaos.hidden_runs import HiddenRuns
 from trinamo.testing.chaos.kinds import NOTE, accepted_kinds, read_budget, read_only_option
@@ -48,7 +48,7 @@ class ChaosHooks:
         self.supervision = Supervision(config, self.summary.problems)
         self._mocked = MockedSuite(suite)
         self._tap = Tap(suite, shared, calls)
-        process = Process(suite, calls, effects, Watchdog(self.supervision.give_up), self._tap.wait)
+        process = ChaosProcess(suite, calls, effects, Watchdog(self.supervision.give_up), self._tap.wait)
         self._first = FirstPass(process, self._mocked, self._tap, kinds, number)
         runs = HiddenRuns(process, self._mocked, self._tap)
         self._second = SecondPass(suite, runs, self.summary, self.supervision, read_budget(config))

@@ -14,7 +14,7 @@ from types import CellType, CodeType, FrameType, FunctionType
 from typing import Any, Final
 
 from trinamo.testing.callers.causes import current_caller
-from trinamo.testing.callers.stacks import Line, Sources
+from trinamo.testing.callers.stacks import Line, ProjectSources
 from trinamo.testing.chaos.arguments import edited
 from trinamo.testing.chaos.objects import Snapshot
 from trinamo.testing.chaos.patches import active_patches
@@ -27,7 +27,7 @@ class Invocation:
     """A function with its arguments, its context variables and the objects that it can reach, as they were at its entry."""
 
     def __init__(
-        self, frame: FrameType, lines: tuple[Line, ...], modules: list[Any], sources: Sources
+        self, frame: FrameType, lines: tuple[Line, ...], modules: list[Any], sources: ProjectSources
     ) -> None:
         """`lines` are the entry and the lines of the test. `modules` are the globals of other modules that the call uses."""
         self.code = frame.f_code

@@ -33,12 +33,12 @@ class MockCall(NamedTuple):
     is_async: bool = False
 
 
-class Watcher(Protocol):
+class MockWatcher(Protocol):
     def on_request(self, call: MockCall) -> Any: ...
     def on_other_call(self, method: str, arguments: Any) -> None: ...
 
 
-watchers: list[Watcher] = []
+watchers: list[MockWatcher] = []
 """Only the last one is called."""
 
 

@@ -19,11 +19,11 @@ from trinamo.repeats.mocked.suite import MockedSuite
 from trinamo.repeats.sessions import Order
 from trinamo.testing.callers.causes import current_caller
 from trinamo.testing.callers.locations import locations
-from trinamo.testing.callers.senders import Call
+from trinamo.testing.callers.senders import SdkCall
 from trinamo.testing.callers.stacks import Stack
-from trinamo.testing.chaos.callers import Caller
+from trinamo.testing.chaos.callers import RepeatCaller
 from trinamo.testing.chaos.endings import Endings
-from trinamo.testing.chaos.examination import TRIES_MAX, Process
+from trinamo.testing.chaos.examination import TRIES_MAX, ChaosProcess
 from trinamo.testing.chaos.invocations import Invocation, Tracer
 from trinamo.testing.chaos.mock_patches import MockCall
 from trinamo.testing.chaos.mock_visits import MockedCall, watched_by
@@ -36,7 +36,7 @@ from trinamo.testing.chaos.watchdog import REPEAT_MAX_S
 _LOGGING: Final = frozenset({"debug", "info", "warning", "error", "exception", "log", "print"})
 
 
-class _MockedCaller(Caller):
+class _MockedCaller(RepeatCaller):
     def before_request(self, stack: Stack) -> Stack:
         """Nothing would undo a request for a real table."""
         self.abandoned = "partly mocked"
@@ -44,10 +44,10 @@ class _MockedCaller(Caller):
 
 
 class MockRepeats:
-    """The `Watcher` of a test's second run."""
+    """The `MockWatcher` of a test's second run."""
 
     def __init__(
-        self, process: Process, suite: MockedSuite, chosen: list[MockedCall], kinds: Collection[str]
+        self, process: ChaosProcess, suite: MockedSuite, chosen: list[MockedCall], kinds: Collection[str]
     ) -> None:
         self._process = process
         self._suite = suite
@@ -91,7 +91,9 @@ class MockRepeats:
         was_recorded = any(each.operation == call.operation for each in mocked.exchanges)
         if stack.entry is None or not (was_recorded or call.parameters):
             return call.proceed()
-        sender = sender_of(Call(call.operation, {}, Caller.before_request(caller, stack), caller=caller))
+        sender = sender_of(
+            SdkCall(call.operation, {}, RepeatCaller.before_request(caller, stack), caller=caller)
+        )
         reply = self._wait(
             replay.respond, Exchange(call.operation, mocked.values.request(call.parameters), sender)
         )

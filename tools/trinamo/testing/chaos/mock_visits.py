@@ -11,11 +11,11 @@ import attrs
 from trinamo.chaos.experiments import Subject
 from trinamo.repeats.mocked.exchanges import Exchange
 from trinamo.repeats.mocked.suite import EXCHANGES_MAX, MockedSuite, needs_repeats
-from trinamo.testing.callers.senders import Call, Calls, latest_call
+from trinamo.testing.callers.senders import Calls, SdkCall, latest_call
 from trinamo.testing.callers.stacks import Stack
 from trinamo.testing.chaos.hazards import Hazards
 from trinamo.testing.chaos.invocations import can_be_invoked
-from trinamo.testing.chaos.mock_patches import MockCall, Watcher, watchers
+from trinamo.testing.chaos.mock_patches import MockCall, MockWatcher, watchers
 from trinamo.testing.chaos.mock_values import Values
 from trinamo.testing.chaos.visits import sender_of
 
@@ -34,12 +34,12 @@ class MockedCall(NamedTuple):
 class _Visit:
     arguments: Any
     values: Values = attrs.Factory(Values)
-    endings: list[tuple[Call, Any, bool]] = attrs.Factory(list)
+    endings: list[tuple[SdkCall, Any, bool]] = attrs.Factory(list)
     """Each request with its response, and whether the mock has raised that."""
 
 
 @contextmanager
-def watched_by(watcher: Watcher) -> Iterator[None]:
+def watched_by(watcher: MockWatcher) -> Iterator[None]:
     watchers.append(watcher)
     try:
         yield
@@ -48,7 +48,7 @@ def watched_by(watcher: Watcher) -> Iterator[None]:
 
 
 class MockVisits:
-    """The `Watcher` of one test. It only copies values while the test runs, since the test may have mocked any library."""
+    """The `MockWatcher` of one test. It only copies values while the test runs, since the test may have mocked any library."""
 
     def __init__(self, suite: MockedSuite, calls: Calls) -> None:
         self._suite = suite
@@ -60,7 +60,7 @@ class MockVisits:
         return any(each.endings for each in self._visits.values())
 
     @property
-    def calls(self) -> list[Call]:
+    def calls(self) -> list[SdkCall]:
         """The first request of each call."""
         return [each.endings[0][0] for each in list(self._visits.values()) if each.endings]
 
@@ -72,7 +72,7 @@ class MockVisits:
         request = None
         with self._suite.guarded(call.operation):
             if (stack := self._sources.stack()).under_test:
-                request = Call(call.operation, self._visit(stack).values.request(call.parameters), stack)
+                request = SdkCall(call.operation, self._visit(stack).values.request(call.parameters), stack)
                 self._calls.before_send(request)
         if request is None:
             return call.proceed()
@@ -112,13 +112,13 @@ class MockVisits:
             self._visits[stack.entry] = _Visit(Values().plain(arguments))
         return self._visits[stack.entry]
 
-    async def _awaited(self, request: Call, pending: Any) -> Any:
+    async def _awaited(self, request: SdkCall, pending: Any) -> Any:
         with self._recording(request) as responses:
             responses.append(await pending)
         return responses[0]
 
     @contextmanager
-    def _recording(self, request: Call) -> Iterator[list[Any]]:
+    def _recording(self, request: SdkCall) -> Iterator[list[Any]]:
         __tracebackhide__ = True
         responses: list[Any] = []
         visit, latest, raised = self._visit(request.stack), latest_call.get(), False

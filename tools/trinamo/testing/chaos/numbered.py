@@ -16,7 +16,7 @@ from trinamo.model.requests.errors import ApiError
 from trinamo.repeats.stage import request_of
 from trinamo.server.layers.chaos.chaos import Chaos
 from trinamo.server.triggers.functions import reports_failures
-from trinamo.testing.callers.senders import Call
+from trinamo.testing.callers.senders import SdkCall
 from trinamo.testing.callers.stacks import Line
 from trinamo.testing.chaos.reruns import delivery_to
 from trinamo.testing.chaos.visits import sender_of
@@ -37,7 +37,7 @@ class Numbered:
         self._disturbed_call: object = None
         self._of_triggers: list[Request] = []
 
-    async def answer(self, call: Call | None, handle: Handle, sent: ApiRequest) -> bytes | ApiError:
+    async def answer(self, call: SdkCall | None, handle: Handle, sent: ApiRequest) -> bytes | ApiError:
         if call is None or not call.stack.under_test:
             return (await self._chaos.perform(handle, sent)).answer
         request = request_of(sent, sender_of(call))
@@ -83,7 +83,7 @@ class Numbered:
             return not claims_keys(request)
         return behaviour is not Behaviour.LOST_ANSWER or is_relative(request.accesses[0])
 
-    def _is_due(self, call: Call, request: Request) -> bool:
+    def _is_due(self, call: SdkCall, request: Request) -> bool:
         """Later pages follow the first page. An error comes only once, so that any loop of retries absorbs it."""
         if self._behaviour not in PAGES:
             return self._has_number(request) and (self.verdict is None or self._behaviour in LAGS | BATCHES)

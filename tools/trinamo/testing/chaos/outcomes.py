@@ -9,7 +9,7 @@ from typing import Any, Final
 from uuid import UUID
 
 from trinamo.chaos.results import Result
-from trinamo.testing.callers.stacks import Sources
+from trinamo.testing.callers.stacks import ProjectSources
 
 DEPTH_MAX: Final = 12
 
@@ -35,7 +35,7 @@ def result_of(value: Any) -> Result:
     )
 
 
-def result_of_error(error: BaseException, sources: Sources) -> Result:
+def result_of_error(error: BaseException, sources: ProjectSources) -> Result:
     kind, value = type(error), plain(error)
     is_invalid = any(name in f"{kind.__name__} {value}" for name in _INVALID)
     is_of_python = isinstance(error, _CRASHES) and kind.__module__ in ("builtins", "decimal")
@@ -43,7 +43,7 @@ def result_of_error(error: BaseException, sources: Sources) -> Result:
     return Result(value, kind.__name__, is_crash, has_cause=error.__cause__ is not None)
 
 
-def _is_deliberate(error: BaseException, sources: Sources) -> bool:
+def _is_deliberate(error: BaseException, sources: ProjectSources) -> bool:
     """Whether an error began at a `raise` statement of the project."""
     last = error.__traceback__
     assert last is not None

@@ -16,8 +16,8 @@ from trinamo.model.requests.errors import ApiError
 from trinamo.repeats.traces import Trace
 from trinamo.server.triggers.functions import reports_failures
 from trinamo.testing.callers.locations import locations
-from trinamo.testing.callers.senders import Call
-from trinamo.testing.callers.stacks import Line, Sources
+from trinamo.testing.callers.senders import SdkCall
+from trinamo.testing.callers.stacks import Line, ProjectSources
 from trinamo.testing.chaos.visits import sender_of
 
 
@@ -29,7 +29,7 @@ class Rerun:
         self.journal = trace.journal
         self._functions: set[CodeType] = set()
 
-    async def answer(self, call: Call | None, handle: Handle, request: ApiRequest) -> bytes | ApiError:
+    async def answer(self, call: SdkCall | None, handle: Handle, request: ApiRequest) -> bytes | ApiError:
         sender = sender_of(call)
         if call is None or call.stack.entry is None:
             return await self.trace.answer(handle, request, sender, None)
@@ -51,7 +51,7 @@ class Rerun:
         return await deliver() if plan.redelivers and not reports_failures(reply) else reply
 
 
-def definition_of(handler: Any, sources: Sources) -> Line | None:
+def definition_of(handler: Any, sources: ProjectSources) -> Line | None:
     """Return the first line of a trigger's function, if it is in the project."""
     while isinstance(handler, functools.partial):
         handler = handler.func

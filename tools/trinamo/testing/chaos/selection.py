@@ -9,7 +9,7 @@ import attrs
 from trinamo.access.operations import changes_tables
 from trinamo.chaos.runs import Request, Site
 from trinamo.chaos.suite import Suite
-from trinamo.testing.callers.senders import Call
+from trinamo.testing.callers.senders import SdkCall
 from trinamo.testing.chaos.hazards import Hazards
 from trinamo.testing.chaos.invocations import can_be_invoked
 from trinamo.testing.chaos.visits import Name, Visit, Visits, is_about_items
@@ -72,7 +72,7 @@ def choose(
     return choice
 
 
-def repeatable(visits: Visits) -> list[Call]:
+def repeatable(visits: Visits) -> list[SdkCall]:
     """Return the first request of each call that chaos could repeat, apart from side effects."""
     return [
         each.first

@@ -15,7 +15,7 @@ from trinamo.model.requests.errors import ApiError
 from trinamo.repeats.journal import Journal
 from trinamo.repeats.stage import Stage, parsed, request_of
 from trinamo.testing.callers.locations import locations
-from trinamo.testing.callers.senders import Call
+from trinamo.testing.callers.senders import SdkCall
 from trinamo.testing.callers.stacks import Stack
 
 Name = tuple[Hashable, int]
@@ -28,7 +28,7 @@ class Visit:
 
     name: Name
     function: CodeType
-    first: Call
+    first: SdkCall
     stage: Stage | None
     requests: list[Request]
 
@@ -62,7 +62,7 @@ class Visits:
         place = tuple(line for line in stack.lines if line.in_test), stack.entry.f_code
         return place, self._counts[place]
 
-    async def answer(self, call: Call | None, handle: Handle, sent: ApiRequest) -> bytes | ApiError:
+    async def answer(self, call: SdkCall | None, handle: Handle, sent: ApiRequest) -> bytes | ApiError:
         if call is None or call.stack.entry is None:
             has_no_line = call is None or not call.stack.lines
             self.unknown += has_no_line and Trait.ITEMS in row_of(sent.operation).traits
@@ -78,7 +78,7 @@ class Visits:
         request.wrote = writes_items(request.accesses) and not request.error
         return answer
 
-    def _begin(self, entry: FrameType, first: Call) -> Visit:
+    def _begin(self, entry: FrameType, first: SdkCall) -> Visit:
         name, stage = self.next_name(first.stack), None if self._journal is None else Stage(self._journal)
         self._counts[name[0]] += 1
         self.by_entry[entry] = Visit(name, entry.f_code, first, stage, stage.run.requests if stage else [])
@@ -89,7 +89,7 @@ def is_about_items(request: Request) -> bool:
     return request.is_read or writes_items(request.accesses)
 
 
-def sender_of(call: Call | None) -> Sender:
+def sender_of(call: SdkCall | None) -> Sender:
     if call is None:
         return Sender(is_test_code=True)
     lines, caller = call.stack.lines, call.caller

@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from trinamo.testing.callers.causes import current_caller
 from trinamo.testing.callers.senders import latest_call
-from trinamo.testing.callers.stacks import Sources
+from trinamo.testing.callers.stacks import ProjectSources
 
 WORK_SHARE: Final = 0.1
 """So much counts of the time that is not slept. A busy machine then finds the same bugs, and any long wait still helps."""
@@ -24,7 +24,7 @@ _SLEEP: Final = time.sleep
 class Waiting:
     """Watches the sleeps of one run. A test's own mock of `sleep` stays."""
 
-    def __init__(self, sources: Sources, *, skips_back_off: bool) -> None:
+    def __init__(self, sources: ProjectSources, *, skips_back_off: bool) -> None:
         self._sources = sources
         self._skips_back_off = skips_back_off
         self._slept_s = self._passed_s = 0.0

@@ -7,7 +7,7 @@ import pytest
 
 from trinamo.chaos.suite import Suite
 from trinamo.findings.model import Finding
-from trinamo.testing.chaos.attempts import Attempts, Outcome
+from trinamo.testing.chaos.attempts import ItemAttempts, PhaseOutcome
 from trinamo.testing.chaos.deployed import LocalTables
 from trinamo.testing.chaos.hazards import Hazards
 from trinamo.testing.chaos.mock_visits import MockedCall
@@ -20,12 +20,12 @@ class WatchedTest:
     """A test, as the first pass has seen it."""
 
     item: pytest.Function
-    attempts: Attempts
+    attempts: ItemAttempts
     kinds: list[str]
     watch: Watch
     """The side effects of its ordinary run."""
     hazards: Hazards
-    held: list[Outcome] = attrs.Factory(list)
+    held: list[PhaseOutcome] = attrs.Factory(list)
     """The reports of a test that has passed, and that a finding may still fail."""
     is_open: bool = False
     """Whether the second pass may add to its `note`."""

@@ -72,11 +72,11 @@ class SwitchHooks:
         request, fixes = corrected(parameters, emulates_indexes=self._has_nodes)
         if not fixes:
             return parameters
-        from trinamo.testing.callers.stacks import Sources
+        from trinamo.testing.callers.stacks import ProjectSources
 
         setting = self._config.getini
         lines = (
-            Sources(self._config.rootpath, setting("python_files"), setting("dynamodb_test_code"))
+            ProjectSources(self._config.rootpath, setting("python_files"), setting("dynamodb_test_code"))
             .stack()
             .lines
         )

@@ -12,7 +12,7 @@ import pytest
 from trinamo.findings.model import Location
 from trinamo.server.layers.callers import HEADER, TEXT_SIZE_MAX, Caller, as_field
 from trinamo.testing.callers.locations import locations
-from trinamo.testing.callers.senders import Call, Calls
+from trinamo.testing.callers.senders import Calls, SdkCall
 from trinamo.testing.callers.stacks import Line
 from trinamo.testing.shared.cluster import SharedCluster
 
@@ -42,7 +42,7 @@ class CallerHeaders:
         """The server learns the outcome of a test with the reset of its sandbox."""
         self._shared, shared.uses_sandbox = shared, True
 
-    def _headers_for(self, call: Call, endpoint: str) -> dict[str, str]:
+    def _headers_for(self, call: SdkCall, endpoint: str) -> dict[str, str]:
         router = None if self._shared is None else self._shared.router
         if endpoint != self._url and (router is None or not router.takes(endpoint)):
             return {}

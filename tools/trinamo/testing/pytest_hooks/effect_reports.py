@@ -17,7 +17,7 @@ from trinamo.testing.side_effects.watch import Guard, SideEffect, SideEffects, W
 EFFECTS_MAX: Final = 50  # of one test, as on the server
 
 
-class EffectReports:
+class EffectReporter:
     def __init__(self, effects: SideEffects, headers: CallerHeaders, url: str) -> None:
         self._effects = effects
         self._headers = headers

@@ -17,8 +17,8 @@ import pytest
 from trinamo.chaos.runs import Abandoned
 from trinamo.reporting.accepts import lines_that_allow_effects
 from trinamo.testing.callers.causes import current_caller
-from trinamo.testing.callers.senders import Call, Calls, next_moment
-from trinamo.testing.callers.stacks import Line, Sources
+from trinamo.testing.callers.senders import Calls, SdkCall, next_moment
+from trinamo.testing.callers.stacks import Line, ProjectSources
 from trinamo.testing.side_effects import processes, workers
 from trinamo.testing.side_effects.contacts import Contact, Reach, listeners, unsensed
 from trinamo.testing.side_effects.drivers import Drivers
@@ -82,7 +82,7 @@ class SideEffect:
         has_origin = all(each in self.lines for each in lines if each.in_test)
         return self.in_call and (self.in_background or (is_inside and has_origin))
 
-    def is_of(self, call: Call) -> bool:
+    def is_of(self, call: SdkCall) -> bool:
         """Whether the call of a request has the effect."""
         entry = call.stack.entry
         return entry is not None and self.belongs_to(entry.f_code, call.stack.lines)
@@ -175,7 +175,7 @@ class SideEffects:
     def pytest_runtest_call(self) -> None:
         self.follow_open_files()
 
-    def _before_send(self, call: Call) -> None:
+    def _before_send(self, call: SdkCall) -> None:
         if self.watch is not None:
             if call.caller is None and call.stack.under_test:
                 # The test has opened this file itself, so the call may already have written to it.
@@ -228,7 +228,7 @@ def _stopped(effect: SideEffect) -> BaseException:
     return pytest.fail.Exception(text) if is_test else PermissionError(text)
 
 
-def _effect_of(contact: Contact, sources: Sources, watch: Watch, caller: Any) -> SideEffect:
+def _effect_of(contact: Contact, sources: ProjectSources, watch: Watch, caller: Any) -> SideEffect:
     stack = sources.stack(sys._getframe())
     lines = stack.lines + (() if caller is None else caller.outer_lines)
     is_called = stack.in_test_client or any(each.in_test for each in lines)

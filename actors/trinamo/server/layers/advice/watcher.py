@@ -8,12 +8,12 @@ from typing import Any, Final
 
 import orjson
 
-from trinamo.access.accesses import Access, Call, accesses, tables_of
+from trinamo.access.accesses import Access, ApiCall, accesses, tables_of
 from trinamo.access.operations import Trait, changes_tables, row_of
 from trinamo.access.pages import start_of
 from trinamo.access.schemas import TableSchema
 from trinamo.advice.adviser import Adviser, conclude
-from trinamo.advice.exchanges import Exchange, LoggedRequest, Sender, TableFacts
+from trinamo.advice.exchanges import RequestReference, SeenExchange, Sender, TableFacts
 from trinamo.advice.findings import Recent, accepted_rules
 from trinamo.base.log import Logger
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
@@ -112,11 +112,11 @@ class Watcher:
         try:
             header, sandbox_name = seen["caller"]
             sender = sender or _sender(header, sandbox_name, seen["account"])
-            sender = sender._replace(request=LoggedRequest(seen["id"], seen["operation"]))
+            sender = sender._replace(request=RequestReference(seen["id"], seen["operation"]))
             error = ApiError(**seen["error"]) if "error" in seen else None
             began, request = self._clock.monotonic() - seen["seconds"], orjson.loads(seen["request"])
             tables: dict[str, TableFacts] = {}
-            parts = accesses(Call(seen["operation"], request, seen["account"], seen["region"]))
+            parts = accesses(ApiCall(seen["operation"], request, seen["account"], seen["region"]))
             for name, address in tables_of(parts).items():
                 try:
                     tables[name] = await self._facts_of(address, sender)
@@ -127,7 +127,9 @@ class Watcher:
             answer, ended = orjson.loads(seen["answer"]), self._clock.monotonic()
             now = self.wall() if any(each.expiry for each in tables.values()) else 0.0
             self.adviser.see(
-                Exchange(seen["operation"], request, answer, sender, began, ended, parts, tables, now, error)
+                SeenExchange(
+                    seen["operation"], request, answer, sender, began, ended, parts, tables, now, error
+                )
             )
         except Exception:  # noqa: BLE001 - advice must never fail a request
             _log.exception("request not checked by the adviser", operation=seen["operation"])

@@ -20,7 +20,7 @@ from trinamo.model.requests.limits import RESOURCE_POLICY_SIZE_MAX
 from trinamo.model.requests.shapes import read_request
 from trinamo.permissions.decisions import DENIED, Case, Decision
 from trinamo.permissions.errors import BadPolicy, Undecided
-from trinamo.permissions.needs import Call, Need, needs_of
+from trinamo.permissions.needs import ApiCall, Need, needs_of
 from trinamo.permissions.policies import read_policy
 from trinamo.permissions.principals import Principal
 from trinamo.permissions.request_values import Resource
@@ -49,7 +49,7 @@ class Authorization:
 
     async def answer(self, following: Handle) -> bytes | ApiError:
         request = self.request
-        call = Call(request.operation, request.parameters, request.account, request.region)
+        call = ApiCall(request.operation, request.parameters, request.account, request.region)
         namespace = self.namespace
         if self.principal.account != namespace.account:  # a test has chosen a principal of another account
             namespace = namespace._replace(account=None)
@@ -80,7 +80,7 @@ class Authorization:
     async def _in_turn(self, work: Callable[[], T]) -> T:
         return await run_in_turn(work) if self.request.large else work()
 
-    async def _cases(self, call: Call, needs: Sequence[Need | Undecided]) -> list[Case | Undecided]:
+    async def _cases(self, call: ApiCall, needs: Sequence[Need | Undecided]) -> list[Case | Undecided]:
         principal = self.principal
         keys = frozenset(key for each in (principal.policy, principal.boundary) if each for key in each.keys)
         resources: dict[str, Resource] = {}
