@@ -2,6 +2,7 @@
 
 import fcntl
 import gc
+import importlib.util
 import inspect
 import time
 from contextlib import contextmanager, nullcontext
@@ -16,6 +17,9 @@ import toolchains
 from dynamodb.facts import facts
 from trinamo.base.log import load_structlog
 from trinamo.testing.patches.model_cache import share_models
+
+HAS_ROCKSDB = importlib.util.find_spec("rocksdict") is not None
+NO_ROCKSDB = "needs RocksDB, and the package rocksdict is not installed"
 
 _passed: set[str] = set()
 _held: set[str] = set()
@@ -56,11 +60,23 @@ def _first_worker_alone():
 def pytest_runtest_setup(item: Any) -> None:
     for mark in item.iter_markers("toolchain"):
         toolchains.require(*mark.args)
+    if not HAS_ROCKSDB and item.get_closest_marker("rocksdb"):
+        pytest.skip(NO_ROCKSDB)
     # pytest-trio takes a clock only from the parameters of a test. With a mark or through a fixture, time would stay real.
     if "autojump_clock" in getattr(item, "fixturenames", ()):
         assert "autojump_clock" in inspect.signature(item.function).parameters, (
             "make autojump_clock a parameter"
         )
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport(item: pytest.Item) -> Any:
+    """Skip a test whose data directory was refused for lack of RocksDB. If a test hides that error, it needs the mark `rocksdb`."""
+    report = yield
+    if report.failed and not HAS_ROCKSDB and "--data needs RocksDB" in report.longreprtext + report.capstderr:
+        report.outcome = "skipped"
+        report.longrepr = (str(item.path), (item.location[1] or 0) + 1, f"Skipped: {NO_ROCKSDB}")
+    return report
 
 
 @pytest.fixture(scope="session", autouse=True)

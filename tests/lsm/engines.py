@@ -4,17 +4,30 @@ import random
 from collections.abc import Iterable
 from pathlib import Path
 
+import pytest
+
 from trinamo.lsm import MemoryEngine, RocksEngine
+from trinamo.lsm.portable import PortableEngine
 from trinamo.sim.world.crashable import CrashableEngine
 from trinamo.world import Engine, Family
 
-KINDS = ("memory", "rocks in a directory", "crashable")
+KINDS = (
+    pytest.param("rocks in memory", marks=pytest.mark.rocksdb),
+    pytest.param("rocks in a directory", marks=pytest.mark.rocksdb),
+    "portable",
+    "portable with the log in dicts",
+    "crashable",
+)
 
 
 def open_engine(kind: str, path: Path) -> Engine:
     if kind == "crashable":
         return CrashableEngine(random.Random(0))
-    return MemoryEngine() if kind == "memory" else RocksEngine(path)
+    if kind == "portable":
+        return PortableEngine()
+    if kind == "rocks in a directory":
+        return RocksEngine(path)
+    return MemoryEngine(RocksEngine(None) if kind == "rocks in memory" else PortableEngine())
 
 
 def put(engine: Engine, family: Family, *pairs: tuple[bytes, bytes]) -> None:

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Final, Literal
 
 import attrs
 
-from trinamo.base import NodeId
+from trinamo.base import NodeId, StorageError
 from trinamo.base.byte_sizes import size_text
 from trinamo.gateway.memory_budget import COPIES, DEFAULT_SIZE
 from trinamo.model.requests.limits import PARTITION_WRITE_UNITS, REQUEST_SIZE_MAX
@@ -191,6 +191,8 @@ class Config:
             raise ValueError("--durability with --data must be os or fsync")
         if not _REGION.fullmatch(self.region):
             raise ValueError(f"{self.region!r} is not a valid Region name")
+        if self.upstream is None:
+            _check_storage_engine(on_disk=self.data is not None)
 
     def node_config(self, *, alone: bool = False, **more: Any) -> "NodeConfig":
         """Return the settings of each node. A field with the same name in both classes is passed on as it is.
@@ -237,6 +239,15 @@ class Config:
             compared = "" if self.compare is None else f", compared with {self.compare.target}"
             return f"{nodes}, in memory{compared}"
         return f"{nodes}, in {self.data}, {self.durability.value}"
+
+
+def _check_storage_engine(*, on_disk: bool) -> None:
+    from trinamo.lsm.choice import choose_engine
+
+    try:
+        choose_engine(on_disk=on_disk)
+    except StorageError as error:
+        raise ValueError(str(error)) from error
 
 
 def _check_count(flag: str, count: int, count_max: int) -> None:

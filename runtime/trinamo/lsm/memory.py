@@ -1,7 +1,7 @@
-"""The engine of a node in memory: `data` is in RocksDB, and `log` in dicts.
+"""The engine of a node in memory: `data` is in RocksDB or in the portable engine, and `log` in dicts.
 
 The log is written for each request on each node, but only read when a replica starts. A write to a dict takes a thirtieth of
-the time of one to RocksDB. `data` needs sorted keys and cheap snapshots, so it stays in RocksDB.
+the time of one to RocksDB. `data` needs sorted keys and cheap snapshots, so it needs a whole engine.
 
 The keys of `log` are divided into groups by their first bytes. All entries of a partition's log are in one group, so reading
 them takes no longer if there are many partitions.
@@ -11,33 +11,16 @@ from collections.abc import Iterator, Mapping
 from typing import Final
 
 from trinamo.base import StorageError
-from trinamo.lsm.rocks import RocksBatch, RocksEngine, RocksSnapshot
-from trinamo.world import Batch, Family
+from trinamo.lsm.choice import open_in_memory
+from trinamo.lsm.portable import PortableEngine
+from trinamo.lsm.rocks import RocksEngine
+from trinamo.lsm.sorted_rows import ChangeBatch
+from trinamo.world import Batch, Family, Snapshot
 from trinamo.world.storage import DATA, LOG
 
 GROUP_PREFIX: Final = 9  # the kind and the partition of a log entry (`trinamo.lsm.layout.entry_key`)
-FREED_MIN: Final = 2 << 20  # bytes that are worth a flush; a buffer takes 1 MB for its first rows
 
 Rows = dict[bytes, bytes]
-
-
-class LogBatch:
-    """Changes to `log`: (key, new value, None), (key, None, None) to delete it, or (start, None, end) to delete a range."""
-
-    __slots__ = ("changes",)
-    family = LOG
-
-    def __init__(self) -> None:
-        self.changes: list[tuple[bytes, bytes | None, bytes | None]] = []
-
-    def put(self, key: bytes, value: bytes) -> None:
-        self.changes.append((key, value, None))
-
-    def delete(self, key: bytes) -> None:
-        self.changes.append((key, None, None))
-
-    def delete_range(self, start: bytes, end: bytes) -> None:
-        self.changes.append((start, None, end))
 
 
 class MemorySnapshot:
@@ -45,7 +28,7 @@ class MemorySnapshot:
 
     __slots__ = ("_data", "_log")
 
-    def __init__(self, log: Mapping[bytes, Rows], data: RocksSnapshot) -> None:
+    def __init__(self, log: Mapping[bytes, Rows], data: Snapshot) -> None:
         self._log = log
         self._data = data
 
@@ -66,8 +49,10 @@ class MemorySnapshot:
 class MemoryEngine:
     """A store that ends with the process, or with `close`."""
 
-    def __init__(self) -> None:
-        self._data = RocksEngine(None)
+    def __init__(self, data: RocksEngine | PortableEngine | None = None) -> None:
+        """`data` is an empty engine in memory. By default, `open_in_memory` chooses its kind."""
+        self._data = data or open_in_memory()
+        self.is_portable = isinstance(self._data, PortableEngine)
         self._log: dict[bytes, Rows] = {}
         self._shared: set[bytes] = set()  # the groups that a snapshot may still read
         self._closed = False
@@ -91,11 +76,11 @@ class MemoryEngine:
         self._shared = set(self._log)
         return MemorySnapshot(self._log.copy(), self._data.snapshot())
 
-    def batch(self, family: Family) -> RocksBatch | LogBatch:
-        return self._data.batch(family) if family is DATA else LogBatch()
+    def batch(self, family: Family) -> Batch:
+        return self._data.batch(family) if family is DATA else ChangeBatch(LOG)
 
     def write(self, batch: Batch) -> None:
-        if not isinstance(batch, LogBatch):
+        if not isinstance(batch, ChangeBatch) or batch.family is DATA:
             self._data.write(batch)
             return
         if self._closed:
@@ -137,10 +122,7 @@ class MemoryEngine:
 
     def free_old_rows(self) -> bool:
         """Free replaced and deleted rows before the write buffer is full. Returns False if there are too few."""
-        if self._data.buffer_size() < FREED_MIN:
-            return False
-        self._data.start_flush()
-        return True
+        return self._data.free_old_rows()
 
     def stalled(self) -> bool:
         return False

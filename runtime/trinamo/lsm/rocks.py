@@ -21,17 +21,20 @@ What RocksDB and its binding require (measured with rocksdict 0.3.29):
 7. The binding's `items()` ends silently at a corrupt block. Stepping an iterator by hand costs the same 0.4 us
    a row, and its status can be checked. Forward scans pass their end to RocksDB, which then skips the
    tombstones after it. The binding's lower bound must not be used: it sets the upper one.
+
+rocksdict has no wheel for some platforms. This module can be imported without it, and then `RocksEngine` raises `StorageError`.
 """
+
+from __future__ import annotations
 
 import re
 import shutil
+import sys
 import tempfile
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
-
-import rocksdict
 
 from trinamo.base import StorageDamaged, StorageError
 from trinamo.lsm.wal import check_wal
@@ -53,6 +56,7 @@ LEVEL0_STOP_FILES = 64
 # four files. RocksDB's default of 256 MB fits its larger write buffers.
 BASE_LEVEL_SIZE = 4 * WRITE_BUFFER_SIZE
 FILE_SIZE_MULTIPLIER = 2  # from level to level, so that a large store keeps few files open
+FREED_MIN = 2 << 20  # bytes that are worth a flush; a buffer takes 1 MB for its first rows
 BLOOM_BITS = 10  # RocksDB's usual choice: 1 % false positives
 
 # An error is the text of a RocksDB status: `code: [subcode: ]what: path[: strerror]`. Only its beginning and its end are
@@ -65,8 +69,38 @@ _IN_USE = re.compile(
 LOG_FAMILY = "default"  # every database has it; creating another family costs 0.4 ms at open
 DATA_FAMILY = "data"
 
-_buffers = rocksdict.WriteBufferManager(WRITE_BUFFERS_TOTAL, False)
-_cache = rocksdict.Cache(BLOCK_CACHE_SIZE)
+NEWEST_PYTHON = "3.14"  # that has a wheel of rocksdict, as in pyproject.toml
+
+IMPORT_ERROR: Exception | None = None
+try:
+    import rocksdict
+
+    _buffers = rocksdict.WriteBufferManager(WRITE_BUFFERS_TOTAL, False)
+    _cache = rocksdict.Cache(BLOCK_CACHE_SIZE)
+except Exception as error:  # noqa: BLE001 - a damaged or unfit installation can raise anything
+    IMPORT_ERROR = error
+
+
+def is_missing() -> bool:
+    """Return whether rocksdict is not installed. An installation that fails to import is not missing."""
+    return isinstance(IMPORT_ERROR, ModuleNotFoundError) and IMPORT_ERROR.name == "rocksdict"
+
+
+def require_rocksdb(user: str = "--data") -> None:
+    """Raise `StorageError` if rocksdict cannot be used. Its one line says what to install for `user`."""
+    if IMPORT_ERROR is None:
+        return
+    if is_missing():
+        problem = f"is not installed in {sys.prefix}: run `pip install rocksdict`"
+    else:
+        cause = " ".join(f"{type(IMPORT_ERROR).__name__}: {IMPORT_ERROR}".split())
+        problem = (
+            f"in {sys.prefix} cannot be imported ({cause}): run `pip install --force-reinstall rocksdict`"
+        )
+    raise StorageError(
+        f"{user} needs RocksDB, but the package rocksdict {problem}. If pip finds no wheel, install Trinamo"
+        f" with Python 3.11 to {NEWEST_PYTHON} on Linux or macOS"
+    ) from IMPORT_ERROR
 
 
 class RocksBatch:
@@ -177,6 +211,7 @@ class RocksEngine:
     """RocksDB in the directory `path`, or in memory if that is None. `read_only` neither locks nor changes its files."""
 
     def __init__(self, path: Path | None, *, read_only: bool = False) -> None:
+        require_rocksdb()
         self._path = path
         self._database: rocksdict.Rdict | None = _open(path, read_only)
         self._log = self._database.get_column_family(LOG_FAMILY)
@@ -243,14 +278,17 @@ class RocksEngine:
         """Return the bytes in the current write buffer of `data`. It keeps every version of a row, also of a deleted one."""
         return self._data.property_int_value("rocksdb.cur-size-active-mem-table") or 0
 
-    def start_flush(self) -> None:
-        """Flush the write buffer of `data` in the background, and empty the block cache. Only the last version of each row is kept."""
+    def free_old_rows(self) -> bool:
+        """Flush the write buffer of `data` in the background, and empty the block cache. Returns False if the buffer is small."""
+        if self.buffer_size() < FREED_MIN:
+            return False
         _cache.set_capacity(0)  # the blocks of files that were compacted would stay until the cache is full
         _cache.set_capacity(BLOCK_CACHE_SIZE)
         try:
             self._data.flush(False)
         except Exception as error:
             raise _storage_error("flush", error) from error
+        return True
 
     def stalled(self) -> bool:
         return bool(self._log.property_int_value("rocksdb.is-write-stopped"))

@@ -13,7 +13,7 @@ from typing import TypeVar
 
 from trinamo.base import StorageError
 from trinamo.lsm.memory import MemoryEngine
-from trinamo.lsm.rocks import RocksEngine
+from trinamo.lsm.rocks import RocksEngine, require_rocksdb
 from trinamo.world import Durability
 from trinamo.world.disk_space import is_almost_full
 from trinamo.world.threads import run_in_bare_thread
@@ -72,6 +72,7 @@ class DirectoryStorage:
 
     def open(self) -> RocksEngine:
         if self._engine is None:
+            require_rocksdb()  # before the directory is created
             try:
                 self._path.mkdir(parents=True, exist_ok=True)
             except OSError as error:

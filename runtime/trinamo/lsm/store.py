@@ -1,7 +1,7 @@
 """The store of a node: the records of its replicas, and the index up to which the data of each is durable
 (docs/design/storage.md).
 
-The same code runs over RocksDB and over the simulator's engine.
+The same code runs over RocksDB, the portable engine and the simulator's engine.
 
 1. The durable index of a replica is the applied index noted before a flush of `data` that succeeded. The truncated index of
    its record is never above it. So a replica whose applied index is below its truncated index has lost data.

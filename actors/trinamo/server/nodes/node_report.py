@@ -8,6 +8,7 @@ import attrs
 
 from trinamo.base import PartitionId
 from trinamo.cluster import SYSTEM_PARTITION
+from trinamo.lsm import MemoryEngine
 from trinamo.node.node import Node
 from trinamo.partition import Replica
 from trinamo.server.nodes.node_slot import NodeSlot
@@ -41,11 +42,16 @@ class NodeReport:
     replicas: dict[PartitionId, ReplicaReport] = attrs.Factory(dict)
     failures: dict[PartitionId, str] = attrs.Factory(dict)
     history_bytes_max: int | None = None
+    is_portable: bool = False
+    """Whether the node runs on the portable engine instead of RocksDB."""
 
     def to_tree(self) -> dict[str, Any]:
         """Return the report as a tree for `trinamo.server.rpc`."""
         replicas = {partition: attrs.astuple(replica) for partition, replica in self.replicas.items()}
-        return attrs.asdict(self, recurse=False) | {"replicas": replicas}
+        tree = attrs.asdict(self, recurse=False) | {"replicas": replicas}
+        if not self.is_portable:
+            del tree["is_portable"]  # nodes of an earlier version reject the field
+        return tree
 
     @classmethod
     def from_tree(cls, tree: dict[str, Any]) -> "NodeReport":
@@ -73,6 +79,7 @@ def report_of(slot: NodeSlot) -> NodeReport:
         alive=True,
         problems=_problems(node),
         history_bytes_max=node.config.history_bytes_max,
+        is_portable=isinstance(node.store.engine, MemoryEngine) and node.store.engine.is_portable,
         replicas={partition: _replica(replica) for partition, replica in node.host.replicas.items()},
         failures={
             partition: failure

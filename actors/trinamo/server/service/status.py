@@ -82,7 +82,14 @@ def _node(node: NodeId, view: CatalogView | None, report: NodeReport | None) -> 
         if report is None
         else sum(each.history_bytes for each in report.replicas.values()),
         "history_bytes_max": None if report is None else report.history_bytes_max,
+        "storage_engine": _storage_engine(report),
     }
+
+
+def _storage_engine(report: NodeReport | None) -> str | None:
+    if report is None or not report.alive:
+        return None
+    return "portable" if report.is_portable else "rocksdb"
 
 
 def _table(reports: Sequence[NodeReport], record: TableRecord) -> dict[str, Any]:

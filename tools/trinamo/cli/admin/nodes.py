@@ -39,11 +39,13 @@ def nodes(context: click.Context, as_json: bool, url: str, token: str | None) ->
             node["state"],
             str(node["replicas"]),
             str(node["leads"]),
+            node.get("storage_engine") or "",  # an earlier server does not report it
             *([node["address"]] if by_hand else ()),
         )
         for node in listed
     ]
-    print_table(["node", "process", "state", "replicas", "leads", *(["address"] if by_hand else ())], rows)
+    columns = ["node", "process", "state", "replicas", "leads", "storage engine"]
+    print_table([*columns, *(["address"] if by_hand else ())], rows)
 
 
 @nodes.command(epilog=examples("trinamo nodes add"))

@@ -2,7 +2,7 @@
 
 It meets the contract of `trinamo.world.storage`. At a crash it may lose everything that the contract allows it to lose.
 
-1. Each family is a dict and its sorted keys. Every batch leaves an undo record in its family's journal; a crash undoes
+1. Each family is `SortedRows`, as in the portable engine. Every batch leaves an undo record in its family's journal; a crash undoes
    batches of the journal, newest first, so the remaining batches are always a prefix.
 2. A sync of `log`, or a flush of `data`, makes durable what was written before it began, and nothing written while it
    runs (`SlowSyncs`). A journal is bounded: beyond the bound its oldest batches are durable, as with an operating system
@@ -13,7 +13,6 @@ It meets the contract of `trinamo.world.storage`. At a crash it may lose everyth
 5. All randomness comes from the `Random` given, in the order of calls: a seed replays a run.
 """
 
-from bisect import bisect_left, insort
 from collections import deque
 from collections.abc import Callable, Iterator
 from typing import TypeVar
@@ -21,6 +20,7 @@ from typing import TypeVar
 import attrs
 
 from trinamo.base import StorageDamaged, StorageError
+from trinamo.lsm.sorted_rows import ChangeBatch, SortedRows
 from trinamo.world import Batch, Crashed, Family, Random
 
 T = TypeVar("T")
@@ -57,16 +57,13 @@ class CrashableStatistics:
 class _Table:
     """One family: its content, and the batches that a crash would undo."""
 
-    __slots__ = ("damaged", "journal", "keys", "size", "snapshots", "values", "version", "written")
+    __slots__ = ("damaged", "journal", "rows", "size", "written")
 
     def __init__(self) -> None:
-        self.values: dict[bytes, bytes] = {}
-        self.keys: list[bytes] = []
-        self.version = 0  # of `keys`
+        self.rows = SortedRows()
         self.size = 0
         self.written = 0  # batches so far; the journal has the last of them
         self.journal: deque[Undo] = deque(maxlen=JOURNAL_BATCHES_MAX)
-        self.snapshots: list[_View] = []
         self.damaged: set[bytes] = set()  # keys whose values are not readable, until they are written again
 
     def check(self, key: bytes) -> None:
@@ -76,33 +73,16 @@ class _Table:
 
     def set(self, key: bytes, value: bytes | None) -> bytes | None:
         """Set or delete a key, and return its old value."""
-        old = self.values.get(key)
+        old = self.rows.values.get(key)
         self.damaged.discard(key)
-        for view in self.snapshots:
-            view.overwritten.setdefault(key, old)
-        if value is not None:
-            self._put(key, value, old)
-        elif old is not None:
-            self._delete(key, old)
-        return old
-
-    def _put(self, key: bytes, value: bytes, old: bytes | None) -> None:
-        self.values[key] = value
-        if old is None:
-            insort(self.keys, key)
-            self.version += 1
-            self.size += len(key) + len(value)
+        if old is not None:
+            self.size -= len(key) + len(old)
+        if value is None:
+            self.rows.delete(key)
         else:
-            self.size += len(value) - len(old)
-
-    def _delete(self, key: bytes, old: bytes) -> None:
-        del self.values[key]
-        del self.keys[bisect_left(self.keys, key)]
-        self.version += 1
-        self.size -= len(key) + len(old)
-
-    def range(self, start: bytes, end: bytes) -> list[bytes]:
-        return self.keys[bisect_left(self.keys, start) : bisect_left(self.keys, end)]
+            self.rows.put(key, value)
+            self.size += len(key) + len(value)
+        return old
 
     def make_durable(self, batches: int) -> None:
         """Forget how to undo the first `batches` that were ever written."""
@@ -117,88 +97,27 @@ class _Table:
 
 
 class _View:
-    """The state of one table at an earlier time: the present table, and the values that were overwritten since."""
+    """The state of one table at an earlier time. A damaged value is readable if the view has its own copy."""
 
-    __slots__ = ("overwritten", "table")
+    __slots__ = ("_rows", "_table")
 
     def __init__(self, table: _Table) -> None:
-        self.table = table
-        self.overwritten: dict[bytes, bytes | None] = {}
-        table.snapshots.append(self)
-
-    def close(self) -> None:
-        if self in self.table.snapshots:
-            self.table.snapshots.remove(self)
+        self._table = table
+        self._rows = table.rows.view()
 
     def get(self, key: bytes) -> bytes | None:
-        if key in self.overwritten:
-            return self.overwritten[key]
-        self.table.check(key)
-        return self.table.values.get(key)
+        self._check(key)
+        return self._rows.get(key)
 
     def scan(self, start: bytes, end: bytes, reverse: bool) -> Iterator[tuple[bytes, bytes]]:
-        step = self._last_key if reverse else self._first_key
-        key = step(end, start) if reverse else step(start, end)
-        while key is not None:
-            value = self.get(key)
-            if value is not None:
-                yield key, value
-            key = step(key, start) if reverse else step(key + b"\x00", end)
+        for row in self._rows.scan(start, end, reverse):
+            if self._table.damaged:
+                self._check(row[0])
+            yield row
 
-    def _first_key(self, start: bytes, end: bytes) -> bytes | None:
-        """The least key >= start and < end, in the present table or in the view."""
-        keys = self.table.keys
-        position = bisect_left(keys, start)
-        found = keys[position] if position < len(keys) and keys[position] < end else None
-        for key, old in self.overwritten.items():
-            if old is not None and start <= key < end and (found is None or key < found):
-                found = key
-        return found
-
-    def _last_key(self, end: bytes, start: bytes) -> bytes | None:
-        """The greatest key < end and >= start, in the present table or in the view."""
-        keys = self.table.keys
-        position = bisect_left(keys, end) - 1
-        found = keys[position] if position >= 0 and keys[position] >= start else None
-        for key, old in self.overwritten.items():
-            if old is not None and start <= key < end and (found is None or key > found):
-                found = key
-        return found
-
-
-class _Scan:
-    """A scan of the live engine. It closes its view when it ends or is garbage-collected."""
-
-    __slots__ = ("_pairs", "_view")
-
-    def __init__(self, view: _View, start: bytes, end: bytes, reverse: bool) -> None:
-        self._view = view
-        self._pairs = view.scan(start, end, reverse)
-
-    def __iter__(self) -> "_Scan":
-        return self
-
-    def __next__(self) -> tuple[bytes, bytes]:
-        return next(self._pairs)
-
-    def __del__(self) -> None:
-        self._view.close()
-
-
-class CrashableBatch:
-    """Changes in order; a deleted range is a pair of keys in the place of a value."""
-
-    __slots__ = ("changes", "delete", "delete_range", "family", "put")
-
-    def __init__(self, family: Family) -> None:
-        changes: list[tuple[bytes, bytes | None, bytes | None]] = []
-        self.family = family
-        self.changes = changes
-        self.put: Callable[[bytes, bytes], None] = lambda key, value: changes.append((key, value, None))
-        self.delete: Callable[[bytes], None] = lambda key: changes.append((key, None, None))
-        self.delete_range: Callable[[bytes, bytes], None] = lambda start, end: changes.append(
-            (start, None, end)
-        )
+    def _check(self, key: bytes) -> None:
+        if key not in self._rows.replaced:
+            self._table.check(key)
 
 
 class CrashableSnapshot:
@@ -221,8 +140,6 @@ class CrashableSnapshot:
         return self._view(family).scan(start, end, reverse)
 
     def close(self) -> None:
-        for view in self._views.values():
-            view.close()
         self._views = {}
 
     def _view(self, family: Family) -> _View:
@@ -265,7 +182,7 @@ class CrashableEngine:
         """How many writes, syncs and flushes have failed."""
 
     def __repr__(self) -> str:
-        sizes = {family.value: len(table.keys) for family, table in self._tables.items()}
+        sizes = {family.value: len(table.rows.keys) for family, table in self._tables.items()}
         return f"<CrashableEngine {sizes} {'crashed' if self._crashed else self._refuses or 'open'}>"
 
     def get(self, family: Family, key: bytes) -> bytes | None:
@@ -273,25 +190,25 @@ class CrashableEngine:
         table = self._tables[family]
         if table.damaged:
             table.check(key)
-        return table.values.get(key)
+        return table.rows.values.get(key)
 
     def scan(
         self, family: Family, start: bytes, end: bytes, *, reverse: bool = False
     ) -> Iterator[tuple[bytes, bytes]]:
         self.check_read()
-        return _Scan(_View(self._tables[family]), start, end, reverse)
+        return _View(self._tables[family]).scan(start, end, reverse)
 
     def get_durable(self, family: Family, key: bytes) -> bytes | None:
         """Return the value that a key has after a crash that loses all unsynced writes."""
         table = self._tables[family]
         replaced = (old for undo in table.journal for written, old in undo if written == key)
-        return next(replaced, table.values.get(key))
+        return next(replaced, table.rows.values.get(key))
 
     def damage(self) -> None:
         """Make a random value of `data` unreadable, on the disk and not only for one read."""
         table = self._tables[Family.DATA]
-        if table.keys:
-            table.damaged.add(table.keys[self._random.randrange(0, len(table.keys))])
+        if table.rows.keys:
+            table.damaged.add(table.rows.keys[self._random.randrange(0, len(table.rows.keys))])
 
     def repair(self) -> None:
         """Make all values readable again."""
@@ -301,11 +218,11 @@ class CrashableEngine:
     def snapshot(self) -> CrashableSnapshot:
         return CrashableSnapshot(self, {family: _View(table) for family, table in self._tables.items()})
 
-    def batch(self, family: Family) -> CrashableBatch:
-        return CrashableBatch(family)
+    def batch(self, family: Family) -> ChangeBatch:
+        return ChangeBatch(family)
 
     def write(self, batch: Batch) -> None:
-        assert isinstance(batch, CrashableBatch)
+        assert isinstance(batch, ChangeBatch)
         self._check_write(batch)
         self._apply(batch)
 
@@ -376,7 +293,6 @@ class CrashableEngine:
         found._tables = self._tables
         self._tables = {Family.LOG: _Table(), Family.DATA: _Table()}
         for family, table in found._tables.items():
-            table.snapshots.clear()
             if family is Family.DATA or machine:
                 table.roll_back(self._random.randrange(0, len(table.journal) + 1))
             if family is Family.DATA:
@@ -385,9 +301,9 @@ class CrashableEngine:
 
     def statistics(self) -> CrashableStatistics:
         return CrashableStatistics(
-            rows=sum(len(table.keys) for table in self._tables.values()),
+            rows=sum(len(table.rows.keys) for table in self._tables.values()),
             size=self._used(),
-            snapshots=sum(len(table.snapshots) for table in self._tables.values()),
+            snapshots=sum(len(table.rows.views()) for table in self._tables.values()),
         )
 
     def check_read(self) -> None:
@@ -407,7 +323,7 @@ class CrashableEngine:
         if self._refuses is not None:
             raise self._error(self._refuses)
 
-    def _check_write(self, batch: CrashableBatch) -> None:
+    def _check_write(self, batch: ChangeBatch) -> None:
         self._check_open()
         capacity = self.faults.capacity
         if capacity is not None and self._used() + _size(batch) > capacity:
@@ -425,14 +341,14 @@ class CrashableEngine:
         self.errors += 1
         return StorageError(f"storage could not write: {reason}")
 
-    def _apply(self, batch: CrashableBatch) -> None:
+    def _apply(self, batch: ChangeBatch) -> None:
         table = self._tables[batch.family]
         undo: Undo = []
         for key, value, end in batch.changes:
             if end is None:
                 undo.append((key, table.set(key, value)))
             else:
-                undo.extend((each, table.set(each, None)) for each in table.range(key, end))
+                undo.extend((each, table.set(each, None)) for each in table.rows.keys_between(key, end))
         table.journal.append(undo)
         table.written += 1
         if batch.family is Family.DATA:
@@ -445,5 +361,5 @@ class CrashableEngine:
         return rate > 0.0 and self._random.random() < rate
 
 
-def _size(batch: CrashableBatch) -> int:
+def _size(batch: ChangeBatch) -> int:
     return sum(len(key) + len(value or b"") for key, value, _ in batch.changes)

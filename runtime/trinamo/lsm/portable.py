@@ -1,0 +1,104 @@
+"""The portable engine: pure Python, and only in memory. It replaces RocksDB where that cannot be installed."""
+
+from collections.abc import Iterator
+from typing import Final
+
+from trinamo.base import StorageError
+from trinamo.lsm.sorted_rows import ChangeBatch, RowsView, SortedRows
+from trinamo.world import Batch, Family
+from trinamo.world.storage import DATA
+
+FREED_CHANGES_MIN: Final = 10_000  # about as many small rows as are worth a flush of RocksDB
+
+
+class PortableSnapshot:
+    """The state of both families at one moment."""
+
+    __slots__ = ("_data", "_log")
+
+    def __init__(self, log: RowsView, data: RowsView) -> None:
+        self._log: RowsView | None = log
+        self._data: RowsView | None = data
+
+    def get(self, family: Family, key: bytes) -> bytes | None:
+        return self._of(family).get(key)
+
+    def scan(
+        self, family: Family, start: bytes, end: bytes, *, reverse: bool = False
+    ) -> Iterator[tuple[bytes, bytes]]:
+        return self._of(family).scan(start, end, reverse)
+
+    def close(self) -> None:
+        self._log = self._data = None
+
+    def _of(self, family: Family) -> RowsView:
+        view = self._data if family is DATA else self._log
+        if view is None:
+            raise StorageError("the snapshot is closed")
+        return view
+
+
+class PortableEngine:
+    """A store that ends with the process, or with `close`. Only one thread may use it."""
+
+    def __init__(self) -> None:
+        self._log: SortedRows | None = SortedRows()
+        self._data: SortedRows | None = SortedRows()
+        self._changes = 0  # since `free_old_rows` last returned True
+
+    def __repr__(self) -> str:
+        return f"<PortableEngine {'closed' if self._data is None else f'{len(self._data.values)} rows'}>"
+
+    def get(self, family: Family, key: bytes) -> bytes | None:
+        return self._of(family).values.get(key)
+
+    def scan(
+        self, family: Family, start: bytes, end: bytes, *, reverse: bool = False
+    ) -> Iterator[tuple[bytes, bytes]]:
+        return self._of(family).view().scan(start, end, reverse)
+
+    def snapshot(self) -> PortableSnapshot:
+        return PortableSnapshot(self._of(Family.LOG).view(), self._of(DATA).view())
+
+    def batch(self, family: Family) -> ChangeBatch:
+        return ChangeBatch(family)
+
+    def write(self, batch: Batch) -> None:
+        assert isinstance(batch, ChangeBatch)
+        rows = self._of(batch.family)
+        self._changes += len(batch.changes)
+        for key, value, end in batch.changes:
+            if value is not None:
+                rows.put(key, value)
+            elif end is None:
+                rows.delete(key)
+            else:
+                rows.delete_range(key, end)
+
+    def sync(self) -> None:
+        """Do nothing: no write survives a crash."""
+
+    def flush_data(self) -> None:
+        """Do nothing: no write survives a crash."""
+
+    def data_size(self) -> int:
+        return 0
+
+    def free_old_rows(self) -> bool:
+        """Return whether many rows have changed since this last returned True. Each write has already freed its old rows."""
+        if self._changes < FREED_CHANGES_MIN:
+            return False
+        self._changes = 0
+        return True
+
+    def stalled(self) -> bool:
+        return False
+
+    def close(self) -> None:
+        self._log = self._data = None
+
+    def _of(self, family: Family) -> SortedRows:
+        rows = self._data if family is DATA else self._log
+        if rows is None:
+            raise StorageError("the engine is closed")
+        return rows

@@ -1,0 +1,150 @@
+"""Sorted rows in memory, with views of earlier moments. The portable engine and the simulator's engine are built on them.
+
+1. Only the present version of a row is stored. A view holds the values that were replaced or deleted since it was taken.
+2. A view is freed with its last reference. Until then it holds at most one entry for each key that existed when it was
+   taken, and one for each key that exists now. So its size does not depend on the number of writes.
+3. A scan reads a few rows at a time, and finds its position again by key. So writes may happen between two rows.
+"""
+
+import weakref
+from collections.abc import Iterator
+from itertools import islice
+from typing import Final
+
+from sortedcontainers import SortedList
+
+from trinamo.world import Family
+
+FIRST_READ_ROWS: Final = 4  # many scans need only their first row
+READ_ROWS_MAX: Final = 256
+
+
+class ChangeBatch:
+    """Changes in order: (key, new value, None), (key, None, None) to delete it, or (start, None, end) to delete a range."""
+
+    __slots__ = ("changes", "family")
+
+    def __init__(self, family: Family) -> None:
+        self.family = family
+        self.changes: list[tuple[bytes, bytes | None, bytes | None]] = []
+
+    def put(self, key: bytes, value: bytes) -> None:
+        self.changes.append((key, value, None))
+
+    def delete(self, key: bytes) -> None:
+        self.changes.append((key, None, None))
+
+    def delete_range(self, start: bytes, end: bytes) -> None:
+        self.changes.append((start, None, end))
+
+
+class SortedRows:
+    """The rows of one family. Others may read `values` and `keys`, but not change them."""
+
+    __slots__ = ("_views", "keys", "values")
+
+    def __init__(self) -> None:
+        self.values: dict[bytes, bytes] = {}
+        self.keys = SortedList()
+        # The references have no callbacks, because the garbage collector may run those in any thread.
+        self._views: list[weakref.ref[RowsView]] = []
+
+    def put(self, key: bytes, value: bytes) -> None:
+        if self._views:
+            for view in self.views():
+                view.before_put(key)
+        if key not in self.values:
+            self.keys.add(key)
+        self.values[key] = value
+
+    def delete(self, key: bytes) -> None:
+        if key not in self.values:
+            return
+        if self._views:
+            for view in self.views():
+                view.before_delete(key)
+        self.keys.remove(key)
+        del self.values[key]
+
+    def delete_range(self, start: bytes, end: bytes) -> None:
+        positions = self._positions(start, end)
+        views = self.views()
+        for key in self.keys[positions]:
+            for view in views:
+                view.before_delete(key)
+            del self.values[key]
+        del self.keys[positions]
+
+    def keys_between(self, start: bytes, end: bytes) -> list[bytes]:
+        keys: list[bytes] = self.keys[self._positions(start, end)]
+        return keys
+
+    def _positions(self, start: bytes, end: bytes) -> slice:
+        return slice(self.keys.bisect_left(start), self.keys.bisect_left(end))
+
+    def view(self) -> "RowsView":
+        """Return a view of this moment."""
+        if self._views:
+            self.views()  # otherwise the references of finished scans would pile up between two writes
+        view = RowsView(self)
+        self._views.append(weakref.ref(view))
+        return view
+
+    def views(self) -> "list[RowsView]":
+        """Return the views that are in use, and forget the others."""
+        views = [view for reference in self._views if (view := reference()) is not None]
+        if len(views) < len(self._views):
+            self._views = [weakref.ref(view) for view in views]
+        return views
+
+
+class RowsView:
+    """The rows at an earlier moment."""
+
+    __slots__ = ("__weakref__", "_deleted", "_rows", "replaced")
+
+    def __init__(self, rows: SortedRows) -> None:
+        self._rows = rows
+        self.replaced: dict[bytes, bytes | None] = {}
+        """The earlier value of each key that has changed. None means that the key is new."""
+        self._deleted: SortedList | None = (
+            None  # the keys that only the view has; most views never need the list
+        )
+
+    def before_put(self, key: bytes) -> None:
+        if key not in self.replaced:
+            self.replaced[key] = self._rows.values.get(key)
+        elif self._deleted and key not in self._rows.values:
+            self._deleted.discard(key)
+
+    def before_delete(self, key: bytes) -> None:
+        if self.replaced.setdefault(key, self._rows.values[key]) is None:
+            del self.replaced[key]
+            return
+        if self._deleted is None:
+            self._deleted = SortedList()
+        self._deleted.add(key)
+
+    def get(self, key: bytes) -> bytes | None:
+        return self.replaced[key] if key in self.replaced else self._rows.values.get(key)
+
+    def scan(self, start: bytes, end: bytes, reverse: bool) -> Iterator[tuple[bytes, bytes]]:
+        count = FIRST_READ_ROWS
+        while True:
+            keys = _first_keys(self._rows.keys, start, end, reverse, count)
+            if self._deleted:
+                keys += _first_keys(self._deleted, start, end, reverse, count)
+                keys = sorted(keys, reverse=reverse)[:count]
+            read = self.get if self.replaced else self._rows.values.get
+            yield from [(key, value) for key in keys if (value := read(key)) is not None]
+            if len(keys) < count:
+                return
+            if reverse:
+                end = keys[-1]
+            else:
+                start = keys[-1] + b"\x00"
+            count = min(4 * count, READ_ROWS_MAX)
+
+
+def _first_keys(keys: SortedList, start: bytes, end: bytes, reverse: bool, count: int) -> list[bytes]:
+    return list(islice(keys.irange(start, end, (True, False), reverse), count))
