@@ -13,6 +13,7 @@ import re
 import shutil
 import subprocess
 import sys
+import tomllib
 import venv
 from pathlib import Path
 
@@ -29,6 +30,9 @@ LOCK_HEADER = """\
 """
 # Packages that are not part of the environment.
 UNLOCKED = {"pip", "py-spy", "setuptools", "wheel", "trinamo"}
+NEWEST_PYTHON = (3, 14)  # that has a wheel of each locked version, as in tools/environment.sh
+# On a newer Python, pip chooses the versions of these packages. The locked ones would take minutes to compile.
+UNLOCKED_ON_NEWER_PYTHON = {"numpy"}
 
 
 def main() -> int:
@@ -83,9 +87,35 @@ def make_environment() -> int:
 
 
 def install(purpose: str) -> int:
-    what = ["--constraint" if purpose == "dev" else "--requirement", str(LOCK), "--editable", str(ROOT)]
+    constraints = VENV / "constraints.txt"
+    constraints.write_text("\n".join(pins()) + "\n")
+    wanted = [] if purpose == "dev" else test_requirements()
+    what = ["--constraint", str(constraints), "--editable", str(ROOT), *wanted]
     # With --quiet twice, pip prints only errors and no warnings about the machine's configuration.
     return pip("install", "--quiet", "--quiet", *what)
+
+
+def pins() -> list[str]:
+    """Return the lines of the lock file that apply to the Python of `.venv`."""
+    # An existing `.venv` may have another Python than this script.
+    is_newer = subprocess.run(
+        [PYTHON, "-c", f"import sys; sys.exit(sys.version_info[:2] > {NEWEST_PYTHON})"]
+    ).returncode
+    unlocked = UNLOCKED_ON_NEWER_PYTHON if is_newer else set()
+    lines = [line for line in LOCK.read_text().splitlines() if not line.startswith("#")]
+    return [line for line in lines if name_of(line) not in unlocked]
+
+
+def test_requirements() -> list[str]:
+    """Return the locked packages. Those with a marker in `pyproject.toml` keep it, since some platforms lack them."""
+    project = tomllib.loads(PROJECT.read_text())
+    declared = [*project["project"]["dependencies"], *project["dependency-groups"]["dev"]]
+    conditional = {name_of(each) for each in declared if ";" in each}
+    return [*declared, *(line for line in pins() if name_of(line) not in conditional)]
+
+
+def name_of(requirement: str) -> str:
+    return re.sub(r"[_.]", "-", re.split(r"[^\w.-]", requirement)[0]).lower()
 
 
 def pip(*arguments: str) -> int:
